@@ -4,7 +4,7 @@
  * violated is reported as unknown.
  */
 
-import { edgeLabelBits, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
+import { edgeLabelFlags, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
 import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { SearchResult } from "../explore/explore.ts";
@@ -162,7 +162,7 @@ export function analyzeProgressProperties(
 
 /** Flags the states whose leader is stable in the absence of further faults. */
 const flagStableStates = (graph: StateGraph, hasLeader: Uint8Array): Uint8Array =>
-  findStableStates(graph, hasLeader, { destabilizing, faults: edgeLabelBits.fault });
+  findStableStates(graph, hasLeader, { destabilizing, faults: edgeLabelFlags.fault });
 
 /**
  * Tests whether some execution reaches a stable state without an election, after all faults have
@@ -178,7 +178,7 @@ export function canStabilizeWithoutElection(
   const stable = flagStableStates(graph, flagStatesWithLeader(explored));
   const isGoal = (state: number): boolean => stable[state] === 1 && haveFaultsEnded(stateAt(state));
   const path = new BfsPathFinder(graph).find(0, (edge, _source, target) => {
-    if ((graph.edgeLabels[edge]! & edgeLabelBits.election) !== 0) return "ignore";
+    if ((graph.edgeLabels[edge]! & edgeLabelFlags.election) !== 0) return "ignore";
     return target < graph.states && isGoal(target) ? "accept" : "follow";
   });
   return path !== null || (isGraphFullyExplored(graph) ? false : null);
@@ -188,7 +188,7 @@ export function canStabilizeWithoutElection(
  * The label bits of edges that end stability. Campaigns are not included, because a failed campaign
  * does not change the leader.
  */
-const destabilizing = edgeLabelBits.election | edgeLabelBits.stepDown;
+const destabilizing = edgeLabelFlags.election | edgeLabelFlags.stepDown;
 
 /**
  * Flags the states that have a leader which is connected to a quorum. The quorum is checked only if
@@ -227,17 +227,17 @@ function findWorstCaseForMetric(
     (labels & label) === 0 ? zero : findWorstCasePath(graph, { weights, until: null, endsWith: 0 });
   switch (name) {
     case "ElectionRounds":
-      return countEdges(edgeLabelBits.campaign);
+      return countEdges(edgeLabelFlags.campaign);
     case "Elections":
-      return countEdges(edgeLabelBits.election);
+      return countEdges(edgeLabelFlags.election);
     case "StepDowns":
-      return countEdges(edgeLabelBits.stepDown);
+      return countEdges(edgeLabelFlags.stepDown);
     case "TimeToStableLeader":
-      if ((labels & edgeLabelBits.election) === 0 && !stable.includes(0)) return zero;
+      if ((labels & edgeLabelFlags.election) === 0 && !stable.includes(0)) return zero;
       return findWorstCasePath(graph, {
-        weights: createEdgeWeightsForLabels(edgeLabelBits.time),
+        weights: createEdgeWeightsForLabels(edgeLabelFlags.time),
         until: stable,
-        endsWith: edgeLabelBits.election,
+        endsWith: edgeLabelFlags.election,
         finalWeight: (edge, source) =>
           stable[0] === 0
             ? countExtraTickIfMidRound(explored.stateAt(source).shared, graph.edgeLabels[edge]!)
@@ -245,7 +245,7 @@ function findWorstCaseForMetric(
         isPreferred: isLeaderless,
       });
     case "Disruptions":
-      return countEdges(edgeLabelBits.stepDown, createDisruptionWeights(graph, explored));
+      return countEdges(edgeLabelFlags.stepDown, createDisruptionWeights(graph, explored));
   }
 }
 
@@ -264,7 +264,7 @@ function findWorstCaseForMetric(
 export const countExtraTickIfMidRound = (
   { clocks }: ClusterEnvironment,
   edgeLabels: number,
-): number => Number((edgeLabels & edgeLabelBits.time) === 0 && clocks.some((ticks) => ticks > 0));
+): number => Number((edgeLabels & edgeLabelFlags.time) === 0 && clocks.some((ticks) => ticks > 0));
 
 /**
  * Returns weights that count disruptions: step-downs of a leader that has a quorum, forced by a
@@ -273,7 +273,7 @@ export const countExtraTickIfMidRound = (
 function createDisruptionWeights(graph: StateGraph, explored: ClusterSearchResult): EdgeWeights {
   return (edge, source) => {
     const labels = graph.edgeLabels[edge]!;
-    if ((labels & edgeLabelBits.stepDown) === 0 || decodeStepDownSender(labels) === 0) return 0;
+    if ((labels & edgeLabelFlags.stepDown) === 0 || decodeStepDownSender(labels) === 0) return 0;
     return isDisruptiveServer(explored.stateAt(source).localStates, decodeStepDownSender(labels))
       ? 1
       : 0;
@@ -334,8 +334,8 @@ function checkEventually(
   { isComplete, isPreferred }: LivenessOptions,
 ): LivenessFinding {
   const result = checkAlwaysEventually(graph, good, {
-    time: edgeLabelBits.time,
-    faults: edgeLabelBits.fault,
+    time: edgeLabelFlags.time,
+    faults: edgeLabelFlags.fault,
     isPreferred,
   });
   switch (result.kind) {
@@ -369,7 +369,7 @@ function checkStableLeaderReachable(
   { isComplete, isPreferred }: LivenessOptions,
   isBoundHit: boolean,
 ): LivenessFinding {
-  const result = checkAlwaysReachable(graph, stable, { excludedLabels: edgeLabelBits.fault });
+  const result = checkAlwaysReachable(graph, stable, { excludedLabels: edgeLabelFlags.fault });
   const name = "StableLeaderReachable";
   if (result.kind === "holds") {
     return { name, verdict: isComplete ? "holds" : "unknown", reason: null, evidence: null };
@@ -383,8 +383,8 @@ function checkStableLeaderReachable(
   // be empty, so the witness continues into a cycle of trapped states. Such a cycle exists unless
   // time cannot pass, for example because every member is down.
   const trapped = checkAlwaysEventually(graph, result.canReach, {
-    time: edgeLabelBits.time,
-    faults: edgeLabelBits.fault,
+    time: edgeLabelFlags.time,
+    faults: edgeLabelFlags.fault,
     isPreferred,
   });
   if (trapped.kind === "violated")

@@ -20,7 +20,7 @@ import type {
 import {
   canonicalizeState,
   computeSuccessors,
-  applyRelabelling,
+  applyRelabeling,
   globalStateKey,
 } from "../explore/successors.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
@@ -235,7 +235,7 @@ function isRepresentativeOf(
     if (symmetries.length === 0 || sortedSignatures(cluster, form) !== targetSignatures)
       return false;
     return symmetries.some((permutation) => {
-      const renamed = canonicalizeState(cluster, applyRelabelling(state, permutation));
+      const renamed = canonicalizeState(cluster, applyRelabeling(state, permutation));
       return globalStateKey(cluster, renamed) === target;
     });
   };

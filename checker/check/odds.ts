@@ -23,7 +23,7 @@ import {
   computeMeanTicks,
   mixDistributions,
   computeQuantileTicks,
-  scaleDistributionToTimeout,
+  extrapolateToElectionTimeout,
   secondsToTicks,
 } from "../analysis/markov/distribution.ts";
 import type { LastElectionDistribution } from "../analysis/markov/distribution.ts";
@@ -250,7 +250,7 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
   const half = solveAllOrders(createBuilder(scalingBaseTicks / 2), orders);
   const base = solveAllOrders(createBuilder(scalingBaseTicks), orders);
   const error = computeRelativeDifferenceOfMeans(
-    scaleDistributionToTimeout(half.found, scalingBaseTicks / 2, scalingBaseTicks),
+    extrapolateToElectionTimeout(half.found, scalingBaseTicks / 2, scalingBaseTicks),
     base.found,
   );
   const approximation =
@@ -259,7 +259,7 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
     "Small probabilities are unreliable. --max-states 1000000 disables the scaling.";
   return {
     ...base,
-    found: scaleDistributionToTimeout(base.found, scalingBaseTicks, electionTick),
+    found: extrapolateToElectionTimeout(base.found, scalingBaseTicks, electionTick),
     approximations: [approximation, ...base.approximations],
   };
 }

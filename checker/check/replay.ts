@@ -3,7 +3,7 @@
  * it reports.
  */
 
-import { edgeLabelBits, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
+import { edgeLabelFlags, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
@@ -179,11 +179,11 @@ function keepsTicking(cluster: ClusterTransitionSystem, from: RecordableClusterS
   let lastTick = 0;
   for (let i = 0; i < maxSteps; i += 1) {
     const steps = listEnabledSteps(cluster, state).filter(
-      ({ edgeLabels }) => (edgeLabels & edgeLabelBits.fault) === 0,
+      ({ edgeLabels }) => (edgeLabels & edgeLabelFlags.fault) === 0,
     );
     const next = steps.find(({ step }) => step.action.kind === "deliver") ?? steps[0];
     if (next === undefined) return false;
-    if ((next.edgeLabels & edgeLabelBits.time) !== 0) lastTick = i;
+    if ((next.edgeLabels & edgeLabelFlags.time) !== 0) lastTick = i;
     state = next.step.after;
   }
   return lastTick > maxSteps / 2;
@@ -206,7 +206,9 @@ const removeStableTime = (
   states: readonly RecordableClusterState[],
 ): readonly number[] =>
   stepLabels.map((labels, i) =>
-    isStableState(cluster, states[i] ?? cluster.initial[0]) ? labels & ~edgeLabelBits.time : labels,
+    isStableState(cluster, states[i] ?? cluster.initial[0])
+      ? labels & ~edgeLabelFlags.time
+      : labels,
   );
 
 /** Returns the edge labels of each step. */
@@ -236,7 +238,7 @@ const countDisruptions = (
 ): number =>
   stepLabels.filter((labels, i) => {
     const isStepDown =
-      (labels & edgeLabelBits.stepDown) !== 0 && decodeStepDownSender(labels) !== 0;
+      (labels & edgeLabelFlags.stepDown) !== 0 && decodeStepDownSender(labels) !== 0;
     return (
       isStepDown && isDisruptiveServer(states[i]?.localStates ?? [], decodeStepDownSender(labels))
     );
@@ -247,7 +249,7 @@ const countDisruptions = (
  * quorum.
  */
 const hasUnstableLeadership: CycleCheck = (cycle, states) =>
-  hasLabel(edgeLabelBits.election | edgeLabelBits.stepDown)(cycle) ||
+  hasLabel(edgeLabelFlags.election | edgeLabelFlags.stepDown)(cycle) ||
   states.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
 
 const stabilityAnalyses: readonly ProgressProperty["analysis"][] = [
@@ -265,8 +267,8 @@ function canLeaderChange(cluster: ClusterTransitionSystem, from: RecordableClust
   const queue = [canonicalizeState(cluster, from)];
   for (let i = 0; i < queue.length && i < maxStates; i += 1) {
     for (const { step, edgeLabels: stepLabels } of listEnabledSteps(cluster, queue[i] ?? from)) {
-      if ((stepLabels & edgeLabelBits.fault) !== 0) continue;
-      if ((stepLabels & (edgeLabelBits.election | edgeLabelBits.stepDown)) !== 0) return true;
+      if ((stepLabels & edgeLabelFlags.fault) !== 0) continue;
+      if ((stepLabels & (edgeLabelFlags.election | edgeLabelFlags.stepDown)) !== 0) return true;
       const next = canonicalizeState(cluster, step.after);
       const key = globalStateKey(cluster, next);
       if (!visited.has(key)) queue.push(next);
@@ -289,9 +291,9 @@ const neverSatisfies =
  * For each progress property, a function that tests whether repeating a cycle forever refutes it.
  */
 const cycleRefutes: Readonly<Record<ProgressProperty["analysis"], CycleCheck>> = {
-  ElectionRounds: hasLabel(edgeLabelBits.campaign),
-  Elections: hasLabel(edgeLabelBits.election),
-  StepDowns: hasLabel(edgeLabelBits.stepDown),
+  ElectionRounds: hasLabel(edgeLabelFlags.campaign),
+  Elections: hasLabel(edgeLabelFlags.election),
+  StepDowns: hasLabel(edgeLabelFlags.stepDown),
   Disruptions: (cycle, states) => countDisruptions(cycle, states) > 0,
   TimeToStableLeader: hasUnstableLeadership,
   EventuallyStableLeader: hasUnstableLeadership,
@@ -313,17 +315,17 @@ function computeMetric(
     labelList.filter((labels) => (labels & label) !== 0).length;
   switch (analysis) {
     case "ElectionRounds":
-      return count(edgeLabelBits.campaign);
+      return count(edgeLabelFlags.campaign);
     case "Elections":
-      return count(edgeLabelBits.election);
+      return count(edgeLabelFlags.election);
     case "StepDowns":
-      return count(edgeLabelBits.stepDown);
+      return count(edgeLabelFlags.stepDown);
     case "Disruptions":
       return countDisruptions(stepLabels, states);
     case "TimeToStableLeader": {
-      const last = stepLabels.findLastIndex((labels) => (labels & edgeLabelBits.election) !== 0);
+      const last = stepLabels.findLastIndex((labels) => (labels & edgeLabelFlags.election) !== 0);
       if (last === -1) return 0;
-      const ticks = count(edgeLabelBits.time, stepLabels.slice(0, 1 + last));
+      const ticks = count(edgeLabelFlags.time, stepLabels.slice(0, 1 + last));
       if (isStableState(cluster, states[0]!)) return ticks;
       return ticks + countExtraTickIfMidRound(states[last]!.shared, stepLabels[last]!);
     }

@@ -50,7 +50,7 @@ import {
 } from "./user-files.ts";
 import {
   isModuleOrLibraryVariantName,
-  loadModuleOrLibraryVariant,
+  loadModuleOrEtcdLibraryVariant,
   ensureVariantModuleLoaded,
 } from "../modules/load.ts";
 
@@ -206,7 +206,7 @@ export function resolveVariant(name: string): RaftVariant {
   const found = findBuiltInVariant(name);
   if (found !== null) return found;
   if (isModuleOrLibraryVariantName(name))
-    return loadModuleOrLibraryVariant(name, (base) => resolveVariant(base).rules);
+    return loadModuleOrEtcdLibraryVariant(name, (base) => resolveVariant(base).rules);
   if (isJsonFile(name)) return readVariantFile(name);
   if (isModuleOrLibraryVariantName(name.replace(/\+[\w-]+$/, "")))
     throw new UsageError(

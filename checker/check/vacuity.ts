@@ -1,6 +1,6 @@
 /** Detects vacuous results, in which a property holds only because the model never exercises it. */
 
-import { edgeLabelBits } from "../../model/cluster/edge-labels.ts";
+import { edgeLabelFlags } from "../../model/cluster/edge-labels.ts";
 import { checkAlwaysReachable } from "../analysis/liveness.ts";
 import { flagStatesWithEdge } from "../analysis/scc.ts";
 import type {
@@ -111,7 +111,7 @@ function findWithheldVerdict(
  */
 function hasTimelock({ graph }: ClusterSearchResult): boolean {
   if (graph === null) return false;
-  const canTick = flagStatesWithEdge(graph, 0, (labels) => (labels & edgeLabelBits.time) !== 0);
+  const canTick = flagStatesWithEdge(graph, 0, (labels) => (labels & edgeLabelFlags.time) !== 0);
   return checkAlwaysReachable(graph, canTick, { excludedLabels: 0 }).kind === "violated";
 }
 

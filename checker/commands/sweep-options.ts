@@ -35,7 +35,7 @@ export function addSweepWorkerCommand(program: Command): void {
       "variant modules that jobs may use (code is never loaded from the queue)",
     )
     .action(async (options: SweepWorkerCommandOptions) => {
-      const { runSweepWorkerCommand } = await import("./sweep.ts");
-      await runSweepWorkerCommand(options);
+      const { runSweepQueueWorkerCommand } = await import("./sweep.ts");
+      await runSweepQueueWorkerCommand(options);
     });
 }

@@ -45,7 +45,7 @@ export interface SweepWorkerCommandOptions {
 }
 
 /** `quorate worker`: runs the jobs of sweeps until it is stopped. */
-export async function runSweepWorkerCommand({
+export async function runSweepQueueWorkerCommand({
   queue: url,
   jobs,
   variant = [],

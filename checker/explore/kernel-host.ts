@@ -11,7 +11,7 @@ import type { StateBitLayout } from "./packing.ts";
 import type {
   InvariantProperty,
   StateOf,
-  StateRelabelling,
+  StateRelabeling,
   SystemTypes,
   TransitionSystem,
 } from "./system.ts";
@@ -78,7 +78,7 @@ export class WasmKernelHost<T extends SystemTypes> {
   readonly #sharedObservations = new Interner<T["sharedObservation"]>((observation) =>
     JSON.stringify(observation),
   );
-  readonly #relabellings: Interner<StateRelabelling<T["localState"], T["shared"]>>;
+  readonly #relabelings: Interner<StateRelabeling<T["localState"], T["shared"]>>;
   readonly #tuples = new TupleTable();
   /** Corrections to the counters, for batches of states that were counted but then discarded. */
   readonly #corrections: SearchCounters = { actions: {}, boundHits: {} };
@@ -122,11 +122,11 @@ export class WasmKernelHost<T extends SystemTypes> {
     this.sharedStates = new Interner(system.sharedKey, onShared, [undefined]);
     this.#messages = new Interner(system.messageKey);
     this.#sharedEffects = new Interner(system.sharedEffectKey, undefined, [undefined]);
-    const onRelabelling = (
+    const onRelabeling = (
       id: number,
-      relabelling: StateRelabelling<T["localState"], T["shared"]>,
-    ): void => this.#writeRelabellingRecord(id, relabelling);
-    this.#relabellings = new Interner(({ key }) => key, onRelabelling, [undefined]);
+      relabeling: StateRelabeling<T["localState"], T["shared"]>,
+    ): void => this.#writeRelabelingRecord(id, relabeling);
+    this.#relabelings = new Interner(({ key }) => key, onRelabeling, [undefined]);
   }
 
   /** Interns a state and writes its IDs to the kernel's working buffer. */
@@ -177,12 +177,12 @@ export class WasmKernelHost<T extends SystemTypes> {
       case layout.appendSignatureHostQueryCode:
       case layout.appendObservationHostQueryCode:
         return this.#tuples.extend(a, b);
-      case layout.findRelabellingHostQueryCode:
-        return this.#findRelabelling(this.#tuples.read(a, this.#signatures));
+      case layout.findRelabelingHostQueryCode:
+        return this.#findRelabeling(this.#tuples.read(a, this.#signatures));
       case layout.relabelLocalStateHostQueryCode:
-        return this.#relabelLocalState(a, this.#relabellings.valueOf(b));
+        return this.#relabelLocalState(a, this.#relabelings.valueOf(b));
       case layout.relabelSharedStateHostQueryCode: {
-        const { applyShared } = this.#relabellings.valueOf(b);
+        const { applyShared } = this.#relabelings.valueOf(b);
         return applyShared === undefined
           ? a
           : this.sharedStates.idOf(applyShared(this.sharedStates.valueOf(a)));
@@ -316,34 +316,34 @@ export class WasmKernelHost<T extends SystemTypes> {
   }
 
   /** Returns the ID of a state's relabeling, or 0 if the state is canonical. */
-  #findRelabelling(signatures: readonly string[]): number {
-    const relabelling = this.#system.canonical?.relabelling(signatures) ?? null;
-    if (relabelling === null) return 0;
+  #findRelabeling(signatures: readonly string[]): number {
+    const relabeling = this.#system.canonical?.relabeling(signatures) ?? null;
+    if (relabeling === null) return 0;
     // The record of a relabeling contains the ID of its alternative, so intern the alternative
     // first.
-    if (relabelling.alternative !== undefined) this.#relabellings.idOf(relabelling.alternative);
-    return this.#relabellings.idOf(relabelling);
+    if (relabeling.alternative !== undefined) this.#relabelings.idOf(relabeling.alternative);
+    return this.#relabelings.idOf(relabeling);
   }
 
-  #writeRelabellingRecord(
+  #writeRelabelingRecord(
     id: number,
-    { boundHit, processIndexes, alternative }: StateRelabelling<T["localState"], T["shared"]>,
+    { boundHit, processIndexes, alternative }: StateRelabeling<T["localState"], T["shared"]>,
   ): void {
-    if (id >= layout.maxRelabellingRecords) throw new IdOverflowError("transitions");
+    if (id >= layout.maxRelabelingRecords) throw new IdOverflowError("transitions");
     const permutation = this.localStates.map(
       (_, processIndex) => processIndexes?.[processIndex] ?? processIndex,
     );
     const bound = boundHit === null ? 0 : this.#boundIndexOf(boundHit) + 1;
-    const record = (layout.relabellingRecordsAddress + id * layout.relabellingRecordBytes) >>> 2;
+    const record = (layout.relabelingRecordsAddress + id * layout.relabelingRecordBytes) >>> 2;
     this.words.set([bound, ...permutation], record);
     if (alternative !== undefined)
-      this.words[record + layout.relabellingAlternativeOffset / 4] =
-        this.#relabellings.idOf(alternative);
+      this.words[record + layout.relabelingAlternativeOffset / 4] =
+        this.#relabelings.idOf(alternative);
   }
 
   #relabelLocalState(
     id: number,
-    { apply, processIndexes }: StateRelabelling<T["localState"], T["shared"]>,
+    { apply, processIndexes }: StateRelabeling<T["localState"], T["shared"]>,
   ): number {
     const processIndex = this.#processOf[id]!;
     return this.#internerOf(processIndexes?.[processIndex] ?? processIndex).idOf(

@@ -6,7 +6,7 @@
 import type {
   GlobalState,
   StateOf,
-  StateRelabelling,
+  StateRelabeling,
   SystemTypes,
   TransitionOf,
   TransitionSystem,
@@ -63,7 +63,7 @@ export function applyTransition<T extends SystemTypes>(
     localStates: state.localStates.with(processIndex, transition.localState),
   };
   return transition.messages
-    .reduce<readonly LabelledState<T>[]>(
+    .reduce<readonly LabeledState<T>[]>(
       (reached, { to, message }) =>
         reached.flatMap((from) => deliverMessage(system, from, to, message, refused)),
       applyGuard(system, moved, transition.sharedEffect, transition.edgeLabels, refused),
@@ -71,7 +71,7 @@ export function applyTransition<T extends SystemTypes>(
     .map(({ state, edgeLabels }) => ({ processIndex, transition, edgeLabels, after: state }));
 }
 
-interface LabelledState<T extends SystemTypes> {
+interface LabeledState<T extends SystemTypes> {
   readonly state: StateOf<T>;
   readonly edgeLabels: number;
 }
@@ -82,7 +82,7 @@ function applyGuard<T extends SystemTypes>(
   sharedEffect: T["sharedEffect"] | null,
   edgeLabels: number,
   refused: string[],
-): readonly LabelledState<T>[] {
+): readonly LabeledState<T>[] {
   if (sharedEffect === null) return [{ state, edgeLabels }];
   const result = system.guard(state.shared, sharedEffect);
   if (result.refusedBy !== null) {
@@ -96,11 +96,11 @@ function applyGuard<T extends SystemTypes>(
 
 function deliverMessage<T extends SystemTypes>(
   system: TransitionSystem<T>,
-  { state, edgeLabels }: LabelledState<T>,
+  { state, edgeLabels }: LabeledState<T>,
   to: number,
   message: T["message"],
   refused: string[],
-): readonly LabelledState<T>[] {
+): readonly LabeledState<T>[] {
   const localState = state.localStates[to];
   if (localState === undefined)
     throw new Error(`a message is addressed to process ${to}, which does not exist`);
@@ -135,22 +135,22 @@ export function listCanonicalForms<T extends SystemTypes>(
   const signatures = state.localStates.map((localState, processIndex) =>
     canonical.signature(processIndex, localState),
   );
-  const relabelling = canonical.relabelling(signatures);
-  if (relabelling === null) return [state];
-  const relabellings = [relabelling];
-  if (relabelling.alternative !== undefined) relabellings.push(relabelling.alternative);
-  return relabellings.map((candidate) => applyRelabelling(state, candidate));
+  const relabeling = canonical.relabeling(signatures);
+  if (relabeling === null) return [state];
+  const relabelings = [relabeling];
+  if (relabeling.alternative !== undefined) relabelings.push(relabeling.alternative);
+  return relabelings.map((candidate) => applyRelabeling(state, candidate));
 }
 
 /** Relabels every component of a state and moves each local state to its new process index. */
-export function applyRelabelling<LocalState, Shared>(
+export function applyRelabeling<LocalState, Shared>(
   { localStates, shared }: GlobalState<LocalState, Shared>,
-  { apply, processIndexes, applyShared }: StateRelabelling<LocalState, Shared>,
+  { apply, processIndexes, applyShared }: StateRelabeling<LocalState, Shared>,
 ): GlobalState<LocalState, Shared> {
-  const relabelled = localStates.map((localState, processIndex) => apply(processIndex, localState));
-  const permuted = relabelled.slice();
+  const relabeled = localStates.map((localState, processIndex) => apply(processIndex, localState));
+  const permuted = relabeled.slice();
   processIndexes?.forEach((to, processIndex) => {
-    permuted[to] = relabelled[processIndex] as LocalState;
+    permuted[to] = relabeled[processIndex] as LocalState;
   });
   return {
     localStates: permuted,

@@ -15,7 +15,7 @@ export interface SystemTypes {
 export type StateOf<T extends SystemTypes> = GlobalState<T["localState"], T["shared"]>;
 
 /** A transition of one process in a system with the types `T`. */
-export type TransitionOf<T extends SystemTypes> = ProcessTransition<
+export type TransitionOf<T extends SystemTypes> = ProcessLocalTransition<
   T["localState"],
   T["action"],
   T["message"],
@@ -91,7 +91,12 @@ export interface GlobalState<LocalState, Shared> {
 
 /** The transitions that one process can take from a local state. */
 export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
-  readonly transitions: readonly ProcessTransition<LocalState, Action, Message, SharedEffect>[];
+  readonly transitions: readonly ProcessLocalTransition<
+    LocalState,
+    Action,
+    Message,
+    SharedEffect
+  >[];
   /**
    * The index of a transition that is an ample set by itself, or null. Such a transition is
    * invisible to properties and commutes with every step that can precede it, so the search may
@@ -105,7 +110,7 @@ export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
 /**
  * A transition of one process, with its effect on the shared state and the messages that it sends.
  */
-export interface ProcessTransition<LocalState, Action, Message, SharedEffect> {
+export interface ProcessLocalTransition<LocalState, Action, Message, SharedEffect> {
   readonly action: Action;
   /** The kind of the action, which must be listed in the system's `actionKinds`. */
   readonly kind: string;
@@ -153,22 +158,22 @@ export interface StateCanonicalizer<LocalState, Shared = unknown> {
   /** Serializes everything in a local state that the relabeling depends on. */
   readonly signature: (processIndex: number, localState: LocalState) => string;
   /** Returns the relabeling to the canonical form, or null if the state is canonical. */
-  readonly relabelling: (
+  readonly relabeling: (
     signatures: readonly string[],
-  ) => StateRelabelling<LocalState, Shared> | null;
+  ) => StateRelabeling<LocalState, Shared> | null;
   /**
    * The permutations of interchangeable processes, except the identity. They preserve the set of
    * signatures. The explorer does not use them, but other code does, for example to turn a path of
    * canonical states into a real execution.
    */
-  readonly symmetries?: readonly StateRelabelling<LocalState, Shared>[];
+  readonly symmetries?: readonly StateRelabeling<LocalState, Shared>[];
 }
 
 /**
  * Maps a global state to an equivalent one, for example by renumbering terms or permuting
  * processes.
  */
-export interface StateRelabelling<LocalState, Shared = unknown> {
+export interface StateRelabeling<LocalState, Shared = unknown> {
   /** A key that uniquely identifies the relabeling. */
   readonly key: string;
   readonly apply: (processIndex: number, localState: LocalState) => LocalState;
@@ -180,7 +185,7 @@ export interface StateRelabelling<LocalState, Shared = unknown> {
    * A second relabeling, for a state that has two possible canonical forms. Both forms are
    * explored.
    */
-  readonly alternative?: StateRelabelling<LocalState, Shared>;
+  readonly alternative?: StateRelabeling<LocalState, Shared>;
   /** Relabels the shared state. If absent, it is unchanged. */
   readonly applyShared?: (shared: Shared) => Shared;
 }

@@ -73,7 +73,10 @@ export function isModuleOrLibraryVariantName(name: string): boolean {
  *
  * @throws UsageError if the code cannot be compiled or is not a valid variant.
  */
-export function loadModuleOrLibraryVariant(name: string, resolveBase: ResolveBase): RaftVariant {
+export function loadModuleOrEtcdLibraryVariant(
+  name: string,
+  resolveBase: ResolveBase,
+): RaftVariant {
   const library = libraryName.exec(name)?.groups;
   if (library !== undefined)
     return loadLibrary(name, library["directory"], library["preVote"] !== undefined);

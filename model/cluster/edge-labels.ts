@@ -2,7 +2,7 @@
 
 import type { NodeId } from "../raft/ids.ts";
 
-export const edgeLabelBits = {
+export const edgeLabelFlags = {
   /** A member incremented its term to start an election. */
   campaign: 1,
   /** A member became leader. */

@@ -4,7 +4,7 @@ import { faultBudgetDescriptions, readAndExpiryBudgetDescriptions } from "./conf
 import type { FaultBudgets, SearchConfig } from "./config.ts";
 import { maxIndex, noIndex } from "../raft/ids.ts";
 import type { LogIndex } from "../raft/ids.ts";
-import { edgeLabelBits } from "./edge-labels.ts";
+import { edgeLabelFlags } from "./edge-labels.ts";
 
 /** The state of a cluster that belongs to no single member. */
 export interface ClusterEnvironment {
@@ -207,8 +207,8 @@ export function applySharedEffect(
       ...(clients && { clients: clientsAfter(clients, sharedEffect) }),
     },
     edgeLabels:
-      (clocks.timePasses ? edgeLabelBits.time : 0) |
-      (spends !== null && faultBudgetKinds.includes(spends) ? edgeLabelBits.fault : 0),
+      (clocks.timePasses ? edgeLabelFlags.time : 0) |
+      (spends !== null && faultBudgetKinds.includes(spends) ? edgeLabelFlags.fault : 0),
     refusedBy: null,
   };
 }

@@ -8,7 +8,7 @@ import type { NodeState } from "../raft/node.ts";
 import type { NodeId } from "../raft/ids.ts";
 import type { ReadIndexResult, RaftStepResult } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
-import { edgeLabelBits, encodeStepDownSender } from "./edge-labels.ts";
+import { edgeLabelFlags, encodeStepDownSender } from "./edge-labels.ts";
 import { isLinkUp } from "./member.ts";
 import type { Member } from "./member.ts";
 
@@ -139,9 +139,9 @@ export function createMemberTransition(
     sharedEffect: hasNoSharedEffect ? null : sharedEffect,
     messages: filterDeliverable(member, result.messages),
     edgeLabels:
-      (campaigns > 0 ? edgeLabelBits.campaign : 0) |
-      (isElected ? edgeLabelBits.election : 0) |
-      (isDeposed ? edgeLabelBits.stepDown | encodeStepDownSender(sender) : 0),
+      (campaigns > 0 ? edgeLabelFlags.campaign : 0) |
+      (isElected ? edgeLabelFlags.election : 0) |
+      (isDeposed ? edgeLabelFlags.stepDown | encodeStepDownSender(sender) : 0),
     events,
     sent,
     ...(readStates && { readStates }),

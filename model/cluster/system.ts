@@ -88,26 +88,26 @@ export interface MemberReceiveResult {
 }
 
 /** A mapping that takes a state to its canonical form. */
-export interface CanonicalStateRelabelling {
+export interface CanonicalStateRelabeling {
   readonly key: string;
   readonly apply: (processIndex: number, member: Member) => Member;
   readonly boundHit: string | null;
   /** The new index of each process. If absent, processes keep their indexes. */
   readonly processIndexes?: readonly number[];
   /** A second relabeling, which is present if the state has two possible canonical forms. */
-  readonly alternative?: CanonicalStateRelabelling;
+  readonly alternative?: CanonicalStateRelabeling;
   readonly applyShared?: (environment: ClusterEnvironment) => ClusterEnvironment;
 }
 
 /**
  * Chooses one representative among equivalent states. `signature` serializes the parts of a member
- * that the choice depends on, and `relabelling` computes the mapping from those strings.
+ * that the choice depends on, and `relabeling` computes the mapping from those strings.
  */
 export interface ClusterCanonicalizer {
   readonly signature: (processIndex: number, member: Member) => string;
-  readonly relabelling: (signatures: readonly string[]) => CanonicalStateRelabelling | null;
+  readonly relabeling: (signatures: readonly string[]) => CanonicalStateRelabeling | null;
   /** All member permutations that preserve behavior, except the identity. */
-  readonly symmetries: readonly CanonicalStateRelabelling[];
+  readonly symmetries: readonly CanonicalStateRelabeling[];
 }
 
 /** The transitions that are enabled at one member. */

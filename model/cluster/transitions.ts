@@ -1,6 +1,6 @@
 /** Enumerates the transitions of a member from its local state. */
 
-import { edgeLabelBits } from "./edge-labels.ts";
+import { edgeLabelFlags } from "./edge-labels.ts";
 import type { SharedEffect, BudgetKind } from "./environment.ts";
 import type { ClusterAction } from "./actions.ts";
 import {
@@ -309,7 +309,7 @@ function listClientRequests(
   // membership change could depose it.
   const changesAsFaults = changed.map((transition) => ({
     ...transition,
-    edgeLabels: transition.edgeLabels | edgeLabelBits.fault,
+    edgeLabels: transition.edgeLabels | edgeLabelFlags.fault,
   }));
   return [
     ...proposed,

@@ -50,7 +50,7 @@ import {
 } from "./renumbering.ts";
 import type { TermIndexRenumbering } from "./renumbering.ts";
 import type { SearchConfig } from "../cluster/config.ts";
-import type { ClusterCanonicalizer, CanonicalStateRelabelling } from "../cluster/system.ts";
+import type { ClusterCanonicalizer, CanonicalStateRelabeling } from "../cluster/system.ts";
 import { hashConsTablesFor } from "../cluster/hash-consing.ts";
 import { memoizeByObject, memoizeByString } from "../memoize.ts";
 import {
@@ -126,17 +126,17 @@ export function createCanonicalizer(
   return {
     signature: (_processIndex, member) =>
       isIgnored(member) ? emptyTermIndexSignature : signatureOf(member),
-    relabelling: (signatures) => {
-      const relabelling = createRelabelling(
+    relabeling: (signatures) => {
+      const relabeling = createRelabeling(
         computeTermIndexRenumbering(signatures, abstractsTerms, termsMayDiverge, false, hasClients),
         null,
         searchConfig,
       );
-      if (relabelling === null) return null;
+      if (relabeling === null) return null;
       return {
-        ...relabelling,
+        ...relabeling,
         apply: (processIndex, member) =>
-          isIgnored(member) ? member : relabelling.apply(processIndex, member),
+          isIgnored(member) ? member : relabeling.apply(processIndex, member),
       };
     },
     symmetries: [],
@@ -161,11 +161,11 @@ function createProgressCanonicalizer(
     abstractsCommits ? "termsAndCommits" : "terms",
   );
   const parse = memoizeByString((signature) => JSON.parse(signature) as readonly [string, string]);
-  const cache = new Map<string, CanonicalStateRelabelling | null>();
+  const cache = new Map<string, CanonicalStateRelabeling | null>();
   return {
     signature: (_processIndex, member) =>
       JSON.stringify([signatureOf(member), stableLeader.localView(member)]),
-    relabelling: (signatures) => {
+    relabeling: (signatures) => {
       const parsed = signatures.map(parse);
       const leader = stableLeader.findStableLeader(parsed.map(([, localView]) => localView));
       if (leader !== null) {
@@ -178,13 +178,13 @@ function createProgressCanonicalizer(
       const key = texts.join(" ");
       const cached = cache.get(key);
       if (cached !== undefined) return cached;
-      const relabelling = createRelabelling(
+      const relabeling = createRelabeling(
         computeTermIndexRenumbering(texts, true),
         null,
         searchConfig,
       );
-      cache.set(key, relabelling);
-      return relabelling;
+      cache.set(key, relabeling);
+      return relabeling;
     },
     symmetries: [],
   };
@@ -235,7 +235,7 @@ function createSymmetricCanonicalizer(
     normalizesTerms && stableLeader !== null
       ? createTermIndexSignatureFunction("terms", false)
       : () => "";
-  const cache = new Map<string, CanonicalStateRelabelling | null>();
+  const cache = new Map<string, CanonicalStateRelabeling | null>();
   return {
     signature: (processIndex, member) => {
       const sortKey = JSON.stringify(
@@ -250,7 +250,7 @@ function createSymmetricCanonicalizer(
         separator,
       );
     },
-    relabelling: (signatures) => {
+    relabeling: (signatures) => {
       const parsed = signatures.map(parse);
       const leader =
         stableLeader?.findStableLeader(parsed.map((signature) => signature.localView)) ?? null;
@@ -270,7 +270,7 @@ function createSymmetricCanonicalizer(
       const cached = cache.get(key);
       if (cached !== undefined) return cached;
       const signatureTexts = ordered.map((number) => texts[number] ?? "");
-      const relabelling = relabelForBothGaps(
+      const relabeling = relabelForBothGaps(
         (isNear) =>
           normalizesTerms
             ? computeTermIndexRenumbering(
@@ -282,7 +282,7 @@ function createSymmetricCanonicalizer(
               )
             : null,
         (numbering) => {
-          const base = createRelabelling(numbering, permutation, searchConfig);
+          const base = createRelabeling(numbering, permutation, searchConfig);
           const withoutStale =
             staleMembers.length === 0 ? base : withStalePreVotesDropped(base, staleMembers, rules);
           return timers === null
@@ -291,21 +291,21 @@ function createSymmetricCanonicalizer(
         },
         stableLeader !== null,
       );
-      cache.set(key, relabelling);
-      return relabelling;
+      cache.set(key, relabeling);
+      return relabeling;
     },
     symmetries: listSymmetryPermutations(members, classes).flatMap(
-      (permutation) => createRelabelling(null, permutation, searchConfig) ?? [],
+      (permutation) => createRelabeling(null, permutation, searchConfig) ?? [],
     ),
   };
 }
 
 /** Applies an optional relabeling, and then clears each member's timers with `change`. */
 const withTimersCleared = (
-  base: CanonicalStateRelabelling | null,
+  base: CanonicalStateRelabeling | null,
   change: (member: Member) => Member,
   clearsClocks: boolean,
-): CanonicalStateRelabelling => ({
+): CanonicalStateRelabeling => ({
   ...base,
   ...(clearsClocks ? { applyShared: withoutClocks } : {}),
   key: `${base?.key ?? ""} without timers`,
@@ -321,10 +321,10 @@ const withoutClocks = (environment: ClusterEnvironment): ClusterEnvironment => (
 
 /** Removes the pre-votes of stale members (see idle-members.ts), and then applies a relabeling. */
 const withStalePreVotesDropped = (
-  base: CanonicalStateRelabelling | null,
+  base: CanonicalStateRelabeling | null,
   staleMembers: readonly number[],
   rules: RaftRules,
-): CanonicalStateRelabelling => ({
+): CanonicalStateRelabeling => ({
   ...base,
   key: `${base?.key ?? ""} without ${staleMembers.join()}`,
   boundHit: base?.boundHit ?? null,
@@ -347,12 +347,12 @@ const separator = " ";
  */
 function relabelForBothGaps(
   numberingIf: (isNear: boolean) => TermIndexRenumbering | null,
-  relabellingBy: (numbering: TermIndexRenumbering | null) => CanonicalStateRelabelling | null,
+  relabelingBy: (numbering: TermIndexRenumbering | null) => CanonicalStateRelabeling | null,
   isSafety: boolean,
-): CanonicalStateRelabelling | null {
+): CanonicalStateRelabeling | null {
   const numbering = numberingIf(false);
-  const far = relabellingBy(numbering);
-  const near = isSafety && numbering?.mayBeNear === true ? relabellingBy(numberingIf(true)) : null;
+  const far = relabelingBy(numbering);
+  const near = isSafety && numbering?.mayBeNear === true ? relabelingBy(numberingIf(true)) : null;
   return far === null || near === null
     ? far
     : { ...far, boundHit: null, alternative: { ...near, boundHit: null } };
@@ -362,11 +362,11 @@ function relabelForBothGaps(
  * Combines a renumbering and a member permutation into one relabeling. Returns null if both are
  * null.
  */
-function createRelabelling(
+function createRelabeling(
   numbering: TermIndexRenumbering | null,
   permutation: MemberPermutation | null,
   searchConfig: SearchConfig,
-): CanonicalStateRelabelling | null {
+): CanonicalStateRelabeling | null {
   if (numbering === null && permutation === null) return null;
   const numbered =
     numbering === null

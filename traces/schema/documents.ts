@@ -15,7 +15,7 @@ import {
   replacementStepSchema,
   memberOverridesSchema,
   searchConfigFieldSchemas,
-  ruleFieldSchemas,
+  raftRuleFieldSchemas,
   versionRulesSchema,
   scenarioSchema,
   clusterSizeSchema,
@@ -285,7 +285,7 @@ export const variantFileSchema = createDocumentSchema(
     description: optional(singleLineTextSchema),
     /** The name of the built-in variant on which this one is based. */
     extends: nameSchema,
-    rules: Type.Partial(Type.Object(ruleFieldSchemas), noAdditionalProperties),
+    rules: Type.Partial(Type.Object(raftRuleFieldSchemas), noAdditionalProperties),
   },
 );
 export type VariantFile = Omit<InferReadonly<typeof variantFileSchema>, "rules"> & {

@@ -101,13 +101,13 @@ export const electionTickSchema = createIntegerSchema("an integer from 2 to 1000
  * The schemas of the rules that a variant file may set. The `bug` and `module` rules cannot be set
  * in a file.
  */
-export const ruleFieldSchemas: Fields<Omit<VersionRules, "bug" | "module">> = {
+export const raftRuleFieldSchemas: Fields<Omit<VersionRules, "bug" | "module">> = {
   ...mapValues(requiredRuleDefinitions, toRuleSchema),
   ...mapValues(optionalRuleDefinitions, (rule) => optional(toRuleSchema(rule))),
 };
 
 export const versionRulesSchema = exactObject<VersionRules>({
-  ...ruleFieldSchemas,
+  ...raftRuleFieldSchemas,
   module: optional(
     Type.String({ description: "the hash of a variant module", pattern: "^[0-9a-f]{24}$" }),
   ),
@@ -118,7 +118,7 @@ export const versionRulesSchema = exactObject<VersionRules>({
 export const memberOverridesSchema = Type.Unsafe<MemberRuleOverrides>(
   Type.Partial(
     Type.Object({
-      ...ruleFieldSchemas,
+      ...raftRuleFieldSchemas,
       electionTick: electionTickSchema,
     }),
     noAdditionalProperties,

@@ -95,7 +95,7 @@ export function EventBadge({ kind }: { kind: TimelineEventKind }) {
  * The colors that are assigned to terms in rotation. A test checks that consecutive colors remain
  * distinguishable with each type of color blindness.
  */
-export const termColours = [
+export const termColors = [
   "#0072b2",
   "#e69f00",
   "#009e73",
@@ -112,15 +112,15 @@ export const followerBandOpacityPercent = 55;
 
 /** Returns the CSS class that gives an element the color of a term. */
 export const termCssClassOf = (term: number | null | undefined): string =>
-  term == null ? "term-none" : `term-${term % termColours.length}`;
+  term == null ? "term-none" : `term-${term % termColors.length}`;
 
 /** Returns the CSS rules for the classes that `termCssClassOf` returns. */
-export const buildTermColourCss = (): string =>
-  termColours
+export const buildTermColorCss = (): string =>
+  termColors
     .map(
-      (colour, i) =>
-        `.term-${i}{--term:${colour};--on-term:${i === 0 ? "#fff" : "#000"};` +
-        `--band:color-mix(in srgb,${colour} ${followerBandOpacityPercent}%,var(--background))}`,
+      (color, i) =>
+        `.term-${i}{--term:${color};--on-term:${i === 0 ? "#fff" : "#000"};` +
+        `--band:color-mix(in srgb,${color} ${followerBandOpacityPercent}%,var(--background))}`,
     )
     .join("");
 

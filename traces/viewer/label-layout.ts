@@ -43,7 +43,7 @@ export function placeLabelsWithoutOverlap(
   const placed: (DiagramLabel & Point)[] = [];
   for (const label of labels) {
     const size = { width: label.text.length * characterWidth + 3, height: lineHeight };
-    const box = label.candidates.map((centre) => ({ ...centre, ...size })).find(isFree);
+    const box = label.candidates.map((center) => ({ ...center, ...size })).find(isFree);
     if (box === undefined) continue;
     occupied.push(box);
     placed.push({ ...label, x: box.x, y: box.y });

@@ -22,7 +22,7 @@ import { ViewerApp, fileDropPageHeader } from "./file-drop-view.tsx";
 import type { EmbeddedPageData } from "./file-drop-view.tsx";
 import { buildLogPageData, buildPageHeader } from "./page-data.ts";
 import type { ReportPageOptions } from "./page-data.ts";
-import { buildTermColourCss } from "./icons.tsx";
+import { buildTermColorCss } from "./icons.tsx";
 
 /** Renders the HTML report of a trace, with the model embedded for interactive exploration. */
 export const renderTracePage = (trace: Trace, options?: ReportPageOptions): Promise<string> =>
@@ -117,7 +117,7 @@ async function renderDocument(
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
     '<meta name="color-scheme" content="light dark"><meta name="referrer" content="no-referrer">',
     `${renderToString(<title>{title}</title>)}<link rel="icon" href="data:,">`,
-    `<style>${await loadBundle("style")}${buildTermColourCss()}</style></head><body>`,
+    `<style>${await loadBundle("style")}${buildTermColorCss()}</style></head><body>`,
     `<div id="page">${body}</div>`,
     ...blocks,
     ...(script === "" ? [] : [`<script>${script}</script>`]),

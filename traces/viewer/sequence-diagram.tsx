@@ -58,7 +58,7 @@ export function SequenceDiagram(props: DrawingProps) {
   const icons = timeline.steps.slice(from, to).flatMap(({ index: step, member, events }) => {
     const [kind] = listOccurringEventKindsWithIcons(events);
     const lane = lanes.findIndex(({ name }) => name === member);
-    return kind === undefined ? [] : [{ kind, x: computeLaneCentreX(geometry, lane), y: y(step) }];
+    return kind === undefined ? [] : [{ kind, x: computeLaneCenterX(geometry, lane), y: y(step) }];
   });
   const labels = placeLabelsWithoutOverlap(
     [...labelTerms(props), ...labelArrows(arrows, geometry)],
@@ -82,10 +82,10 @@ export function SequenceDiagram(props: DrawingProps) {
       {lanes.map(({ name, bands, leads }, i) => (
         <g key={name}>
           {bands.filter(isShown).map((span) => (
-            <BandShape key={span.from} span={span} x={computeLaneCentreX(geometry, i)} {...props} />
+            <BandShape key={span.from} span={span} x={computeLaneCenterX(geometry, i)} {...props} />
           ))}
           {leads.filter(isShown).map((span) => (
-            <LeadShape key={span.from} span={span} x={computeLaneCentreX(geometry, i)} {...props} />
+            <LeadShape key={span.from} span={span} x={computeLaneCenterX(geometry, i)} {...props} />
           ))}
         </g>
       ))}
@@ -128,7 +128,7 @@ function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
 }
 
 /** Returns the x coordinate of the center of the lane with the given index, in pixels. */
-export const computeLaneCentreX = ({ gutter, lane }: DiagramGeometry, index: number): number =>
+export const computeLaneCenterX = ({ gutter, lane }: DiagramGeometry, index: number): number =>
   gutter + lane * (index + 0.5);
 
 /** Draws a bracket for each iteration of the cycle, if the trace ends in one. */
@@ -217,8 +217,8 @@ function routeArrow(
   const to = lanes.findIndex(({ name }) => name === arrow.to);
   if (from < 0 || to < 0 || from === to) return null;
   const side = Math.sign(to - from) * (geometry.band / 2);
-  const [x1, y1] = [computeLaneCentreX(geometry, from) + side, y(sendStep)];
-  const x2 = x1 + (computeLaneCentreX(geometry, to) - side - x1) * reachByOutcome[outcome];
+  const [x1, y1] = [computeLaneCenterX(geometry, from) + side, y(sendStep)];
+  const x2 = x1 + (computeLaneCenterX(geometry, to) - side - x1) * reachByOutcome[outcome];
   const y2 =
     y1 +
     (endStep === null || outcome === "dropped" ? 12 : (y(endStep) - y1) * reachByOutcome[outcome]);
@@ -253,7 +253,7 @@ function labelTerms({ lanes, geometry, y }: DrawingProps): readonly DiagramLabel
     bands.flatMap(({ from, to, value: { term, role, isUp } }) => {
       if (term === null || !isUp) return [];
       const candidates = [9, 20, 44]
-        .map((offset) => ({ x: computeLaneCentreX(geometry, lane), y: y(from) + offset }))
+        .map((offset) => ({ x: computeLaneCenterX(geometry, lane), y: y(from) + offset }))
         .filter((point) => point.y + 6 <= y(to));
       return [
         { text: String(term), className: `term ${role ?? ""} ${termCssClassOf(term)}`, candidates },
@@ -279,11 +279,11 @@ function labelArrows(
       const width = Math.abs(x2 - x1);
       // Place the label above a short arrow, because it would otherwise hide the arrow.
       const lift = Math.hypot(width, y2 - y1) < 70 ? 12 : 0;
-      const gapCentres: number[] = [];
+      const gapCenters: number[] = [];
       for (let offset = (lane - band) / 2; offset < width; offset += lane)
-        gapCentres.unshift(offset);
+        gapCenters.unshift(offset);
       const candidates = [0, 0.15 * lane, -0.15 * lane].flatMap((shift) =>
-        gapCentres.map((offset) => {
+        gapCenters.map((offset) => {
           const fraction = (offset + shift) / width;
           return { x: x1 + (x2 - x1) * fraction, y: y1 + (y2 - y1) * fraction - lift };
         }),

@@ -14,7 +14,7 @@ import { msSincePreviousStep, computeIdleGapThresholdMs, formatStepTime } from "
 import {
   SequenceDiagram,
   computeDiagramGeometry,
-  computeLaneCentreX,
+  computeLaneCenterX,
   buildSequenceDiagramLanes,
   computeDiagramWidth,
 } from "./sequence-diagram.tsx";
@@ -104,7 +104,7 @@ export function StepListView({
   const times = shown
     .map(({ firstStep }) => ({ index: firstStep, label: formatStepTime(timeline, firstStep) }))
     .filter(({ label }) => label !== "")
-    .filter(({ label }, i, labelled) => label !== labelled[i - 1]?.label);
+    .filter(({ label }, i, labeled) => label !== labeled[i - 1]?.label);
   const [before, after] = [rows[start - 1], rows[start + maxRows]];
   return (
     <div class="timeline" tabIndex={0} role="region" aria-label="Steps">
@@ -271,7 +271,7 @@ function LaneHeaders({ timeline, geometry, selected }: LaneHeadersProps) {
       {timeline.members.map(({ name }, i) => {
         const { role, term, up } = states.get(name) ?? {};
         const star = role === "leader" && up !== false ? "★ " : "";
-        const left = computeLaneCentreX(geometry, i) - geometry.lane / 2;
+        const left = computeLaneCenterX(geometry, i) - geometry.lane / 2;
         return (
           <div key={name} style={{ left: `${left}px`, width: `${geometry.lane}px` }}>
             <b>{escapeInvisibleCharacters(name)}</b>

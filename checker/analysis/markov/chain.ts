@@ -180,31 +180,31 @@ export function createCanonicalStateTable({
   const signatureOf = memoizeByObject(
     (member: Member) => canonical?.signature(processIndexOf(member), member) ?? "",
   );
-  const relabellings = new Map<string, MemberRelabelling>();
-  const findRelabelling = (clusterMembers: readonly Member[]): MemberRelabelling => {
+  const relabelings = new Map<string, MemberRelabeling>();
+  const findRelabeling = (clusterMembers: readonly Member[]): MemberRelabeling => {
     const signatures = clusterMembers.map(signatureOf);
     const key = signatures.join("|");
-    const cached = relabellings.get(key);
+    const cached = relabelings.get(key);
     if (cached !== undefined) return cached;
-    const relabelling = canonical?.relabelling(signatures) ?? null;
-    const boundHit = relabelling?.boundHit ?? null;
+    const relabeling = canonical?.relabeling(signatures) ?? null;
+    const boundHit = relabeling?.boundHit ?? null;
     if (boundHit !== null) boundHits.add(boundHit);
     const apply = (member: Member): Member =>
-      relabelling === null ? member : relabelling.apply(processIndexOf(member), member);
+      relabeling === null ? member : relabeling.apply(processIndexOf(member), member);
     const memoized = { apply: memoizeByObject(apply), boundHit };
-    relabellings.set(key, memoized);
+    relabelings.set(key, memoized);
     return memoized;
   };
   return {
     idOfState: (clusterMembers) =>
-      states.idOf(clusterMembers.map(findRelabelling(clusterMembers).apply).map(idOf)),
+      states.idOf(clusterMembers.map(findRelabeling(clusterMembers).apply).map(idOf)),
     membersOf: (state) => states.valueOf(state).map((id) => members.valueOf(id)),
-    boundHitOf: (clusterMembers) => findRelabelling(clusterMembers).boundHit,
+    boundHitOf: (clusterMembers) => findRelabeling(clusterMembers).boundHit,
     boundHits: () => [...boundHits].sort(),
   };
 }
 
-interface MemberRelabelling {
+interface MemberRelabeling {
   readonly apply: (member: Member) => Member;
   readonly boundHit: string | null;
 }

@@ -102,7 +102,7 @@ export const secondsToTicks = (seconds: number, tickMs: number): number =>
  * ticks, by stretching its cumulative distribution linearly. Recovery time is a sum of timeouts,
  * which are all proportional to the election timeout, so the error shrinks as `from` grows.
  */
-export function scaleDistributionToTimeout(
+export function extrapolateToElectionTimeout(
   original: LastElectionDistribution,
   from: number,
   to: number,

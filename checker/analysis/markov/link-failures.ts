@@ -220,7 +220,7 @@ function findStatesThatMayStabilize(graph: TickRoundGraph["graph"]): Uint8Array 
 /** Returns the members that have two-way links to a majority, counting themselves. */
 export const findQuorumConnectedMembers = (members: readonly Member[]): readonly number[] =>
   members.flatMap((_, processIndex) =>
-    listTwoWayNeighbours(members, processIndex).length >= quorumSize(members.length)
+    listTwoWayNeighbors(members, processIndex).length >= quorumSize(members.length)
       ? [processIndex]
       : [],
   );
@@ -295,7 +295,7 @@ function findLeaderGroup(members: readonly Member[]): LeaderGroup | null {
   const quorum = quorumSize(members.length);
   for (const [leader, { up, node }] of members.entries()) {
     if (!up || node.role !== "leader") continue;
-    const group = listTwoWayNeighbours(members, leader);
+    const group = listTwoWayNeighbors(members, leader);
     const followers = group.filter((processIndex) => processIndex !== leader);
     const isFollowed = followers.every((processIndex) => {
       const peer = members[processIndex]?.node;
@@ -312,10 +312,7 @@ function findLeaderGroup(members: readonly Member[]): LeaderGroup | null {
 }
 
 /** Returns a member and the members to which it has a two-way link. */
-const listTwoWayNeighbours = (
-  members: readonly Member[],
-  processIndex: number,
-): readonly number[] =>
+const listTwoWayNeighbors = (members: readonly Member[], processIndex: number): readonly number[] =>
   [...members.keys()].filter(
     (peer) =>
       peer === processIndex ||

@@ -423,7 +423,7 @@ function deliverMessages(message: usize, end: usize, source: i32, label: i32, vi
  * Returns the ID of the relabeling that maps a state to its canonical form, or 0 if the state is
  * already canonical.
  */
-function findRelabelling(state: usize): i32 {
+function findRelabeling(state: usize): i32 {
   let signatures = 0;
   for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
     const signature = load<i32>(
@@ -432,27 +432,27 @@ function findRelabelling(state: usize): i32 {
     );
     signatures = queryCached(layout.appendSignatureHostQueryCode, signatures, signature);
   }
-  return queryCached(layout.findRelabellingHostQueryCode, signatures, 0);
+  return queryCached(layout.findRelabelingHostQueryCode, signatures, 0);
 }
 
 /** Applies a relabeling and returns the address of the result. */
-function applyRelabelling(state: usize, relabelling: i32): usize {
+function applyRelabeling(state: usize, relabeling: i32): usize {
   const record: usize =
-    layout.relabellingRecordsAddress + relabelling * layout.relabellingRecordBytes;
+    layout.relabelingRecordsAddress + relabeling * layout.relabelingRecordBytes;
   const bound = load<i32>(record);
   if (bound != 0) countBoundHit(bound - 1);
   for (let processIndex = 0; processIndex < processCount; processIndex += 1) {
     const localState = queryCached(
       layout.relabelLocalStateHostQueryCode,
       loadId(state, processIndex),
-      relabelling,
+      relabeling,
     );
     storeId(layout.canonicalStateAddress, loadId(record + 4, processIndex), localState);
   }
   const shared = queryCached(
     layout.relabelSharedStateHostQueryCode,
     loadId(state, processCount),
-    relabelling,
+    relabeling,
   );
   storeId(layout.canonicalStateAddress, processCount, shared);
   return layout.canonicalStateAddress;
@@ -479,13 +479,13 @@ export function countHashTableBytes(): f64 {
  * inserted into the visited set. `source` is -1 for an initial state.
  */
 export function emitSuccessor(state: usize, source: i32, label: i32, violated: i32): void {
-  let relabelling = hasCanonical ? findRelabelling(state) : 0;
-  if (relabelling == 0) return addToBatch(state, source, label, violated);
-  while (relabelling != 0) {
-    addToBatch(applyRelabelling(state, relabelling), source, label, violated);
+  let relabeling = hasCanonical ? findRelabeling(state) : 0;
+  if (relabeling == 0) return addToBatch(state, source, label, violated);
+  while (relabeling != 0) {
+    addToBatch(applyRelabeling(state, relabeling), source, label, violated);
     const record: usize =
-      layout.relabellingRecordsAddress + relabelling * layout.relabellingRecordBytes;
-    relabelling = load<i32>(record, layout.relabellingAlternativeOffset);
+      layout.relabelingRecordsAddress + relabeling * layout.relabelingRecordBytes;
+    relabeling = load<i32>(record, layout.relabelingAlternativeOffset);
   }
 }
 

@@ -23,10 +23,10 @@ export const maxBoundHitCounters = 512;
  * A relabeling record holds a bound (0 if it hits none, otherwise the bound's index plus 1), a
  * process permutation, and the ID of the alternative relabeling (0 for none).
  */
-export const relabellingRecordsAddress = 0x1b00_0000;
-export const relabellingRecordBytes = 128;
-export const relabellingAlternativeOffset = 124;
-export const maxRelabellingRecords = 0x8_0000;
+export const relabelingRecordsAddress = 0x1b00_0000;
+export const relabelingRecordBytes = 128;
+export const relabelingAlternativeOffset = 124;
+export const maxRelabelingRecords = 0x8_0000;
 
 /** The host writes the packed states to expand here. The kernel records the out-degree of each. */
 export const statesToExpandAddress = 0x0090_0000;
@@ -134,7 +134,7 @@ export const listTransitionsHostQueryCode = 1;
 export const applyGuardHostQueryCode = 2;
 export const receiveMessageHostQueryCode = 3;
 export const appendSignatureHostQueryCode = 4;
-export const findRelabellingHostQueryCode = 5;
+export const findRelabelingHostQueryCode = 5;
 export const relabelLocalStateHostQueryCode = 6;
 export const relabelSharedStateHostQueryCode = 7;
 export const appendObservationHostQueryCode = 8;

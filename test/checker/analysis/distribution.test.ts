@@ -11,7 +11,7 @@ import {
   computeTailProbability,
   probabilityTolerance,
   computeRelativeDifferenceOfMeans,
-  scaleDistributionToTimeout,
+  extrapolateToElectionTimeout,
   secondsToTicks,
   toSparseRecoveryDistribution,
 } from "../../../checker/analysis/markov/distribution.ts";
@@ -115,9 +115,9 @@ test("returns null for statistics that truncated or never-stable executions coul
   }
 });
 
-test("scaleDistributionToTimeout interpolates between ticks and preserves the probability of zero ticks", () => {
+test("extrapolateToElectionTimeout interpolates between ticks and preserves the probability of zero ticks", () => {
   const original = buildDistribution([0.2, 0.16, 0.64], { campaigns: 3 });
-  assertApproximatelyEqual(scaleDistributionToTimeout(original, 3, 6), {
+  assertApproximatelyEqual(extrapolateToElectionTimeout(original, 3, 6), {
     ...original,
     distribution: [0.2, 0.04, 0.08, 0.2, 0.32, 0.16, 0],
   });

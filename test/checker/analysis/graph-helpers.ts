@@ -8,10 +8,10 @@ import fc from "fast-check";
 import type { Lasso, GraphPath } from "../../../checker/analysis/paths.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 
-export type LabelledEdge = readonly [source: number, target: number, labels: number];
+export type LabeledEdge = readonly [source: number, target: number, labels: number];
 
 /** Builds a graph from an edge list. Edges with the same source keep their order. */
-export function buildGraphFromEdges(states: number, edges: readonly LabelledEdge[]): StateGraph {
+export function buildGraphFromEdges(states: number, edges: readonly LabeledEdge[]): StateGraph {
   const sorted = edges.toSorted(([a], [b]) => a - b);
   const starts = new Int32Array(states + 1);
   for (let state = 1; state <= states; state += 1) {
@@ -26,9 +26,9 @@ export function buildGraphFromEdges(states: number, edges: readonly LabelledEdge
 }
 
 /** Lists the edges of a graph in the order of their indexes. */
-export function listGraphEdges(graph: StateGraph): readonly LabelledEdge[] {
+export function listGraphEdges(graph: StateGraph): readonly LabeledEdge[] {
   const { states, starts, targets, edgeLabels } = graph;
-  const edges: LabelledEdge[] = [];
+  const edges: LabeledEdge[] = [];
   for (let source = 0; source < states; source += 1) {
     for (let edge = starts[source]!; edge < starts[source + 1]!; edge += 1) {
       edges.push([source, targets[edge]!, edgeLabels[edge]!]);
@@ -48,7 +48,7 @@ export function arbitraryStateGraph(
 ): fc.Arbitrary<StateGraph> {
   const labels = fc.tuple(...labelBits.map((bit) => fc.constantFrom(0, 0, bit))).map(sum);
   // Every state except the first has a parent with a lower number.
-  const spanningTree = (states: number): fc.Arbitrary<readonly LabelledEdge[]> =>
+  const spanningTree = (states: number): fc.Arbitrary<readonly LabeledEdge[]> =>
     fc.tuple(...range(states - 1).map((i) => fc.tuple(fc.nat(i), fc.constant(i + 1), labels)));
   return fc
     .integer({ min: 1, max: maxStates })
@@ -62,7 +62,7 @@ export function arbitraryStateGraph(
     .map(([treeEdges, extraEdges]) => renumberBreadthFirst([...treeEdges, ...extraEdges]));
 }
 
-function renumberBreadthFirst(edges: readonly LabelledEdge[]): StateGraph {
+function renumberBreadthFirst(edges: readonly LabeledEdge[]): StateGraph {
   const order = [0];
   for (const from of order) {
     for (const [source, target] of edges) {
@@ -92,8 +92,8 @@ export const arbitraryStateFlags = (states: number): fc.Arbitrary<Uint8Array> =>
  */
 export function computeTransitiveClosure(
   states: number,
-  edges: readonly LabelledEdge[],
-  isIncluded: (edge: LabelledEdge) => boolean = () => true,
+  edges: readonly LabeledEdge[],
+  isIncluded: (edge: LabeledEdge) => boolean = () => true,
 ): (from: number, to: number) => boolean {
   const all = range(states);
   const reaches = all.map((from) => all.map((to) => from === to));

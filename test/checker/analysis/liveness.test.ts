@@ -17,7 +17,7 @@ import {
 import { isGraphFullyExplored } from "../../../checker/analysis/paths.ts";
 import type { AlwaysEventuallyResult } from "../../../checker/analysis/liveness.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
-import { edgeLabelBits } from "../../../model/cluster/edge-labels.ts";
+import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import {
   assertValidLasso,
   assertValidPath,
@@ -33,7 +33,7 @@ import {
 import { isSlowSuite } from "../../support/suite.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
-const { campaign, stepDown, election, fault, time } = edgeLabelBits;
+const { campaign, stepDown, election, fault, time } = edgeLabelFlags;
 
 const livenessOptions = { time, faults: fault };
 

@@ -24,7 +24,7 @@ import { findWorstCasePath } from "../../../checker/analysis/worst-case.ts";
 import { livenessPropertyNames, worstCaseMetrics } from "../../../checker/properties/properties.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { createInitialEnvironment } from "../../../model/cluster/environment.ts";
-import { edgeLabelBits, encodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
+import { edgeLabelFlags, encodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
 import { asNodeId } from "../../../model/raft/ids.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
@@ -36,9 +36,9 @@ import {
 } from "../../support/builders.ts";
 import type { MemberFixtureOverrides } from "../../support/builders.ts";
 import { buildGraphFromEdges } from "./graph-helpers.ts";
-import type { LabelledEdge } from "./graph-helpers.ts";
+import type { LabeledEdge } from "./graph-helpers.ts";
 
-const { campaign, stepDown, election, fault, time } = edgeLabelBits;
+const { campaign, stepDown, election, fault, time } = edgeLabelFlags;
 
 const withLeader: MemberFixtureOverrides[] = [buildLeader(), {}, {}];
 const leaderless: MemberFixtureOverrides[] = [{}, {}, {}];
@@ -46,7 +46,7 @@ const leaderless: MemberFixtureOverrides[] = [{}, {}, {}];
 /** Builds a search result with the given states and edges. */
 function buildSearch(
   states: MemberFixtureOverrides[][],
-  edges: LabelledEdge[],
+  edges: LabeledEdge[],
   fields: Partial<ClusterSearchResult> = {},
 ) {
   const members = states.map(buildMembers);
@@ -198,7 +198,7 @@ test("a step-down is a disruption only if a stale member caused it", () => {
 });
 
 test("canStabilizeWithoutElection is true only if a stable state is reachable without an election", () => {
-  const canKeep = (edges: LabelledEdge[], haveFaultsEnded = true) =>
+  const canKeep = (edges: LabeledEdge[], haveFaultsEnded = true) =>
     canStabilizeWithoutElection(
       buildSearch([withLeader, leaderless, withLeader], [[0, 1, 0], ...edges]),
       () => haveFaultsEnded,
@@ -229,13 +229,13 @@ test("each pass over a small graph polls for cancellation once", () => {
 });
 
 test("a lasso minimizes the total length of stem and cycle, and ties go to the shorter stem", () => {
-  const ring: LabelledEdge[] = [
+  const ring: LabeledEdge[] = [
     [0, 1, time],
     [1, 2, 0],
     [2, 3, 0],
     [3, 0, 0],
   ];
-  const findCycle = (...extraEdges: LabelledEdge[]) => {
+  const findCycle = (...extraEdges: LabeledEdge[]) => {
     const graph = buildGraphFromEdges(4, [...ring, ...extraEdges]);
     return findShortLasso(graph, findSccs(graph).componentOf, {
       excludedLabels: fault,
@@ -244,7 +244,7 @@ test("a lasso minimizes the total length of stem and cycle, and ties go to the s
   };
   assert.deepEqual(findCycle([2, 2, time]), [2, 2]);
   assert.deepEqual(findCycle([1, 2, time], [2, 1, 0]), [1, 2, 1]);
-  const edgesWithoutEffect: LabelledEdge[] = [
+  const edgesWithoutEffect: LabeledEdge[] = [
     [3, 3, time],
     [2, 1, time],
     [1, 1, fault],

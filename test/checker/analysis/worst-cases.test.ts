@@ -11,7 +11,7 @@ import fc from "fast-check";
 import { findSccs } from "../../../checker/analysis/scc.ts";
 import type { SccDecomposition, SubgraphFilter } from "../../../checker/analysis/scc.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
-import { edgeLabelBits } from "../../../model/cluster/edge-labels.ts";
+import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import {
   assertValidLasso,
   assertValidPath,
@@ -40,7 +40,7 @@ import type { WorstCasePath, WorstCaseOptions } from "../../../checker/analysis/
 import { isSlowSuite } from "../../support/suite.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
-const { campaign, election, fault, time } = edgeLabelBits;
+const { campaign, election, fault, time } = edgeLabelFlags;
 
 test("findSccs numbers components in reverse topological order", () => {
   const graph = buildGraphFromEdges(5, [

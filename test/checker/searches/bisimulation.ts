@@ -6,7 +6,7 @@
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
-import { edgeLabelBits, decodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
+import { edgeLabelFlags, decodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 
 type ClusterResult = SearchResult<Member, ClusterEnvironment>;
@@ -30,13 +30,13 @@ function listObservedEdges({
   const { states, starts, targets, edgeLabels } = graph;
   const observe = (source: number, labels: number): number => {
     const isStepDown =
-      (labels & edgeLabelBits.stepDown) !== 0 && decodeStepDownSender(labels) !== 0;
+      (labels & edgeLabelFlags.stepDown) !== 0 && decodeStepDownSender(labels) !== 0;
     const isDisruption =
       isStepDown && isDisruptiveServer(stateAt(source).localStates, decodeStepDownSender(labels));
     // The fault bit is hidden, because the abstraction merges stable states with different loss
     // budgets.
     return (
-      (labels & (disruptionBit - 1) & ~edgeLabelBits.fault) | (isDisruption ? disruptionBit : 0)
+      (labels & (disruptionBit - 1) & ~edgeLabelFlags.fault) | (isDisruption ? disruptionBit : 0)
     );
   };
   return Array.from({ length: states }, (_, source) =>

@@ -41,7 +41,7 @@ function hitsBound(system: ClusterTransitionSystem, state: State): boolean {
   const signatures = state.localStates.map((localState, processIndex) =>
     canonical.signature(processIndex, localState),
   );
-  return (canonical.relabelling(signatures)?.boundHit ?? null) !== null;
+  return (canonical.relabeling(signatures)?.boundHit ?? null) !== null;
 }
 
 /**

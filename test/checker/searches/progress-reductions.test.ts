@@ -23,7 +23,7 @@ import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
-import { edgeLabelBits } from "../../../model/cluster/edge-labels.ts";
+import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
 import { findProgressProperty, safetyProperties } from "../../../checker/properties/properties.ts";
@@ -109,7 +109,7 @@ test("the stable-leader reduction detects many of the stable states, and no othe
     const hasLeader = flagStates((_processIndex, { up, node }) => up && node.role === "leader");
     // A detected state must stay stable under the remaining losses, so fault edges are included.
     const stable = findStableStates(graph, hasLeader, {
-      destabilizing: edgeLabelBits.campaign | edgeLabelBits.stepDown,
+      destabilizing: edgeLabelFlags.campaign | edgeLabelFlags.stepDown,
       faults: 0,
     });
     let detectedCount = 0;
@@ -146,7 +146,7 @@ slowTest(
         },
       );
       assert.ok(graph !== null);
-      const destabilizing = edgeLabelBits.campaign | edgeLabelBits.stepDown;
+      const destabilizing = edgeLabelFlags.campaign | edgeLabelFlags.stepDown;
       const flags = flagStatesWithEdge(graph, 0, (labels) => (labels & destabilizing) !== 0);
       propagateFlagsToPredecessors(graph, findSccsCached(graph, 0), 0, flags);
       const isDetected = createStabilityDetector(setup);

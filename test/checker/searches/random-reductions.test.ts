@@ -200,15 +200,13 @@ function withoutLeadField(cluster: ClusterTransitionSystem): ClusterTransitionSy
     ...cluster,
     canonical: {
       ...canonical,
-      relabelling: (signatures) => {
-        const relabelling = canonical.relabelling(signatures);
+      relabeling: (signatures) => {
+        const relabeling = canonical.relabeling(signatures);
         const apply = (processIndex: number, localState: State["localStates"][number]) =>
-          clearLead(
-            relabelling === null ? localState : relabelling.apply(processIndex, localState),
-          );
+          clearLead(relabeling === null ? localState : relabeling.apply(processIndex, localState));
         return {
-          key: `${relabelling?.key ?? ""} without lead`,
-          boundHit: relabelling?.boundHit ?? null,
+          key: `${relabeling?.key ?? ""} without lead`,
+          boundHit: relabeling?.boundHit ?? null,
           apply,
         };
       },

@@ -12,7 +12,7 @@ import fc from "fast-check";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
 import {
   canonicalizeState,
-  applyRelabelling,
+  applyRelabeling,
   globalStateKey,
 } from "../../../checker/explore/successors.ts";
 import { runNaiveSearch } from "./naive-search.ts";
@@ -20,7 +20,7 @@ import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import {
   listProcessPermutations,
-  createPermutationRelabelling,
+  createPermutationRelabeling,
   createSymmetricSystem,
   arbitrarySymmetricSystemTables,
 } from "./toys/symmetric-system.ts";
@@ -50,7 +50,7 @@ async function forRandomTables(
 /** Returns a key that is the same for all permutations of a state. */
 function computeOrbitKey(system: SymmetricTransitionSystem, state: State): string {
   const keys = listProcessPermutations(system.processCount).map((permutation) =>
-    globalStateKey(system, applyRelabelling(state, createPermutationRelabelling(permutation))),
+    globalStateKey(system, applyRelabeling(state, createPermutationRelabeling(permutation))),
   );
   return keys.sort()[0] ?? "";
 }
@@ -163,7 +163,7 @@ const withoutPeerField = (system: SymmetricTransitionSystem): SymmetricTransitio
   ...system,
   canonical: {
     signature: () => "",
-    relabelling: () => ({
+    relabeling: () => ({
       key: "without peer",
       apply: (_processIndex, localState) => ({ ...localState, peer: -1 }),
       boundHit: null,

@@ -17,7 +17,7 @@ import { adaptUserProperty } from "../../../checker/properties/user-property.ts"
 import {
   canonicalizeState,
   computeSuccessors,
-  applyRelabelling,
+  applyRelabeling,
   globalStateKey,
 } from "../../../checker/explore/successors.ts";
 import {
@@ -82,7 +82,7 @@ test("permuting members commutes with every step in random setups", async (conte
     for (const choice of choices) {
       const permutation = symmetries[choice % symmetries.length];
       if (permutation === undefined) return;
-      const permute = (after: State): State => applyRelabelling(after, permutation);
+      const permute = (after: State): State => applyRelabeling(after, permutation);
       const [actual, expected] = [
         describeSteps(cluster, permute(state)),
         describeSteps(cluster, state, permute),

@@ -56,11 +56,11 @@ function createCanonicalize(
   })!;
   return (...fields: MemberFixtureOverrides[]) => {
     const before = buildMembers(fields);
-    const relabelling = canonicalizer.relabelling(
+    const relabeling = canonicalizer.relabeling(
       before.map((member, i) => canonicalizer.signature(i, member)),
     );
-    const members = before.map((member, i) => relabelling?.apply(i, member) ?? member);
-    return { relabelling, members, nodes: members.map(({ node }) => node) };
+    const members = before.map((member, i) => relabeling?.apply(i, member) ?? member);
+    return { relabeling, members, nodes: members.map(({ node }) => node) };
   };
 }
 
@@ -103,8 +103,8 @@ test("states that differ only in their numbering have the same canonical form", 
   });
   const canonicalize = createCanonicalize();
   assert.deepEqual(canonicalize(build(9, 40)).members, buildMembers([build(2, far + 1)]));
-  assert.equal(canonicalize(build(2, far + 1)).relabelling, null);
-  assert.equal(canonicalize(build(2, far)).relabelling?.boundHit, "farGap");
+  assert.equal(canonicalize(build(2, far + 1)).relabeling, null);
+  assert.equal(canonicalize(build(2, far)).relabeling?.boundHit, "farGap");
 });
 
 test("re-sorts an inbox after renumbering only if the network is unordered", () => {
@@ -124,8 +124,8 @@ test("rounds the minimum index of a pending read up to the next index that occur
     floors: [0, 2, 3],
     stale: { processIndex: 1, index: 1, floor: 2 },
   };
-  const { relabelling } = createCanonicalize({}, { hasClients: true })({}, {}, {});
-  assert.deepEqual(relabelling!.applyShared!({ ...environment, clients: clients as never }), {
+  const { relabeling } = createCanonicalize({}, { hasClients: true })({}, {}, {});
+  assert.deepEqual(relabeling!.applyShared!({ ...environment, clients: clients as never }), {
     ...environment,
     clients: {
       committed: far + 1,
@@ -153,16 +153,16 @@ test("a progress search ignores a permanently crashed member, unless it has neve
 
 test("a progress search keeps one state per stable leader", () => {
   const canonicalize = createCanonicalize(progress);
-  const { members, relabelling } = canonicalize(
+  const { members, relabeling } = canonicalize(
     leader,
     { electionElapsed: 1 },
     { inbox: [buildInFlightMessage("MsgApp", { from: 1 })] },
   );
   assert.deepEqual(members, canonicalize(leader, {}, {}).members);
-  assert.deepEqual(relabelling!.applyShared!({ ...environment, inFlight: 1 }), environment);
+  assert.deepEqual(relabeling!.applyShared!({ ...environment, inFlight: 1 }), environment);
   assert.notEqual(
-    relabelling!.key,
-    canonicalize({ lead: 2 }, { ...leader, lead: 2 }, { lead: 2 }).relabelling!.key,
+    relabeling!.key,
+    canonicalize({ lead: 2 }, { ...leader, lead: 2 }, { lead: 2 }).relabeling!.key,
   );
 });
 
@@ -197,7 +197,7 @@ test("safety and progress searches merge the terms of entries once no member can
 
 test("symmetry sorts the members together with their clocks", () => {
   const members = [7, 5, 6].map((term) => ({ term, lead: 0 }));
-  const { relabelling, nodes } = createCanonicalize(
+  const { relabeling, nodes } = createCanonicalize(
     { symmetry: true },
     { normalizesTerms: false },
   )(...members);
@@ -206,13 +206,13 @@ test("symmetry sorts the members together with their clocks", () => {
     { id: 1, term: 5 },
     { id: 2, term: 6 },
   ]);
-  assertFieldsEqual(relabelling, {
+  assertFieldsEqual(relabeling, {
     processIndexes: [2, 0, 1],
     boundHit: null,
     alternative: undefined,
   });
   assert.deepEqual(
-    relabelling!.applyShared!({ ...environment, clocks: [1, 0, 0] }).clocks,
+    relabeling!.applyShared!({ ...environment, clocks: [1, 0, 0] }).clocks,
     [0, 0, 1],
   );
 });
@@ -220,30 +220,29 @@ test("symmetry sorts the members together with their clocks", () => {
 test("symmetry breaks ties by commit index only in a safety search or if there are client reads", () => {
   const members = [4, 3, 5].map((commit) => ({ commit, lead: 0 }));
   assert.equal(
-    createCanonicalize({ symmetry: true })(...members).relabelling!.processIndexes,
+    createCanonicalize({ symmetry: true })(...members).relabeling!.processIndexes,
     undefined,
   );
   assert.deepEqual(
-    createCanonicalize({ symmetry: true }, { hasClients: true })(...members).relabelling!
+    createCanonicalize({ symmetry: true }, { hasClients: true })(...members).relabeling!
       .processIndexes,
     [1, 0, 2],
   );
-  assert.deepEqual(createCanonicalize(safety)(...members).relabelling!.processIndexes, [1, 0, 2]);
+  assert.deepEqual(createCanonicalize(safety)(...members).relabeling!.processIndexes, [1, 0, 2]);
 });
 
 test("a safety search clears the timers of a stable cluster, and also its clocks if links are FIFO", () => {
-  const { nodes, relabelling } = createCanonicalize(safety)(leader, { electionElapsed: 1 }, {});
+  const { nodes, relabeling } = createCanonicalize(safety)(leader, { electionElapsed: 1 }, {});
   assertFieldsEqual(
     nodes,
     [3, 1, 2].map((id) => ({ id, term: 2, electionElapsed: 0, timeout: 10 })),
   );
-  assert.equal(relabelling!.boundHit, null);
+  assert.equal(relabeling!.boundHit, null);
   const skewed = { ...environment, clocks: [1, 0, 0] };
-  assert.deepEqual(relabelling!.applyShared!(skewed), environment);
+  assert.deepEqual(relabeling!.applyShared!(skewed), environment);
   assert.deepEqual(
-    createCanonicalize({ ...safety, order: "any" })(leader, {}, {}).relabelling!.applyShared!(
-      skewed,
-    ).clocks,
+    createCanonicalize({ ...safety, order: "any" })(leader, {}, {}).relabeling!.applyShared!(skewed)
+      .clocks,
     [0, 0, 1],
   );
   const sorted = createCanonicalize(safety, { normalizesTerms: false })(
@@ -287,24 +286,24 @@ test("caches relabelings, and gives different relabelings different keys", () =>
   ];
   const canonicalize = createCanonicalize(safety, withPreVote);
   assert.equal(
-    new Set(states.map((state) => canonicalize(...state).relabelling!.key)).size,
+    new Set(states.map((state) => canonicalize(...state).relabeling!.key)).size,
     states.length,
   );
   for (const cached of [canonicalize, createCanonicalize(progress)])
-    assert.equal(cached({}, {}, stale).relabelling, cached({}, {}, stale).relabelling);
+    assert.equal(cached({}, {}, stale).relabeling, cached({}, {}, stale).relabeling);
 });
 
 test("when a far gap shrinks, a safety search explores both possible lengths and other searches report the farGap bound", () => {
   const member = { lead: 0, commit: far, log: { base: { term: 4, last: far }, runs: [] } };
-  const { relabelling, nodes } = createCanonicalize(safety)(member, member, member);
-  assertFieldsEqual(relabelling, { boundHit: null, alternative: { boundHit: null } });
+  const { relabeling, nodes } = createCanonicalize(safety)(member, member, member);
+  assertFieldsEqual(relabeling, { boundHit: null, alternative: { boundHit: null } });
   assert.equal(nodes[0]!.commit, far + 1);
-  assert.equal(relabelling!.alternative!.apply(0, buildMember(member)).node.commit, 2);
-  assertFieldsEqual(createCanonicalize({ symmetry: true })(member, member, member).relabelling, {
+  assert.equal(relabeling!.alternative!.apply(0, buildMember(member)).node.commit, 2);
+  assertFieldsEqual(createCanonicalize({ symmetry: true })(member, member, member).relabeling, {
     boundHit: "farGap",
     alternative: undefined,
   });
-  assert.equal(createCanonicalize(safety)({}, {}, {}).relabelling!.alternative, undefined);
+  assert.equal(createCanonicalize(safety)({}, {}, {}).relabeling!.alternative, undefined);
 });
 
 test("reports the farGap bound even when other reductions also apply", () => {
@@ -312,14 +311,14 @@ test("reports the farGap bound even when other reductions also apply", () => {
   const short = { commit: last, log: { base: { term: 4, last }, runs: [] } };
   const long = { ...short, log: { ...short.log, runs: [{ term: 5, last: last + 1 }] } };
   const canonicalize = createCanonicalize(safety, withPreVote);
-  assert.equal(canonicalize(long, long, { ...stale, ...short }).relabelling!.boundHit, "farGap");
+  assert.equal(canonicalize(long, long, { ...stale, ...short }).relabeling!.boundHit, "farGap");
   assert.equal(
-    canonicalize({ ...leader, ...long, progress: [] }, long, long).relabelling!.boundHit,
+    canonicalize({ ...leader, ...long, progress: [] }, long, long).relabeling!.boundHit,
     "farGap",
   );
 });
 
 test("symmetry sorts members by their timers unless the cluster is stable", () => {
   const members = [2, 1, 3].map((electionElapsed) => ({ electionElapsed, lead: 0 }));
-  assert.deepEqual(createCanonicalize(safety)(...members).relabelling!.processIndexes, [1, 0, 2]);
+  assert.deepEqual(createCanonicalize(safety)(...members).relabeling!.processIndexes, [1, 0, 2]);
 });

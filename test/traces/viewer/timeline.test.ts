@@ -9,7 +9,7 @@ import { buildTraceTimeline } from "../../../traces/timeline/build.ts";
 import { buildSequenceDiagramLanes } from "../../../traces/viewer/sequence-diagram.tsx";
 import { escapeInvisibleCharacters } from "../../../traces/viewer/page-data.ts";
 import { findStepsContainingText } from "../../../traces/viewer/execution-viewer.tsx";
-import { followerBandOpacityPercent, termColours } from "../../../traces/viewer/icons.tsx";
+import { followerBandOpacityPercent, termColors } from "../../../traces/viewer/icons.tsx";
 import { buildStepListRows } from "../../../traces/viewer/step-list.tsx";
 import { findCounterexample, repeatTraceSteps } from "./traces.ts";
 
@@ -133,21 +133,21 @@ test("findStepsContainingText searches log lines case-insensitively", async () =
 });
 
 test("the colors of neighboring terms are distinguishable with each color vision deficiency", () => {
-  const colourAt = (index: number): string => termColours[index % termColours.length] ?? "#000000";
+  const colorAt = (index: number): string => termColors[index % termColors.length] ?? "#000000";
   for (const background of ["#ffffff", "#14171c"]) {
-    for (const [i, colour] of termColours.entries()) {
+    for (const [i, color] of termColors.entries()) {
       for (const offset of [1, 2]) {
         assert.ok(
-          minPerceivedDistance(colour, colourAt(i + offset)) > 15,
-          `${colour} ${colourAt(i + offset)}`,
+          minPerceivedDistance(color, colorAt(i + offset)) > 15,
+          `${color} ${colorAt(i + offset)}`,
         );
         const band = (fill: string): string =>
           culori.formatHex(
             culori.interpolate([background, fill])(followerBandOpacityPercent / 100),
           );
         assert.ok(
-          minPerceivedDistance(band(colour), band(colourAt(i + offset))) > 7,
-          `${colour} on ${background}`,
+          minPerceivedDistance(band(color), band(colorAt(i + offset))) > 7,
+          `${color} on ${background}`,
         );
       }
     }

@@ -1,6 +1,9 @@
 /** Small transition systems whose state and transition counts have closed forms. */
 
-import type { ProcessTransition, TransitionSystem } from "../../../../checker/explore/system.ts";
+import type {
+  ProcessLocalTransition,
+  TransitionSystem,
+} from "../../../../checker/explore/system.ts";
 
 type ToySystem<LocalState> = TransitionSystem<{
   localState: LocalState;
@@ -11,7 +14,7 @@ type ToySystem<LocalState> = TransitionSystem<{
   observation: LocalState;
   sharedObservation: number;
 }>;
-type ToyTransition<LocalState> = ProcessTransition<LocalState, string, null, number>;
+type ToyTransition<LocalState> = ProcessLocalTransition<LocalState, string, null, number>;
 
 const buildTransition = <LocalState>(
   kind: string,
@@ -191,7 +194,7 @@ export const createLockstepClocksSystem = (processCount: number): ToySystem<numb
       },
       canonical: {
         signature: (_processIndex, ticks) => String(ticks),
-        relabelling: (signatures) => {
+        relabeling: (signatures) => {
           const slowest = Math.min(...signatures.map(Number));
           if (slowest === 0) return null;
           return {

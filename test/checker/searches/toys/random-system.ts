@@ -8,7 +8,7 @@
 import fc from "fast-check";
 
 import type {
-  ProcessTransition,
+  ProcessLocalTransition,
   EnabledTransitions,
   MessageReceiveResult,
   TransitionSystem,
@@ -182,7 +182,7 @@ function listTransitions(
   const { processCount, locationCount, phaseCount } = tables;
   const enabled = rowAt(tables.enabledRows, processIndex * locationCount + localState.location);
   const transitions = enabled.transitions.map(
-    (row, index): ProcessTransition<LocalState, string, Message, number> => ({
+    (row, index): ProcessLocalTransition<LocalState, string, Message, number> => ({
       action: `transition ${index}`,
       kind: rowAt(["a", "b", "c"], row.kind),
       localState: {
@@ -236,7 +236,7 @@ function createCanonicalizer({
   const anchored = anchor % processCount;
   return {
     signature: (processIndex, { phase }) => (processIndex === anchored ? String(phase) : ""),
-    relabelling: (signatures) => {
+    relabeling: (signatures) => {
       const shift = Number(signatures[anchored]);
       if (shift === 0) return null;
       return {
@@ -257,8 +257,8 @@ export const withAmbiguousCanonicalForm = (
 ): RandomTransitionSystem => {
   const { canonical } = system;
   if (canonical === null) return system;
-  const relabelling: typeof canonical.relabelling = (signatures) => {
-    const primary = canonical.relabelling(signatures);
+  const relabeling: typeof canonical.relabeling = (signatures) => {
+    const primary = canonical.relabeling(signatures);
     if (primary === null) return null;
     const apply: typeof primary.apply = (processIndex, localState) =>
       processIndex === 0
@@ -269,7 +269,7 @@ export const withAmbiguousCanonicalForm = (
       alternative: { key: `${primary.key} at location 0`, apply, boundHit: null },
     };
   };
-  return { ...system, canonical: { ...canonical, relabelling } };
+  return { ...system, canonical: { ...canonical, relabeling } };
 };
 
 /**

@@ -7,7 +7,7 @@
 
 import type {
   AddressedMessage,
-  ProcessTransition,
+  ProcessLocalTransition,
   TransitionSystem,
 } from "../../../../checker/explore/system.ts";
 
@@ -210,7 +210,7 @@ function listTransitions(
   self: number,
   localState: LocalState,
   bounds: ElectionBenchmarkBounds,
-): ProcessTransition<LocalState, Action, Message, SharedEffect>[] {
+): ProcessLocalTransition<LocalState, Action, Message, SharedEffect>[] {
   const transition =
     (kind: Action["kind"], sharedEffect: SharedEffect, inbox: LocalState["inbox"]) =>
     (outcome: Outcome) => ({

@@ -11,7 +11,7 @@ import type {
   StateCanonicalizer,
   EnabledTransitions,
   MessageReceiveResult,
-  StateRelabelling,
+  StateRelabeling,
   TransitionSystem,
 } from "../../../../checker/explore/system.ts";
 
@@ -201,22 +201,22 @@ function receive(
 function createSortingCanonicalizer(processCount: number): StateCanonicalizer<LocalState, Budgets> {
   return {
     signature: (_processIndex, { location }) => String(location),
-    relabelling: (signatures) => {
+    relabeling: (signatures) => {
       const order = signatures.map((_, processIndex) => processIndex);
       order.sort((a, b) => Number(signatures[a]) - Number(signatures[b]) || a - b);
       const to = order.map((_, processIndex) => order.indexOf(processIndex));
       return to.every((target, processIndex) => target === processIndex)
         ? null
-        : createPermutationRelabelling(to);
+        : createPermutationRelabeling(to);
     },
-    symmetries: listProcessPermutations(processCount).map(createPermutationRelabelling),
+    symmetries: listProcessPermutations(processCount).map(createPermutationRelabeling),
   };
 }
 
 /** Creates the relabeling that moves process `i` to index `to[i]`. */
-export const createPermutationRelabelling = (
+export const createPermutationRelabeling = (
   to: readonly number[],
-): StateRelabelling<LocalState, Budgets> => ({
+): StateRelabeling<LocalState, Budgets> => ({
   key: to.join(),
   apply: (_processIndex, { self, location, peer }) => ({
     self: to[self] ?? self,

@@ -23,7 +23,7 @@ interface Expectation {
   readonly mustSayNothingLike?: readonly string[];
 }
 
-interface LabelledIncident {
+interface LabeledIncident {
   readonly name: string;
   /** A description of the incident that justifies the expected diagnosis. */
   readonly why: string;
@@ -32,8 +32,8 @@ interface LabelledIncident {
 }
 
 /** Reads a Brotli-compressed JSON array of labeled incidents. */
-export function readLabelledIncidents(file: string | URL): LabelledIncident[] {
-  return JSON.parse(brotliDecompressSync(readFileSync(file)).toString()) as LabelledIncident[];
+export function readLabeledIncidents(file: string | URL): LabeledIncident[] {
+  return JSON.parse(brotliDecompressSync(readFileSync(file)).toString()) as LabeledIncident[];
 }
 
 const accepts = (wanted: unknown, actual: unknown): boolean =>

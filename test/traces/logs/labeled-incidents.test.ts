@@ -8,9 +8,9 @@ import test from "node:test";
 
 import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import { listDiagnosisMismatches, readLabelledIncidents } from "./labelled-incidents.ts";
+import { listDiagnosisMismatches, readLabeledIncidents } from "./labeled-incidents.ts";
 
-for (const { name, why, expect, logs } of readLabelledIncidents(
+for (const { name, why, expect, logs } of readLabeledIncidents(
   new URL("samples/cases.json.br", import.meta.url),
 )) {
   test(`explains ${name}`, async () => {
