@@ -111,7 +111,9 @@ const toCatalogEntry = ({ name, description }: CatalogEntry): CatalogEntry => ({
  * The built-in variants and mutants. A release such as "etcd-3.4.41" is also a valid variant name.
  */
 export const variants: readonly CatalogEntry[] = variantsAndMutants.map(toCatalogEntry);
-/** The built-in scenarios. Each defines an initial state and the faults that may occur from it. */
+/**
+ * The built-in scenarios. Each defines an initial state and the faults that may occur afterward.
+ */
 export const scenarios: readonly CatalogEntry[] = namedScenarios.map(toCatalogEntry);
 /**
  * The built-in properties. In a name, replace ":k" or ":t" with a number, as in "ElectionRounds:8".
@@ -270,7 +272,7 @@ export interface OddsConfig
   extends InitialStateOptions, Partial<FaultBudgets>, Pick<ModelConfig, "variant"> {
   /**
    * The durations, in seconds, for which to compute the probability that recovery takes at least
-   * that long. Default: [13], the length of the etcd 3.1.4 incident that the README describes.
+   * that long. Default: [13], the length of the etcd 3.1.4 outage reported in etcd#9464.
    */
   readonly atLeastSeconds?: readonly number[];
   /**
@@ -412,7 +414,10 @@ export async function explain(
 
 /** The options of {@link validate}. */
 export interface ValidateOptions {
-  /** A variant name or file. Default: "auto", which selects it from the version in the logs. */
+  /**
+   * A variant name or file. Default: "auto", which selects the variant based on the version in the
+   * logs.
+   */
   readonly variant?: string;
   /** The election timeout in ticks, if the logs do not state it. */
   readonly electionTick?: number;

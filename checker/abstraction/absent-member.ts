@@ -119,8 +119,9 @@ export async function verifyAbsentMemberCannotDisrupt(
         return null;
     }
   } catch (error) {
-    // A variant module may have failed on an input that only the over-approximation produces. If
-    // the input can really occur, the search of the exact model reports the error.
+    // The automaton over-approximates the possible inputs, so a variant module may have failed on
+    // an input that no real execution produces. If the input can occur, the search of the exact
+    // model reports the error.
     if (error instanceof VariantModuleContractError) return null;
     throw error;
   }
@@ -221,7 +222,9 @@ function buildTimedCluster(
     ],
     transitions: (processIndex, member) => {
       const timedTransitions = timed.transitions(processIndex, member);
-      // All untimed inputs share the same edges, so one proposal action can represent them all.
+      // The automaton has one set of edges for all inputs other than ticks and the remaining
+      // members' heartbeats and heartbeat responses. These edges may be taken at any time, and a
+      // single proposal action represents them.
       const action = { kind: "propose", member: member.node.id, draws: "open" } as const;
       const untimed = outcomes(member.node, action).map((outcome) =>
         createMemberTransition(action, processIndex, member, outcome, noEnvironmentEffects),

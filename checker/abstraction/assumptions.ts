@@ -113,8 +113,9 @@ function listFlowControlStates(leader: NodeState): NodeState[] {
 }
 
 /**
- * Ticks `concrete` from two timer values: just reset and about to expire. Each tick must either be
- * inert (see {@link isInert}) or have the same outcome as a tick of the abstract `node`.
+ * Ticks `concrete` once with an election timer that has just been reset, and once with a timer that
+ * is about to expire. Each tick must either be inert (see {@link isInert}) or have the same outcome
+ * as a tick of the abstract `node`.
  */
 function auditTicks(
   protocol: ProtocolUnderTest,
@@ -181,9 +182,10 @@ function hasIrregularAppend({ node: { role, log, commit }, sent }: RaftStepResul
 }
 
 /**
- * Steps a node in the current term with the inputs that the search omits: messages of earlier and
- * later terms, pre-votes, a lost campaign, a campaign for the next term, and ticks and responses
- * in other states of its timers and flow control.
+ * Checks how a node in the current term handles the inputs that the search omits. These are
+ * messages of earlier and later terms, pre-votes, rejections of its campaign, and a timeout that
+ * starts a campaign for the next term. Ticks and responses are also checked with the timer and flow
+ * control values that the abstraction erases.
  *
  * @returns The assumption that the node breaks, or null.
  */

@@ -72,8 +72,8 @@ const confirmationLimits = {
 };
 
 /**
- * After a counterexample, the search examines this many more states for violations of other
- * invariants.
+ * The number of additional states that the search examines after it finds the first counterexample,
+ * in order to find violations of other invariants.
  */
 const statesAfterViolation = 300;
 
@@ -160,9 +160,9 @@ function createProtocol(
 }
 
 /**
- * Searches for a concrete execution that confirms a suspected violation. It first tries appends of
- * unlimited size, and then one entry per append, which is needed to reproduce Figure 8 of the Raft
- * paper.
+ * Searches for a concrete execution that confirms a suspected violation. It first allows any number
+ * of entries per MsgApp. If that fails, it retries with one entry per MsgApp, because the scenario
+ * in Figure 8 of the Raft paper requires that limit.
  */
 function findTrace(
   request: AsyncSafetyRequest,

@@ -122,7 +122,8 @@ function findGoals(
 
 /**
  * Returns the positions of the members that may campaign: the designated leader in a single-leader
- * search, and otherwise the members that received a vote in `goal`, padded to at least two.
+ * search, and otherwise the members that received a vote in `goal`. If fewer than two members
+ * received a vote, others are added until there are two.
  */
 function chooseCandidates(local: MemberReachableStatesCache, goal: AbstractStateInTerm): number[] {
   if (local.isSingleLeader) return [0];

@@ -73,7 +73,9 @@ interface NodeGroup {
   readonly sent: InternedSetId;
 }
 
-/** The states that a member can reach with a given inbox while its core stays the same. */
+/**
+ * The states that a member can reach with a given inbox without changing its core (see `coreOf`).
+ */
 export interface MemberReachableStates extends NodeGroup {
   /** The results of the transitions that change the core. */
   readonly exits: readonly NodeGroup[];
@@ -88,9 +90,9 @@ interface LocalTransition {
   readonly target: number;
   readonly sent: readonly number[];
   /**
-   * The ID of the observed state of a new leader. It is present only if the entry that the leader
-   * appends on election exceeds the bound on log length. The invariants are checked on this state,
-   * but its successors are not explored.
+   * The ID of the state of a newly elected leader, as the invariants observe it. It is present only
+   * if the entry that the leader appends on election exceeds the bound on log length. The
+   * invariants are checked on this state, but its successors are not explored.
    */
   readonly overflow?: number;
   readonly violated: InvariantBitmask;
@@ -192,7 +194,10 @@ export class MemberReachableStatesCache {
     return this.sets.elements(set).map((id) => this.#nodes[id]!);
   }
 
-  /** Computes the closure of a non-empty set of nodes with one core, given a set of messages. */
+  /**
+   * Computes the closure of a non-empty set of nodes that all have the same core, given a set of
+   * incoming messages.
+   */
   readonly close = memoizeByIds(
     (start: InternedSetId, inbox: InternedSetId): MemberReachableStates => {
       const { sets } = this;
@@ -331,8 +336,9 @@ export class MemberReachableStatesCache {
       transitions.push({ target: id, sent, violated: 0 });
     }
     if (node.role === "leader" && protocol.isBuiltIn) {
-      // Also tick with the whole log in flight. If heartbeats depend on flow control, the search
-      // then finds a counterexample instead of only reporting a broken assumption.
+      // Also tick the leader with all of its entries marked as in flight. If heartbeats depend on
+      // the flow control state, this step lets the search find a counterexample instead of only
+      // reporting a broken assumption.
       const tick = protocol.step(resetTimerAndMarkEntriesInflight(node), expiringTickInput);
       transitions.push(this.#record(id, expiringTickInput, tick));
     }

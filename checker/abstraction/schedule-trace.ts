@@ -72,8 +72,8 @@ export function replayScheduleInExactModel(
 }
 
 /**
- * Tests whether a later step delivers the same message, in which case the network must duplicate
- * it.
+ * Tests whether the step at `position` delivers a message that a later step delivers again. If so,
+ * the network must duplicate the message.
  */
 function isDeliveredAgain(
   schedule: readonly CounterexampleScheduleAction[],

@@ -67,8 +67,8 @@ export function createIncomingMessage(
  * election timer and an expired lease.
  */
 export function eraseTimersAndFlowControl(node: NodeState, rules: RaftRules): NodeState {
-  // This function is on the hot path. Copy first and assign afterwards, because V8 is faster
-  // at a plain spread than at one that overrides fields.
+  // This function is on the hot path. Copy the node first and assign its fields afterward, because
+  // in V8 a plain object spread is faster than a spread that overrides fields.
   const copy = { ...node };
   copy.timeout = rules.electionTick;
   copy.timeoutOpen = true;
@@ -117,8 +117,8 @@ export function listPossibleAppends(leader: NodeState, rules: RaftRules): Messag
 }
 
 /**
- * Tests whether a message is *ambient*: the search assumes that it is always in flight, and does
- * not record that it was sent. Such a message grants no vote and acknowledges no entry.
+ * Tests whether the search assumes that a message is always in flight, and therefore does not
+ * record that it was sent. Such a message grants no vote and acknowledges no entry.
  */
 export function isAssumedInFlight(message: Message): boolean {
   switch (message.type) {
@@ -137,8 +137,9 @@ export function isAssumedInFlight(message: Message): boolean {
 }
 
 /**
- * Lists the ambient messages (see {@link isAssumedInFlight}) that a node can receive in the current
- * term. Pre-vote requests are omitted, because `assumptions.ts` checks them separately.
+ * Lists the messages that are assumed to be always in flight (see {@link isAssumedInFlight}) and
+ * that a node can receive in the current term. Pre-vote requests are omitted, because
+ * `assumptions.ts` checks them separately.
  */
 export function listMessagesAssumedInFlight(node: NodeState, rules: RaftRules): Message[] {
   const rejection = { term: currentTermPlaceholder, reject: true };
@@ -207,8 +208,8 @@ export const logEntriesKey = ({ runs }: RaftLog): string =>
   runs.map((run) => `${run.term}.${run.last}`).join();
 
 /**
- * Tests whether two JSON-like values are deeply equal. This is much faster than comparing keys when
- * most fields are shared.
+ * Tests whether two JSON-like values are deeply equal. When most of their fields refer to the same
+ * objects, this is much faster than serializing both values and comparing the strings.
  */
 export function isPlainDataEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true;

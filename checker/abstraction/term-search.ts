@@ -11,39 +11,45 @@
  * ## Soundness
  *
  * 1. **Sort by term.** Stably sort the steps of an execution by the acting member's term after the
- *    step. Each member takes the same steps in the same order (`termOrder`). A message that is
- *    handled in its own term is still sent first. Any other message has no effect beyond that of a
- *    restart, and triggers only *ambient* messages, such as rejections, which we treat as always in
- *    flight (`inertMessages`). Pre-votes only restrict when a member campaigns, and this search
- *    lets it campaign at any time.
+ *    step. In the sorted execution, each member takes the same steps in the same order
+ *    (`termOrder`), and a message that is handled in its own term is still sent before it is
+ *    handled. Any other message has at most the same effect on its receiver as a restart. In
+ *    response to it, the receiver sends only messages that the search treats as always in flight,
+ *    such as rejections (`inertMessages`). We call these messages *ambient*. Pre-votes only
+ *    restrict when a member campaigns, and this search lets it campaign at any time.
  * 2. **Term boundaries.** A member keeps only its log and commit index when it enters a term
- *    (`termEntry`). We call the logs and commit indexes of all members a *boundary*. With terms
- *    numbered by rank and members sorted, there are finitely many boundaries. Each boundary also
- *    represents those with the same logs and lower commit indexes.
+ *    (`termEntry`). We call the logs and commit indexes of all members a *boundary*. The search
+ *    replaces each term in the logs with its rank and sorts the members, so there are finitely many
+ *    boundaries. Each boundary also represents the boundaries that have the same logs and lower
+ *    commit indexes.
  * 3. **Within a term** the network is a growing set of messages, any timer may expire, and a leader
- *    may send any slice of its log (`appends`, `erasedState`). A state gives each member a *core*
- *    (its log and vote) and the set of *nodes* (Raft states) that it may have with that core.
- *    States with equal cores are merged by union, which only adds behavior.
- * 4. **One leader.** If every transition passes `obeysVotingRules`, member 1 is the only leader,
- *    each member is renamed to member 1 in turn, and cores omit the vote. The other members still
- *    campaign, and their requests and votes are always in flight. The step in which one of them
- *    becomes leader is checked, but its successors are not explored. This verifies ElectionSafety
- *    rather than assuming it: an execution is covered up to the first step that elects a second
- *    leader in a term. Both leaders would have counted a majority, so some member would have
- *    granted two votes, which the voting rules exclude. If a transition breaks those rules, the
- *    search restarts and lets every member lead.
+ *    may send any slice of its log (`appends`, `erasedState`). For each member, an abstract state
+ *    records a *core* (the member's log and vote) and the set of *nodes* (Raft states) that the
+ *    member may have with that core. Abstract states with equal cores are merged by taking the
+ *    union of their sets. Merging can add behaviors, but never removes any.
+ * 4. **One leader.** As long as every transition passes `obeysVotingRules`, the search lets only
+ *    member 1 lead, and omits the vote from cores. To cover every possible leader, it explores each
+ *    term repeatedly, renaming each member to member 1 in turn. The other members still campaign,
+ *    and their requests and votes are always in flight. A step in which one of them becomes leader
+ *    is checked against the voting rules, but its successors are not explored. This restriction
+ *    does not assume ElectionSafety, because the search covers every execution up to the first step
+ *    that elects a second leader in a term. If such a step existed, both leaders would have counted
+ *    votes from a majority, so some member would have granted two votes, which the voting rules
+ *    exclude. If a transition breaks those rules, the search restarts and lets every member lead.
  * 5. **Invariants.** Transition invariants are checked on each local transition. State invariants
- *    relate two members, and read a member's role only if its term is the higher of the two. So
- *    they are checked in that term, on every pair of nodes.
+ *    relate two members, and depend on a member's role only if its term is at least as high as the
+ *    other member's. It therefore suffices to check them in the higher of the two terms, on every
+ *    pair of nodes.
  *
  * ## Assumptions
  *
  * `assumptions.ts` checks the assumptions named above during the search. If one fails, nothing is
- * verified. `termOrder`, `appends` and the voting rules are checked on every local transition. To
- * check `erasedState`, every transition is repeated with a reset timer and the whole log in flight,
- * every tick is repeated with a reset and an almost expired timer, and a leader's ticks and
- * responses are repeated in every flow control state. `termEntry` and `inertMessages` are checked
- * on every node, with both an expired and a reset timer, using one message of each kind.
+ * verified. `termOrder`, `appends` and the voting rules are checked on every local transition.
+ * `erasedState` is checked in three ways. Every transition is repeated with a reset timer and with
+ * the whole log in flight. Every tick is repeated once with a reset timer and once with a timer
+ * that is about to expire. A leader's ticks and its handling of responses are repeated in every
+ * flow control state. `termEntry` and `inertMessages` are checked on every node, with both an
+ * expired and a reset timer, using one message of each kind.
  *
  * Three further assumptions are not checked, and follow from reading `model/raft`. First, the
  * sampled inputs, including the ambient messages and those of competing campaigns, are
@@ -80,8 +86,8 @@ export interface AbstractStateInTerm {
  */
 export interface TermBoundaryState {
   /**
-   * The log and commit index of each member. `source` is the member's position in the previous
-   * term.
+   * The log and commit index of each member. `source` is the member's index in the previous term's
+   * `replicas`, which may be in a different order.
    */
   readonly replicas: readonly (LogAndCommitIndex & { readonly source: number })[];
   /**

@@ -72,8 +72,8 @@ const eraseCommit = (message: Message): Message => ({ ...message, commit: noInde
  */
 export class MemberTimingAutomaton {
   /**
-   * Whether the absent member can take a suspicious transition, such as a campaign or a term
-   * change, before any other suspicious transition occurs.
+   * Whether the first suspicious transition of an execution, such as a campaign or a term change,
+   * can be taken by the absent member.
    */
   mayDisrupt = false;
 
@@ -112,9 +112,9 @@ export class MemberTimingAutomaton {
   }
 
   /**
-   * Lists the edges from a timing state. Ticks have their own edges, and so do heartbeats and
-   * heartbeat responses that do not involve the absent member. All other inputs share one set of
-   * edges.
+   * Lists the edges that leave a timing state on the given input. Edges are recorded separately for
+   * each kind of tick, and for each heartbeat or heartbeat response that does not involve the
+   * absent member. All other inputs share one set of edges.
    */
   edgesFrom(state: NodeState, input: InputWithoutTimeoutDraws): readonly TimingAutomatonEdge[] {
     return [...(this.#edges.get(nodeStateKey(state) + this.#labelOf(input))?.values() ?? [])];

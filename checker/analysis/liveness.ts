@@ -37,8 +37,9 @@ export type AlwaysEventuallyResult =
  *
  * The result is `violated` if there is a reachable cycle that advances time and contains neither a
  * fault nor a good state. Such a cycle exists if and only if a time edge lies within a strongly
- * connected component of the graph without good states and faults. Any execution that avoids the
- * good states forever repeats a time edge after its last fault, so it contains such a cycle.
+ * connected component of the graph that remains after good states and fault edges are removed. Any
+ * execution that avoids the good states forever repeats a time edge after its last fault, so it
+ * contains such a cycle.
  *
  * The result is `stuck` if there is no such cycle, but from some state no fault-free path reaches a
  * good state or a time edge. Such a state is a deadlock or starts a Zeno execution (infinitely many
@@ -76,8 +77,8 @@ type AlwaysReachableResult =
 
 /**
  * Checks that a good state is reachable from every reachable state (AG EF good), ignoring edges
- * with a label bit of `excludedLabels`. Unexpanded states count as good, so a violation is real
- * even if the search was incomplete.
+ * that have any of the label bits in `excludedLabels`. Unexpanded states count as good, so a
+ * violation is real even if the search was incomplete.
  */
 export function checkAlwaysReachable(
   graph: StateGraph,

@@ -163,7 +163,7 @@ export interface LassoSearchOptions {
 }
 
 /**
- * The maximum number of required edges through which to look for a cycle. Those nearest to the
+ * The maximum number of required edges to try when looking for a cycle. The edges nearest to the
  * initial state are tried first.
  */
 const maxCandidates = 64;

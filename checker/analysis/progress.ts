@@ -80,7 +80,7 @@ export interface ProgressFindings {
  * The bounds that truncate a search, and can therefore exclude real executions. Any other bound
  * defines the scenario or the network, so hitting it does not weaken a verdict.
  */
-export const searchTruncatingBoundNames = ["capacity", "campaigns", "farGap"] as const;
+export const searchTruncatingBoundNames = ["capacity", "campaigns", "largeGap"] as const;
 export type SearchTruncatingBoundName = (typeof searchTruncatingBoundNames)[number];
 
 /** The violation message of each liveness property. Trace replay rejects any other text. */
@@ -323,7 +323,9 @@ function checkAllMemberGoal(
 
 interface LivenessOptions {
   readonly isComplete: boolean;
-  /** Identifies the states without a leader, through which a lasso preferably passes. */
+  /**
+   * Identifies the states without a leader. A lasso that passes through such a state is preferred.
+   */
   readonly isPreferred?: (state: number) => boolean;
 }
 

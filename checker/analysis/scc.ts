@@ -177,7 +177,8 @@ class Tarjan {
     const order = this.#order;
     const rootIndex = lowLink[root]!;
     const componentCode = firstComponentCode - this.#count;
-    // Completed states, the stack and the DFS path are disjoint, so the two ends never overlap.
+    // No state is both completed and on the stack or the DFS path, so the completed states at the
+    // front of `order` never overwrite the stack at its back.
     while (this.#stackTop < order.length) {
       const state = order[this.#stackTop]!;
       if (lowLink[state]! < rootIndex) break;
@@ -195,8 +196,8 @@ class Tarjan {
 
 /**
  * Flags every state that can reach a flagged state within the subgraph that the components cover.
- * Edges with any label in `excludedLabels` are ignored. An excluded state also counts as a target
- * if it is flagged.
+ * Edges with any label in `excludedLabels` are ignored. A flagged state outside the subgraph still
+ * causes its predecessors in the subgraph to be flagged.
  *
  * Components are processed in reverse topological order, so the flags of their successors are
  * final. All states of one component reach each other and get the same flag.

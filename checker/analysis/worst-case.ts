@@ -10,8 +10,8 @@ import { BfsPathFinder, emptyGraphPath, findShortLasso } from "./paths.ts";
 import type { Lasso, LassoSearchOptions, GraphPath } from "./paths.ts";
 
 /**
- * Non-negative integer weights, as a table indexed by label or as a function of the edge. A
- * function is called about three times per edge.
+ * Non-negative integer weights, given either as a table indexed by label or as a function of the
+ * edge. If a function is given, it is called about three times per edge.
  */
 export type EdgeWeights = Uint8Array | ((edge: number, source: number) => number);
 
@@ -54,10 +54,11 @@ export const createEdgeWeightsForLabels = (labelBits: number): Uint8Array =>
  * connected component, and therefore on a cycle. Otherwise it is the weight of a longest path in
  * the acyclic graph of components.
  *
- * For the time to a stable leader, `weights` counts time, `until` flags the stable states, and
- * `endsWith` is the election bit. Time in stable states and after the last election is then
- * excluded. If a later fault ends stability, the time until the next election is added. A cycle on
- * which time passes outside the stable states makes the result unbounded.
+ * For example, to compute the time until a leader is stable, `weights` counts time, `until` flags
+ * the stable states, and `endsWith` is the election bit. Time in stable states and after the last
+ * election is then excluded. If a later fault makes the cluster unstable again, the time until the
+ * next election is added. A cycle on which time passes outside the stable states makes the result
+ * unbounded.
  */
 export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions): WorstCasePath {
   const { endsWith, isPreferred, finalWeight = () => 0 } = options;
@@ -138,7 +139,7 @@ function computeLongestPaths(
 
 /**
  * Returns the maximum weight from a state given the maximum weights of its successors. Returns
- * Infinity if an edge of positive weight from the state lies on a cycle.
+ * Infinity if one of the state's outgoing edges has positive weight and lies on a cycle.
  */
 function computeMaxWeightFrom(
   { states, starts, targets, edgeLabels }: StateGraph,

@@ -1,6 +1,6 @@
 /**
  * Computes a row of the `quorate compare` table: the safety and liveness verdicts, worst cases and
- * recovery time distribution ("odds") of one model.
+ * recovery time distribution of one model.
  */
 
 import { sumBy, uniq } from "es-toolkit";
@@ -78,8 +78,8 @@ export async function computeProgressRow(
   );
   const [{ progress, explored }] = analyses;
   note("odds");
-  // The Markov chain requires term normalization, so skip the odds if normalization was found to be
-  // unsound for the variant module.
+  // The Markov chain requires term normalization, so do not compute the recovery time distribution
+  // if normalization was found to be unsound for the variant module.
   const canNormalize =
     variant.rules.module === undefined || searchConfig.reductions.termNormalization;
   const hasTime = explored.stopReason !== "time" && !context.isInterrupted();
@@ -181,8 +181,7 @@ const addSearchStatistics = (
 
 /**
  * Returns the recovery time distribution if it is exact for the row's network, and null otherwise.
- * Approximate results are omitted because the table has no room to explain how they are
- * approximate.
+ * Approximate results are omitted because the table has no room to describe the approximation.
  */
 function computeExactOdds(setup: ModelSetup): RecoveryTimeOdds | null {
   const { network } = overrideSearchConfig(defaultSearchConfig, syncNetworkOverrides);

@@ -30,8 +30,8 @@ const faultsOfAbsentMember = [
  * Tries to prove that the leader never changes. If the proof succeeds, the requested properties
  * that follow from it need no further search.
  *
- * @returns A report section in which those properties hold, or null if the proof does not apply or
- *   does not succeed.
+ * @returns A report section that lists those properties with the verdict "holds", or null if the
+ *   proof does not apply or does not succeed.
  */
 export async function evaluateWithAbsentMemberProof(
   requestedSetup: ModelSetup,

@@ -44,9 +44,9 @@ export function createAsyncNetworkSetup(
 
 /**
  * Checks the safety invariants under arbitrary message delay, loss, duplication and reordering. If
- * the rules violate an assumption of the search, the verdict of every invariant is unknown. The
- * search can find violations in a variant module but cannot verify it, so no verdicts are reported
- * for a module if the search completes without a violation.
+ * the rules violate an assumption of the search, the verdict of every invariant is unknown. For a
+ * variant module, the search can find violations but cannot prove that there are none. No verdicts
+ * are therefore reported for a module if the search completes without a violation.
  *
  * @returns The report section, and whether the search's soundness argument applies to the variant.
  */
@@ -128,8 +128,8 @@ function selectStep(variant: RaftVariant): AsyncSafetyRequest["step"] {
 /**
  * Returns the reason why the search cannot prove safety for this variant: its rules violate an
  * assumption of the search, or it is a variant module. Returns null if neither applies. Also
- * returns null if the search found a possible violation or a module's search stopped early, because
- * the verdicts already report those outcomes.
+ * returns null if the search found a possible violation, or if the variant is a module and the
+ * search stopped early, because the verdicts already report those outcomes.
  */
 function describeObstacle(variant: RaftVariant, outcome: AsyncSafetyOutcome): string | null {
   const { suspected, brokenAssumption, stopReason, states } = outcome;

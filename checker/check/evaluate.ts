@@ -277,7 +277,10 @@ async function findShortestViolations(
   });
 }
 
-/** Records the trace of a violation. Returns null if term normalization made the path spurious. */
+/**
+ * Records the trace of a violation. Returns null if the path exists only because term normalization
+ * merged distinct states.
+ */
 function recordCounterexample(
   { setup, cluster, explored, violation }: Counterexample,
   property: ClusterInvariant,
@@ -289,7 +292,7 @@ function recordCounterexample(
     return reason !== null;
   });
   if (path === null) {
-    if ((explored.boundHits["farGap"] ?? 0) > 0) return null;
+    if ((explored.boundHits["largeGap"] ?? 0) > 0) return null;
     throw new Error(`${cluster.name}: cannot concretize the path that violates ${property.name}`);
   }
   reason ??= describeStepViolation(cluster, property, initial, initial);
@@ -359,7 +362,7 @@ function describeLimitingBound(
         `the channel capacity of ${capacity} messages was reached ${times}: ` +
         "raise --capacity to search further"
       );
-    case "farGap":
+    case "largeGap":
       return (
         `term normalization may have merged distinct states with widely diverging logs (${times}): ` +
         "use --no-term-normalization with --max-campaigns to distinguish them"

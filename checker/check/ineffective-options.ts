@@ -144,9 +144,9 @@ export function findUnusableBudgets({
 }
 
 /**
- * Tests whether a running member knows a leader initially, or some member may win an election. The
- * test is conservative: it returns false only if permanent faults separate every member from a
- * quorum.
+ * Tests whether a running member knows who the leader is in the initial state, or whether some
+ * member may be able to win an election. The test is conservative: it returns false only if
+ * permanent faults separate every member from a quorum.
  */
 function canAnyMemberKnowLeader(
   { variant, scenario }: ModelSetup,
@@ -177,8 +177,9 @@ function canAnyMemberKnowLeader(
 }
 
 /**
- * Throws `UsageError` if a read property is requested for a scenario without client reads, or a
- * progress property for a model that does not count time.
+ * Throws `UsageError` if a read property is requested for a scenario without client reads, or if a
+ * progress property (liveness or a worst-case bound) is requested with unbounded clock skew, where
+ * the model has no notion of elapsed time.
  */
 export function rejectUndecidableProperties(
   { scenario, searchConfig }: ModelSetup,

@@ -16,8 +16,8 @@ const defaultMaxStates = 3_000_000;
  * Runs `search`, with two safeguards if the variant is a module. First, a default state limit
  * applies unless the user has set a state or time limit. Second, if the module violates an
  * assumption of term normalization (the reduction that renumbers terms and log indexes), `search`
- * is called again with normalization disabled, a bound on campaigns, and a note to include in the
- * report.
+ * is called again with normalization disabled and with a bound on campaigns. The second call also
+ * receives a note to include in the report.
  *
  * @throws TermNormalizationError if the module violates such an assumption and the user explicitly
  *   passed `--term-normalization`.

@@ -219,9 +219,10 @@ interface ChainSolution {
 const scalingBaseTicks = 12;
 
 /**
- * Solves the Markov chain or, if it is too large, scales up the solution for a shorter timeout. The
- * scaling error is estimated by scaling the solution for half of `scalingBaseTicks` and comparing
- * it with the exact solution for `scalingBaseTicks`.
+ * Solves the Markov chain or, if it is too large, scales up the solution for a shorter timeout. To
+ * estimate the scaling error, the chain is also solved for a timeout of `scalingBaseTicks / 2`.
+ * That solution is scaled up to `scalingBaseTicks` and compared with the exact solution for that
+ * timeout.
  */
 function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
   const { electionTick, members, memberOverrides = {} } = setup.scenario;
@@ -288,8 +289,8 @@ function solveAllOrders(
 }
 
 /**
- * Returns the default state limit per tick order. It is lower for larger clusters, because five
- * members have 120 tick orders where three have 6.
+ * Returns the default state limit per tick order. It is lower for larger clusters, because they
+ * have more tick orders: 120 for five members, compared with 6 for three.
  */
 const defaultMaxStates = (members: number): number => (members > 3 ? 4_000 : 14_000);
 

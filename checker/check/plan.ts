@@ -116,8 +116,8 @@ export const allowsTermByTermSearch = ({
 }: ModelOptions): boolean => ![abstraction, symmetry, termNormalization].includes(false);
 
 /**
- * Disables term normalization. A livelock then has infinitely many states, so this also bounds the
- * number of campaigns.
+ * Disables term normalization. Without it, a livelock has infinitely many states, so this function
+ * also limits the number of campaigns if no limit is set.
  */
 export const withoutTermNormalization = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, {
@@ -127,7 +127,7 @@ export const withoutTermNormalization = (searchConfig: SearchConfig): SearchConf
 
 /**
  * Configures the model to count campaigns or step-downs up to `max + 1`, which is enough to detect
- * a violation. A lower `--max-campaigns` takes precedence.
+ * a violation. For campaigns, `--max-campaigns` is used instead if it is lower.
  */
 function withCounter(
   searchConfig: SearchConfig,

@@ -20,9 +20,9 @@ export interface ProgressSearchResult extends FinishedSearch {
 }
 
 /**
- * The number of states at which a growing graph is first analyzed. Exploring this many takes about
- * a second, so a smaller graph is analyzed only after it is complete. A complete graph yields
- * shorter lassos (counterexamples that end in a cycle).
+ * The number of states at which a growing graph is first analyzed. A smaller graph takes at most
+ * about a second to explore, so it is analyzed only after it is complete. The delay is worthwhile,
+ * because a complete graph yields shorter lassos (counterexamples that end in a cycle).
  */
 const firstCheckpointStates = 50_000;
 

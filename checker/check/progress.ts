@@ -121,9 +121,9 @@ function decideProperty(
 }
 
 /**
- * Downgrades the findings that the search does not justify. These are findings that are vacuous,
- * that could be contradicted by an execution missing from the model, or whose path has no concrete
- * execution.
+ * Downgrades the findings that the search does not prove. A finding is downgraded if it is vacuous,
+ * if an execution that the model omits could contradict it, or if its path in the state graph does
+ * not correspond to a concrete execution.
  */
 export function downgradeUnprovenProgressResults(
   findings: ProgressFindings,
@@ -133,7 +133,7 @@ export function downgradeUnprovenProgressResults(
   const progress = omitsRealExecutions(search.setup)
     ? withholdProgressGuarantees(supported)
     : supported;
-  if (progress.limitingBounds["farGap"] === undefined) return progress;
+  if (progress.limitingBounds["largeGap"] === undefined) return progress;
   const hasConcretePath = ({
     name,
     evidence,
@@ -170,7 +170,7 @@ function recordFindingTrace(
   evidence: WitnessPath,
 ): Trace | null {
   const handleSpuriousPath = (problem: string): null => {
-    if ((explored.boundHits["farGap"] ?? 0) > 0) return null;
+    if ((explored.boundHits["largeGap"] ?? 0) > 0) return null;
     throw new Error(`${property} of ${cluster.name}: ${problem}`);
   };
   const edgesOf = ({ edges, states }: GraphPath): readonly StatePathEdge[] =>
@@ -193,7 +193,7 @@ function recordFindingTrace(
   }
   const { stem, cycle } = evidence.lasso;
   // Values that the abstraction hides may still change during the first iterations of the cycle.
-  // Add warm-up iterations until a state repeats without the abstraction.
+  // Add warm-up iterations until an iteration starts and ends in the same concrete state.
   for (let warmUp = 0; warmUp < maxWarmUpIterations; warmUp += 1) {
     const loopIterations = Array.from({ length: warmUp + 2 }, () => edgesOf(cycle)).flat();
     const steps = concretizeGraphPath(cluster, [...edgesOf(stem), ...loopIterations]);

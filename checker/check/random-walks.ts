@@ -49,8 +49,8 @@ export interface RandomWalkOptions {
 }
 
 /**
- * Runs random walks and returns the first violation of each property. Each walk uses a new state
- * machine, because a machine's step cache grows without bound.
+ * Runs random walks and returns the first violation of each property. Each walk creates a new
+ * instance of the model, because an instance's step cache grows without bound.
  */
 export async function runRandomWalks(
   createMachine: () => RecordableClusterModel,

@@ -44,8 +44,8 @@ import { UsageError } from "../usage-error.ts";
  * Verifies that a trace's rules and steps match the model, and that the steps lead to the result
  * that the trace reports.
  *
- * @param property - The invariant that a counterexample violates. Pass null if it is a user-defined
- *   property that has not been loaded, in which case the violation is not verified.
+ * @param property - The invariant that a counterexample violates. Pass null if the invariant is a
+ *   user-defined property that has not been loaded, in which case the violation is not verified.
  */
 export function verifyTrace(trace: Trace, property: ClusterInvariant | null): TraceReplayResult {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
@@ -170,8 +170,8 @@ const isLiveness = (analysis: ProgressProperty["analysis"]): analysis is Livenes
   Object.hasOwn(livenessViolationTexts, analysis);
 
 /**
- * Tests whether time keeps advancing from a state. It follows a single fault-free execution in
- * which deliveries take priority over other steps.
+ * Tests whether time keeps advancing from a state. The check follows only one fault-free execution
+ * in which deliveries take priority over other steps.
  */
 function keepsTicking(cluster: ClusterTransitionSystem, from: RecordableClusterState): boolean {
   const maxSteps = 1000;
@@ -299,8 +299,8 @@ const cycleRefutes: Readonly<Record<ProgressProperty["analysis"], CycleCheck>> =
   EventuallyStableLeader: hasUnstableLeadership,
   EventuallyFollowed: neverSatisfies("EventuallyFollowed"),
   EventuallyCaughtUp: neverSatisfies("EventuallyCaughtUp"),
-  // This condition is necessary but not sufficient. Showing that no execution from the cycle
-  // reaches a stable leader would require a search.
+  // This condition is necessary but not sufficient. A search would be required to show that no
+  // execution that starts in the cycle reaches a stable leader.
   StableLeaderReachable: hasUnstableLeadership,
 };
 

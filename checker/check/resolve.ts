@@ -80,8 +80,8 @@ export function resolveModelOptions(
 /**
  * Groups the properties by the model on which they must be checked, and returns one request per
  * model. Unless a scenario is given, properties of linearizable reads are checked in the "reads"
- * scenario and all other properties in the default scenario. A property is therefore checked on the
- * same model regardless of which other properties are requested.
+ * scenario, and all other properties are checked in the default scenario. A property is therefore
+ * checked on the same model regardless of which other properties are requested.
  *
  * @param properties - The properties to check, or null for the default properties.
  * @throws UsageError if the options are invalid, or a property cannot be decided under them.

@@ -208,9 +208,9 @@ export function formatSearchProgress({
 const repeatedSignalWindowMs = 500;
 
 /**
- * Runs `search` and reports its progress on standard error. The first Ctrl-C aborts the signal
- * passed to `search`, so that the command can stop and print partial results. A second Ctrl-C
- * terminates the process.
+ * Runs `search` and reports its progress on standard error. The first Ctrl-C triggers the
+ * `AbortSignal` passed to `search`, so that the command can stop and print partial results. A
+ * second Ctrl-C terminates the process.
  */
 export async function runInterruptibleSearch<Result>(
   options: SearchLimitOptions & { readonly quiet: boolean },

@@ -1,7 +1,7 @@
 /**
- * Runs the explicit-state searches of one command on worker threads. This uses several cores. A
- * worker can also have a larger heap than Node gives the main thread, and can be interrupted even
- * during a synchronous analysis.
+ * Runs the explicit-state searches of one command on worker threads. Workers let the searches use
+ * several cores. A worker can also have a larger heap than Node gives the main thread, and can be
+ * interrupted even during a synchronous analysis.
  */
 
 import { Worker } from "node:worker_threads";
@@ -118,8 +118,8 @@ async function runInWorker(
 }
 
 /**
- * Estimates whether a model's searches take only a second or two, about as long as starting a
- * worker.
+ * Tests whether a model is so small that its searches are expected to take only a second or two,
+ * which is about the time that it takes to start a worker.
  */
 export function isSmallModel({ scenario, searchConfig: { network } }: ModelSetup): boolean {
   const { members, electionTick, budgets, broken, flappingLinks } = scenario;

@@ -63,8 +63,8 @@ export interface ModelSetup {
   readonly searchConfig: SearchConfig;
   /**
    * Whether the user explicitly enabled term normalization for a variant module. If so, a module
-   * that violates the assumptions of term normalization causes an error, instead of falling back to
-   * a search without it.
+   * that violates the assumptions of term normalization causes an error. Otherwise, the checker
+   * falls back to a search without term normalization.
    */
   readonly requiresTermNormalization?: true;
 }

@@ -21,7 +21,7 @@ const noStepsReason = "no member ever takes a step";
 
 /**
  * Checks an invariant for vacuity after a complete search found no violation. Returns the reason
- * why it is vacuous, or null if the search exercised it.
+ * why the result is vacuous, or null if the search exercised the invariant.
  *
  * @param relevantStates - The number of states that satisfied the property's `relevant` predicate.
  */

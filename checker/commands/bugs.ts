@@ -67,8 +67,8 @@ const maxSeconds = 120;
 /**
  * Runs `quorate bugs` and returns the exit code. The code is 0 if every bug is reproduced and every
  * fix is verified. With `--variant`, it is 0 if the variant has none of the bugs that have a known
- * fix. It is 1 for an unexpected verdict, and 3 if a verdict is unknown or vacuous or a bug was not
- * checked.
+ * fix. The code is 3 if the command stopped before it had checked every bug. Otherwise, it is 1 if
+ * a verdict is unexpected, or else 3 if a verdict is unknown or vacuous.
  */
 export async function runBugsCommand(
   name: string | undefined,
@@ -151,8 +151,9 @@ function buildBugSetup(
 }
 
 /**
- * Checks a known bug's property on a variant. If it is a liveness property or a worst-case bound,
- * also searches for a livelock and computes the worst-case recovery time.
+ * Checks a known bug's property on a variant. If the property is a liveness property or a
+ * worst-case bound, this function also searches for a livelock and computes the worst-case recovery
+ * time.
  */
 export async function checkKnownBug(
   bug: KnownBug,

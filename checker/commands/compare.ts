@@ -81,7 +81,7 @@ const defaultVariants = ["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3
 
 /**
  * The sequences of membership changes to compare in a scenario that replaces a member. Each
- * produces a row, unless `--changes` specifies a sequence.
+ * sequence produces one row. The list is not used if `--changes` specifies a sequence.
  */
 const replacementOrders = [
   ["remove", "add"],

@@ -330,8 +330,8 @@ function withWriteErrors(write: () => void): void {
 }
 
 /**
- * Throws `UsageError` if etcd would reject the timer settings, or if checking them in the model
- * would take too long.
+ * Throws `UsageError` if etcd would reject the timer settings, or if model checking with these
+ * settings would take too long.
  */
 export function validateDrillTiming(heartbeatMs: number, electionMs: number): void {
   const reject = (problem: string): never => {

@@ -193,7 +193,8 @@ export const explainHistoryWithOdds = (
   progress: ProgressReporter,
 ): Explanation =>
   explainHistory(history, {
-    // Predict the effect only for three members, because five take ten times as long.
+    // Predict the effect only for three-member clusters, because a prediction for five members
+    // takes ten times as long.
     effectModel: predictsEffect
       ? (query) => (query.members === 3 ? estimateRecoveryTime(query, maxStatesForEffect) : null)
       : null,

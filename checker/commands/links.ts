@@ -60,7 +60,10 @@ const defaultElectionTick: Readonly<Record<number, number>> = { 3: 10, 5: 5 };
  */
 const maxElectionTick: Readonly<Record<number, number>> = { 3: 50, 5: 7 };
 
-/** The ID of the initial leader in the leader-crash scenario (see scenarios.ts). */
+/**
+ * The ID of the initial leader in the leader-crash scenario (see scenarios.ts). This command uses
+ * that scenario with all faults disabled, so the leader does not crash.
+ */
 const leader = 3;
 
 /**

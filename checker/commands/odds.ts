@@ -107,8 +107,8 @@ function describeModelAndLinks(setup: ModelSetup): string {
 const maxHistogramRows = 14;
 const barWidth = 48;
 /**
- * The histogram's last row combines the tail of the distribution, starting where less than this
- * probability remains.
+ * The histogram's last row combines the longest recovery times, whose total probability is at most
+ * this value.
  */
 const histogramTailProbability = 0.004;
 

@@ -39,8 +39,8 @@ export interface ValidateLogsCommandOptions {
   readonly maxSeconds: number;
   readonly format: "text" | "json";
   /**
-   * The directory for matching traces. If it is omitted, no trace is searched for, and each
-   * member's log is only checked separately.
+   * The directory for matching traces. If it is omitted, the command checks each member's log
+   * separately and does not search for traces.
    */
   readonly out?: string;
   /** The heartbeat interval in milliseconds. */
@@ -222,8 +222,9 @@ function resolveTimers(
 }
 
 /**
- * Validates the logs against the given variant or, for "auto", against the likely variant that
- * matches them best. The report also lists the other variants that match at least as well.
+ * Validates the logs against the given variant or, for "auto", against the best-matching of the
+ * variants that may have written them. The report also lists the other variants that match at least
+ * as well.
  */
 export function validateLogsAgainstVariants(
   history: LogHistory,

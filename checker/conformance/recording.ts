@@ -137,8 +137,8 @@ export type RecordedMessage = InferReadonly<typeof message>;
 
 const header = Type.Object({
   /**
-   * The version of etcd or, since 3.6, of the separate raft module. Examples are "3.1.4" and
-   * "3.6.0".
+   * The library version, such as "3.1.4" or "3.6.0". Before 3.6 this is the version of etcd, and
+   * since 3.6 it is the version of the separate raft module.
    */
   raft: text,
   trace: text,

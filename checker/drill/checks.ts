@@ -46,7 +46,10 @@ import type { EtcdServerSettings } from "./servers.ts";
  * search.
  */
 const maxStates = { unbounded: 400_000, bounded: 3_000_000 } as const;
-/** The time limit of a search. Worst cases that are undecided by then are reported as unknown. */
+/**
+ * The time limit of a search. A worst-case value that is not determined within this limit is
+ * reported as unknown.
+ */
 const maxSeconds = 60;
 
 /**

@@ -25,7 +25,8 @@ export interface ClientHistoryEntry {
   /** Whether the read is serializable, which means that it is served locally without a quorum. */
   readonly isSerializable: boolean;
   /**
-   * The key's revision, or 0 if it was never written. It is null unless the operation succeeded.
+   * The key's revision, or 0 if the key was never written. This field is null unless the operation
+   * succeeded.
    */
   readonly revision: number | null;
 }
@@ -82,7 +83,7 @@ export function startDrillClients(
     let process = nextProcess++;
     while (!isStopped) {
       const { type } = await perform({ process, f, member, isSerializable });
-      // Jepsen retires a process after an indeterminate operation.
+      // As in Jepsen, a process ID is not reused after an operation whose outcome is unknown.
       if (type === "info") process = nextProcess++;
       await sleep(requestIntervalMs);
     }
@@ -187,7 +188,10 @@ function analyzeReads(
   return { reads, stale, maxStalenessMs: Math.round(maxStalenessMs) };
 }
 
-/** Formats all writes and one kind of read as JSON Lines, for Knossos, Elle or Porcupine. */
+/**
+ * Formats all writes, and either the serializable or the linearizable reads, as JSON Lines for
+ * Knossos, Elle or Porcupine.
+ */
 export const formatClientHistory = (
   history: readonly ClientHistoryEntry[],
   isSerializable: boolean,

@@ -11,7 +11,7 @@ import { injectFaultAndMeasureRecovery } from "./nemesis.ts";
 import { createDrillCluster } from "./servers.ts";
 import type { DrillCluster, EtcdBinary, EtcdServerSettings } from "./servers.ts";
 
-/** A fault and the server settings to test it with. It becomes one row of the report. */
+/** A fault and the server settings to test it with. The report has one row for each such pair. */
 export interface DrillFaultAndSettings {
   readonly fault: DrillFault;
   readonly settings: EtcdServerSettings;

@@ -14,8 +14,8 @@ export interface DrillFault {
    */
   readonly duration: "untilCampaign" | ((electionTick: number) => number);
   /**
-   * How the fault ends. With "restarts", the follower is killed and then restarted after the
-   * network has healed.
+   * How the fault ends. With "restarts", the follower is killed while it is partitioned, and is
+   * restarted after the network has healed.
    */
   readonly recovery: "restarts" | "heals" | "never";
   /** Returns the equivalent scenario, as a built-in name or as the contents of a scenario file. */

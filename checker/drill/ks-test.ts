@@ -35,9 +35,9 @@ export interface ComparableDrillRuns {
 
 /**
  * Selects the runs that match the model's scenario and were not affected by an overloaded machine.
- * If the fault lasts until the member campaigns, the model assumes that the member returns with a
- * stale Raft log and at most one term ahead. A real member may campaign twice while it is
- * partitioned, and such runs are excluded.
+ * For a fault that lasts until the partitioned member campaigns, the model assumes that the member
+ * rejoins with a stale Raft log and is at most one term ahead of its peers. A real member may
+ * campaign twice while it is partitioned, and such runs are excluded.
  */
 export function selectComparableDrillRuns({
   fault,

@@ -1,7 +1,7 @@
 /**
- * Reproduces the model's shortest counterexample for etcd#20418, a stale read caused by late
- * heartbeat responses, on real servers. No message is forged, lost or reordered. The only faults
- * are delaying messages to the leader and pausing the leader.
+ * Reproduces etcd#20418, a stale read caused by late heartbeat responses, on real servers by
+ * following the model's shortest counterexample. No message is forged, lost or reordered. The only
+ * faults are delaying messages to the leader and pausing the leader.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,8 +15,8 @@ import type { TrafficInterceptor } from "./proxy.ts";
 import type { DrillCluster, EtcdServerSettings } from "./servers.ts";
 
 /**
- * How long to wait so that etcd retries the ReadIndex request exactly once (see its
- * `readIndexRetryTime`).
+ * How long to wait so that etcd retries the ReadIndex request exactly once (see
+ * `readIndexRetryTime` in etcd).
  */
 const retryWaitMs = 750;
 /** How long to wait for a server to pass a client's read to Raft. */

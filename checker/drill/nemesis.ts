@@ -28,7 +28,10 @@ const maxWaitTimeouts = 100;
  * to reach the disk, but too short for a second campaign.
  */
 const persistHeartbeats = 2;
-/** How long a killed member stays down so that its messages drain, in election timeouts. */
+/**
+ * How long a killed member stays down, in election timeouts. The delay allows its in-flight
+ * messages to drain.
+ */
 const downtimeTimeouts = 1;
 /**
  * The event loop delay above which the machine is considered overloaded, in heartbeat intervals.
@@ -147,7 +150,8 @@ async function healFault({
   const restartLine = findRestartLine();
   if (restartLine === undefined) return healed;
   // In the model, peers connect immediately. Since etcd 3.1.13, a restarted server advances its
-  // election timer only after they connect, so the measurement starts when the timer is advanced.
+  // election timer only after its peers connect, so the measurement starts when the timer is
+  // advanced.
   const tickAdvance = serverEvents.findLast(
     ({ kind, member }) => kind === "tickAdvance" && member === follower,
   );

@@ -1,7 +1,7 @@
 /**
- * Runs each server of `quorate drill` in a separate network namespace, which a veth pair connects
- * to a shared bridge. TCP then behaves as it does in a real partition or reboot. This needs Linux
- * with user namespaces, but not root.
+ * Runs each server of `quorate drill` in a separate network namespace. A veth pair connects each
+ * namespace to a shared bridge. TCP then behaves as it does in a real partition or reboot. This
+ * needs Linux with user namespaces, but not root.
  *
  * Each namespace is kept alive by a process that exits when its standard input closes, so no
  * namespace outlives the drill.

@@ -64,7 +64,8 @@ export async function createProxyNetwork(
 
 /**
  * Returns whether a link is cut. `from` is the sender's member ID and `to` is the receiver's name.
- * `from` is null for the health prober's connections, which may later be reused for Raft messages.
+ * `from` is null for the connections of etcd's health prober. etcd may later reuse such a
+ * connection for Raft messages.
  */
 export type BrokenLinkPredicate = (from: string | null, to: string) => boolean;
 

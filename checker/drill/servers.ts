@@ -115,8 +115,8 @@ export async function createDrillCluster(
         (member) => join(directory, peerSocket(member)),
         intercept,
       );
-  // Do not await below: the caller must receive the cluster before a signal handler can run, or the
-  // handler could not close it.
+  // The rest of this function must not await. Otherwise a signal handler could run before the
+  // caller has received the cluster, and would be unable to close the cluster.
   const removeDirectory = createSelfCleaningDirectory(directory);
   const token = `quorate-drill-${randomUUID()}`;
   let isClosed = false;
@@ -179,8 +179,8 @@ export async function createDrillCluster(
 }
 
 /**
- * Creates a directory and returns a function that removes it. A watchdog process, started first,
- * removes the directory if this process is killed.
+ * Creates a directory and returns a function that removes it. A watchdog process is started before
+ * the directory is created, and removes the directory if the current process is killed.
  */
 export function createSelfCleaningDirectory(directory: string): () => void {
   const watchdog = spawn("/bin/sh", ["-c", 'read -r over; sleep 1; rm -rf -- "$DIRECTORY"'], {
@@ -278,8 +278,8 @@ exec "$@" 3<&-
 `;
 
 /**
- * Matches a fatal error. Such a line is reported instead of the last one, because etcd may print
- * its usage text afterwards.
+ * Matches a line that reports a fatal error. `exitStatus` prefers such a line to the last line of
+ * output, because etcd may print its usage text after the error.
  */
 const fatalLinePattern = /"level":"(fatal|panic)"|not defined|invalid value|\b(fatal|panic)\b/i;
 

@@ -1,4 +1,7 @@
-/** Diagnoses the etcd 3.1.4 incident from its logs, and computes the recovery time with PreVote. */
+/**
+ * Diagnoses the etcd 3.1.4 incident (etcd#9464) from its logs, and computes the recovery time with
+ * PreVote.
+ */
 
 import { explain, odds, parseLogs } from "quorate";
 

@@ -19,7 +19,7 @@ import type {
   TransitionSystem,
 } from "./system.ts";
 
-/** The first step that violates a property, or leads to a state that does. */
+/** The first step that violates a property or leads to a violating state. */
 interface FoundViolation<LocalState, Shared> {
   /** The length of a shortest path to `to`. */
   readonly depth: number;
@@ -61,8 +61,8 @@ export class BreadthFirstSearch<T extends SystemTypes> {
   /**
    * Creates a search whose frontier contains the initial states.
    *
-   * @param maxCacheSlots - Limits the kernel's query cache, which by default may fill its memory
-   *   region.
+   * @param maxCacheSlots - The maximum number of slots in the kernel's query cache. By default, the
+   *   cache may grow until it fills its memory region.
    */
   constructor(
     system: TransitionSystem<T>,
@@ -118,8 +118,8 @@ export class BreadthFirstSearch<T extends SystemTypes> {
 
   /**
    * Expands one batch of frontier states from the current level. If an interned ID no longer fits
-   * in its bit field, this repacks all states with wider fields instead, and the next call repeats
-   * the batch.
+   * in its bit field, the method repacks all states with wider fields instead, and the next call
+   * repeats the batch.
    */
   advance(): void {
     const batchSize =

@@ -1,8 +1,8 @@
 /**
  * Implements the host side of the WebAssembly kernel. It interns local states, messages, shared
- * effects, shared states and observations as integers, and evaluates the transition system for the
- * kernel, which caches each result. system.ts defines these terms, and kernel/layout.ts describes
- * the memory layout.
+ * effects, shared states and observations as integers, and evaluates the transition system on
+ * behalf of the kernel. The kernel caches each result. See system.ts for the definitions of these
+ * terms, and kernel/layout.ts for the memory layout.
  */
 
 import { Interner } from "./interner.ts";
@@ -385,9 +385,9 @@ export class WasmKernelHost<T extends SystemTypes> {
   }
 
   /**
-   * Undoes the counter increments of a batch of states whose expansion was aborted. To measure the
-   * increments, this method repeats the batch, which aborts at the same point, and then subtracts
-   * both attempts. This avoids saving all counters before every batch.
+   * Undoes the counter increments of a batch of states whose expansion was aborted. This method
+   * measures the increments by repeating the batch, which aborts at the same point again. It then
+   * subtracts the increments of both attempts. This avoids saving all counters before every batch.
    */
   discountAbortedBatch(repeat: () => void): void {
     const before = this.readCounters();

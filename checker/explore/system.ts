@@ -48,7 +48,10 @@ export interface TransitionSystem<T extends SystemTypes> {
     processIndex: number,
     localState: T["localState"],
   ) => EnabledTransitions<T["localState"], T["action"], T["message"], T["sharedEffect"]>;
-  /** Returns the shared state after an effect, or the bound that forbids it. */
+  /**
+   * Applies an effect to the shared state. Returns the new shared state, or the name of the bound
+   * that forbids the effect.
+   */
   readonly guard: (
     shared: T["shared"],
     sharedEffect: T["sharedEffect"],
@@ -103,7 +106,7 @@ export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
    * skip all other transitions from the state (partial-order reduction).
    */
   readonly ample: number | null;
-  /** One bound name for each transition that a bound prevented. */
+  /** The names of the bounds that prevented other transitions, with one element per transition. */
   readonly refused: readonly string[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * Runs the searches behind `quorate incident`, which analyzes the etcd 3.1.4 outage logged in
- * test/traces/logs/samples/incident.txt ("the incident").
+ * Runs the searches for `quorate incident`, which analyzes the etcd 3.1.4 outage reported in
+ * etcd#9464. The logs of that outage are in test/traces/logs/samples/incident.txt.
  */
 
 import { basename } from "node:path";
@@ -53,8 +53,8 @@ const progressProperties = [
 ];
 
 /**
- * Finds a trace that reproduces the incident's log, and checks the model of the member's rejoin
- * both without and with PreVote.
+ * Finds a trace that reproduces the logs of etcd#9464, in which a rebooted member rejoins the
+ * cluster. Also checks the model of that scenario, both without and with PreVote.
  */
 export async function reproduceAndCheckRejoinIncident(
   history: LogHistory,
@@ -152,7 +152,10 @@ async function checkSetup(
   return { ...report, setup, traces };
 }
 
-/** Removes the directories from a trace's log paths, which depend on where quorate is installed. */
+/**
+ * Reduces a trace's log paths to file names, because the directories depend on where quorate is
+ * installed.
+ */
 function stripDirectories(trace: Trace): Trace {
   if (trace.history === undefined) return trace;
   const lines = trace.history.lines.map((line) => ({ ...line, file: basename(line.file) }));

@@ -1,4 +1,7 @@
-/** Summarizes the analysis of the etcd 3.1.4 outage for the terminal and the HTML report. */
+/**
+ * Summarizes the analysis of the etcd 3.1.4 outage (etcd#9464) for the terminal and the HTML
+ * report.
+ */
 
 import { sumBy } from "es-toolkit";
 

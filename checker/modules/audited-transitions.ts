@@ -38,8 +38,9 @@ import type {
 const maxCachedTransitions = 50_000;
 
 /**
- * Creates the memoized transition functions of a module. Each transition is checked for determinism
- * and, if the search uses term normalization, against the assumptions of that reduction.
+ * Creates the memoized transition functions of a module. Each transition is checked for
+ * determinism. If the search uses term normalization, each transition is also checked against the
+ * assumptions of that reduction.
  *
  * @param file - The module's file name, for error messages.
  */

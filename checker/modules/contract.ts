@@ -121,8 +121,9 @@ function describeStepFailure(error: unknown, location: string): string {
 
 /**
  * Returns a version of the built-in step that caches the result of the last message delivery. A
- * module is called once for each possible timeout and draw. The built-in handling of a message does
- * not depend on those values, so the cached result is reused with only its timeout replaced.
+ * module's step function is called once for each possible value of the current election timeout and
+ * of the newly drawn timeouts. The built-in handling of a message does not depend on those values,
+ * so the cached result is reused with only its timeout replaced.
  */
 function createBaseStep(): ConcreteTimeoutStepFunction {
   let last: StepFunctionCall | undefined;

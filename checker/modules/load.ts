@@ -3,8 +3,8 @@
  * Raft library.
  *
  * Loading a variant runs its code, so only variants that the user specifies may be loaded. Traces
- * and queued jobs are untrusted, so they identify a module only by its hash, which
- * `ensureVariantModuleLoaded` looks up among the modules that are already loaded.
+ * and queued jobs are untrusted, so they identify a module only by its hash.
+ * `ensureVariantModuleLoaded` looks up that hash among the modules that are already loaded.
  */
 
 import { basename } from "node:path";
@@ -51,8 +51,8 @@ const loadedSteps = new Map<string, ConcreteTimeoutStepFunction>();
 const objectHashes = new WeakMap<object, string>();
 
 /**
- * The key of a module's source in the environment data, which Node copies to every worker thread
- * that is started afterwards.
+ * Returns the key under which a module's source is stored with `setEnvironmentData`. Node copies
+ * that data to every worker thread that is started afterward.
  */
 const sourceKey = (hash: string) => `quorate module ${hash}`;
 
@@ -112,7 +112,7 @@ export function loadVariantModuleObject(
 /**
  * Makes the module of a variant available on this thread.
  *
- * @returns Its step function, or null if the variant has built-in rules.
+ * @returns The module's step function, or null if the variant has built-in rules.
  * @throws UsageError if no module with the variant's hash has been loaded.
  */
 export function ensureVariantModuleLoaded({

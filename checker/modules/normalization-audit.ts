@@ -3,9 +3,10 @@
  * model/reductions/canonical.ts).
  *
  * A normalized state represents all states that differ from it by a shift of the terms, by the
- * length of long gaps between terms or indexes, or by the way entries are divided among old terms.
- * The reduction is sound if terms never decrease, old entries never move to another index, and the
- * step commutes with each of those changes.
+ * length of long gaps between terms or indexes, or by the way entries are divided among old terms
+ * (terms below those of both the node and the delivered message). The reduction is sound if terms
+ * never decrease, old entries never move to another index, and the step commutes with each of those
+ * changes.
  *
  * The first two conditions are checked exactly. The third concerns infinitely many states, so it is
  * tested by repeating the step with the terms and indexes that probes.ts chooses. This detects
@@ -116,7 +117,7 @@ export function auditTermNormalization(
       sent: renumbered.sent.map(split.message),
     };
     const isSame = stepResultKey(actual) === stepResultKey({ ...expected, events: result.events });
-    // The repeated step must not read more random timeouts than the original call, because the
+    // The repeated step must not draw more random timeouts than the original call, because the
     // search would not explore the values of the extra timeouts.
     if (isSame && actual.drawn <= result.drawn) continue;
     const difference = describeFirstDifference({ ...actual, events: [] }, expected);
@@ -126,8 +127,8 @@ export function auditTermNormalization(
 }
 
 /**
- * Returns functions that split a merged old term in two, by decrementing the term of old entries up
- * to index `boundary`.
+ * Returns functions that split an old term in two, because normalization may have merged several
+ * terms into one. They decrement the term of each old entry up to index `boundary`.
  */
 function splitOldTerms(firstLiveTerm: number, boundary: number) {
   function termAt(value: Term, position: number): Term {

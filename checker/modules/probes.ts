@@ -19,9 +19,9 @@ interface TermsAndIndexes {
 }
 
 /**
- * The length from which a gap (the distance between two adjacent terms or indexes) counts as long.
- * Normalization sets long gaps to about 2^20 and leaves short ones unchanged. Probes resize only
- * long gaps.
+ * The minimum length of a long gap. A gap is the distance between two successive terms or indexes
+ * in a sorted list. Normalization sets long gaps to about 2^20 and leaves short ones unchanged.
+ * Probes resize only long gaps.
  */
 const minLongGap = 1000;
 /** The shortest distance that normalization replaces by a long gap. */
@@ -63,7 +63,8 @@ export function sampleDenormalizedTermsAndIndexes(
   }
 
   const lowest = resize(0, shortestGap);
-  // The distance from term 0 to the first live term can grow like a long gap.
+  // Unless the first live term is 0, treat its distance from term 0 as a long gap, so that probes
+  // can lengthen it.
   const termProbes = stretchToValues(
     [isShiftable ? -Infinity : 0, ...normalized.terms],
     [0, ...lowest.terms],
@@ -81,7 +82,8 @@ export function sampleDenormalizedTermsAndIndexes(
     lowest,
     resize(1 + (seed % 11), 4 + (seed % 29)),
     resize(hugeGap + 1 + 2 * (seed % 1009), hugeGap),
-    // Use unequal gaps to detect conditions on their ratio, such as "has 90% of the log".
+    // Use gaps of unequal length to detect code that depends on their ratio, such as a check that a
+    // follower has 90% of the leader's log.
     resize(0, shortestGap, hugeGap),
     ...takeSample([...termProbes, ...indexProbes], seed),
   ];
@@ -90,8 +92,8 @@ export function sampleDenormalizedTermsAndIndexes(
 /**
  * Returns copies of `shortest`, a sorted list of terms or indexes, in which two elements differ by
  * exactly one of `values`. Each copy is made by lengthening one long gap between the two elements.
- * The first element is 0, so the copies also include those in which an element equals one of
- * `values`.
+ * Because the first element is 0, this also produces copies in which an element itself equals one
+ * of `values`.
  *
  * @param normalized - The elements before resizing, which determine which gaps are long.
  * @param shortest - The same elements with the shortest possible gaps.

@@ -53,8 +53,8 @@ export function listDistinctNumbersInFields(value: unknown, fields: ReadonlySet<
 }
 
 /**
- * Maps a sorted list of numbers to a list that begins at `start`, and in which each gap between
- * neighbors has the length `resize(gap)`.
+ * Changes the spacing of a sorted list of numbers. The result begins at `start`, and each
+ * difference `gap` between consecutive numbers becomes `resize(gap)`.
  */
 export function respaceSortedNumbers(
   points: readonly number[],

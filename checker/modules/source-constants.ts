@@ -9,8 +9,9 @@ export interface TermAndIndexConstants {
   readonly terms: readonly number[];
   readonly indexes: readonly number[];
   /**
-   * A common multiple of the constants, or null if the code does not use the `%` operator. The
-   * audit adds it to values that are too small to test, which leaves their remainders unchanged.
+   * A common multiple of the constants, or null if the code does not use the `%` operator. If a
+   * value is too small to test, the audit increases it by a multiple of `period`. This does not
+   * change its remainder when it is divided by one of the constants.
    */
   readonly period: number | null;
 }
@@ -28,7 +29,8 @@ const maxConstant = 2 ** 45;
 /**
  * Returns n - 1, n and n + 1 for each integer constant n in JavaScript or Go source code.
  *
- * @param values - Values that the code has computed while loading. Only numbers are used.
+ * @param values - Values that the module computed while it was being loaded. The integers among
+ *   them are also treated as constants.
  */
 export function findTermAndIndexConstants(
   source: string,

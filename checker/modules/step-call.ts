@@ -46,8 +46,8 @@ export class VariantModuleContractError extends UsageError {
 }
 
 /**
- * Returns a key that is equal for two results if and only if a search cannot distinguish them. The
- * key omits the text of log lines and panic messages.
+ * Returns a key for comparing step results. Two results have the same key if and only if a search
+ * cannot distinguish them. The key omits the text of log lines and panic messages.
  */
 export function stepResultKey({ node, sent, events, panic, readStates }: RaftStepResult): string {
   if (panic !== null) return "panic";

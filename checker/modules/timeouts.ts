@@ -1,10 +1,12 @@
 /**
- * Supports lazily drawn election timeouts for variant modules, which see only concrete values.
+ * Lets the explorer choose randomized election timeouts lazily, even though a variant module must
+ * be given a concrete timeout.
  *
  * The explorer represents a timeout whose value has not yet affected the execution as a range of
- * equally likely values. A module is run for every value in that range and for every new draw.
- * Results that differ only in the timeout are merged into ranges again. Nothing is assumed about
- * how the module uses the timeout, so the set of executions and their probabilities are exact.
+ * equally likely values. The module is run for every value in that range, and for every possible
+ * value of each new timeout that it draws. Results that differ only in the timeout are then merged
+ * back into ranges. Nothing is assumed about how the module uses the timeout, so the set of
+ * executions and their probabilities are exact.
  */
 
 import { groupBy } from "es-toolkit";

@@ -53,12 +53,15 @@ export interface VariantModule<Own = VariantModuleState> {
   readonly name?: string;
   readonly description?: string;
   /**
-   * The initial value of `node.own`: an object of numbers, booleans, strings and arrays of them.
-   * A restart resets `node.own` to this value. The search terminates only if `node.own` takes
-   * finitely many values, so counters must be capped.
+   * The initial value of `node.own`: an object whose fields are numbers, booleans, strings, or
+   * arrays of those types. A restart resets `node.own` to this value. The search terminates only if
+   * `node.own` takes finitely many values, so counters must be capped.
    */
   readonly own?: Own;
-  /** Applies one input to one member, as a pure function. `base` is the built-in step. */
+  /**
+   * Applies one input to one member. It must be a pure function. `base` is the step function of the
+   * built-in variant.
+   */
   step(
     node: VariantNode<Own>,
     input: VariantStepInput,

@@ -23,9 +23,10 @@ export interface ClusterInvariant extends InvariantProperty<
   readonly kind: InvariantCategory;
   /**
    * Whether the term-by-term search, which checks safety on an asynchronous network, is sound for
-   * this invariant. That requires `checkState` to relate at most two members, and to read a
-   * member's role only if the other member's term is not higher (see abstraction/term-search.ts).
-   * Other invariants are checked in the scenario only.
+   * this invariant. For the search to be sound, `checkState` must compare at most two members at a
+   * time, and may read one member's role only if the other member's term is not higher (see
+   * abstraction/term-search.ts). Invariants without this flag are checked only by the exact search
+   * of the selected scenario.
    */
   readonly supportsTermByTermSearch?: true;
   /**
@@ -293,7 +294,8 @@ export const noPanicInvariant: ClusterInvariant = {
 
 /**
  * The log orders all writes, so this invariant and those above imply that a client history is
- * linearizable. It is not in the `safety` group, because only scenarios with reads exercise it.
+ * linearizable. This invariant is not in the `safety` group, because only scenarios with reads
+ * exercise it.
  */
 export const linearizableReadsInvariant: ClusterInvariant = {
   kind: "reads",
@@ -318,8 +320,8 @@ export const linearizableReadsInvariant: ClusterInvariant = {
 };
 
 /*
- * Log accessors. They deliberately duplicate those of the model, so that a bug there cannot mask a
- * violation.
+ * Log accessors. They deliberately duplicate the model's accessors, so that a bug in the model's
+ * accessors cannot mask a violation.
  */
 
 /** Consecutive entries of one log that have the same term. */
@@ -342,7 +344,10 @@ export const lastEntryIndexOfLog = (log: RaftLog): number => log.runs.at(-1)?.la
 /** Returns the index up to which the log is compacted. The terms of earlier entries are unknown. */
 const baseIndexOf = (log: RaftLog): number => log.base.last;
 
-/** Returns the compaction point and the runs of a log as contiguous ranges in ascending order. */
+/**
+ * Splits a log into contiguous index ranges that each have a single term, in ascending order. The
+ * first range contains only the compaction point.
+ */
 function listTermRanges({ base, runs }: RaftLog): readonly TermRange[] {
   const ends = [base, ...runs];
   return ends.map(({ term, last }, i) => ({
@@ -381,8 +386,9 @@ export const findFirstLogConflict = (a: RaftLog, b: RaftLog, to: number): LogOve
 /* Predicates for progress properties. */
 
 /**
- * Tests whether a member whose message deposed the leader is disruptive: its log is too stale to
- * win an election (Raft §5.4.1), while the leader had a connected, up-to-date quorum.
+ * Tests whether `sender`, whose message made the leader step down, is disruptive. It is disruptive
+ * if its log is too stale to win an election (Raft §5.4.1), and a majority of the members are
+ * running, are not isolated, and have logs that are recent enough to win one.
  */
 export function isDisruptiveServer(members: readonly Member[], sender: number): boolean {
   const quorum = Math.floor(members.length / 2) + 1;
@@ -428,8 +434,8 @@ function votersFor(
 }
 
 /**
- * Tests whether a leader has a quorum, and all members that can reach it, even indirectly, follow
- * it.
+ * Tests whether a leader has a quorum and is followed by every member that is connected to it,
+ * either directly or through other members.
  */
 export const isLeaderFollowedByAll = (members: readonly Member[]): boolean =>
   holdsForReachableMembers(

@@ -87,7 +87,7 @@ export function findInvariant(name: string): ClusterInvariant | null {
   );
 }
 
-/* Progress properties are computed from the whole graph of an exploration. */
+/* Progress properties (liveness and worst-case bounds) are evaluated on the whole state graph. */
 
 /** The quantities whose worst case over all executions the checker can compute. */
 export const worstCaseMetrics = [
@@ -129,8 +129,8 @@ export const livenessGroupPropertyNames: readonly string[] = [
 ];
 
 /**
- * Returns the names of the default properties of `check`. Liveness requires bounded message delay
- * and clock skew.
+ * Returns the names of the properties that `quorate check` verifies by default. Progress properties
+ * are included only if both message delay and clock skew are bounded.
  */
 export const selectDefaultPropertyNames = ({ delay, skew }: NetworkModel): readonly string[] =>
   delay === "async" || skew === "async"

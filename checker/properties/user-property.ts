@@ -49,8 +49,8 @@ export interface StateView {
 }
 
 /**
- * The fields that are hidden from properties. The model draws election timeouts lazily, so these
- * fields may hold a lower bound rather than the actual timeout.
+ * The fields that are hidden from properties. The model chooses each randomized election timeout
+ * lazily, so these fields may hold a lower bound rather than the actual timeout.
  */
 const hiddenFields: readonly string[] = ["timeout", "timeoutOpen"] satisfies HiddenField[];
 type HiddenField = "timeout" | "timeoutOpen";
@@ -69,8 +69,8 @@ export interface MemberView extends Omit<
    */
   readonly inbox: readonly TraceMessage[];
   /**
-   * The log as runs of entries of one term, each ending at index `last`. Entries up to `base` are
-   * compacted.
+   * The Raft log, encoded as runs of consecutive entries that have the same term. Each run ends at
+   * index `last`. The entries up to and including `base` have been compacted.
    */
   readonly log: {
     readonly base: { readonly term: number; readonly last: number };

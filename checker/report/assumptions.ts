@@ -308,7 +308,8 @@ export const describeBoundsAndFaults = ({
 
 /**
  * Formats the assumptions that are printed below a table. If a field differs between rows or
- * columns, each distinct value is printed with the labels of those to which it applies.
+ * columns, each distinct value is printed with the labels of the rows or columns that have that
+ * value.
  */
 export function formatTableAssumptions(entries: readonly LabeledAssumptions[]): string[] {
   const names = uniq(entries.flatMap(({ fields }) => Object.keys(fields)));

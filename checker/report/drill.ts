@@ -220,8 +220,8 @@ function formatBound(limit: number | "unbounded" | null): string {
 
 /**
  * Builds a table of the measured means, each followed by the model's prediction in parentheses. The
- * text report uses it when there are too few runs to compare distributions, or no predicted
- * distribution.
+ * text report uses this table when there are too few runs to compare distributions, or when the
+ * model does not predict a distribution.
  */
 export function buildDrillTable(rows: readonly DrillConfigurationResult[]): TextTable {
   const cells = rows.map((row): Readonly<Record<string, string>> => {

@@ -42,8 +42,8 @@ export interface AnalysisJob {
   /** A hash of the setup, the limits and `analysis`. */
   readonly id: string;
   /**
-   * The analysis to run: "compare", "progress" (a comparison without safety), "odds", or a
-   * comma-separated list of properties.
+   * The analysis to run: "compare", "progress" (a comparison that skips the safety check), "odds"
+   * (the recovery time distribution), or a comma-separated list of properties.
    */
   readonly analysis: string;
   readonly setup: ModelSetup;
@@ -127,7 +127,7 @@ export interface AnalysisJobOptions {
   readonly memoryFraction?: number;
 }
 
-/** Runs a job and returns the document that its command prints with `--format json`. */
+/** Runs a job and returns the document that the equivalent command prints with `--format json`. */
 export async function runAnalysisJob(
   { analysis, setup, asyncSafety, limits }: AnalysisJob,
   context: SearchContext,

@@ -49,8 +49,8 @@ export const createRedisQueueExecutor =
     let hasNoWorker = false;
     /**
      * The jobs that this sweep has observed in an unfinished state. If a finished job is not in
-     * this set, its result comes from an earlier sweep, and the job is run again if it failed or
-     * stopped early.
+     * this set, its result comes from an earlier sweep. Such a job is run again if it failed, or if
+     * it stopped early for a reason other than the state limit.
      */
     const seenUnfinished = new Set<AnalysisJob>();
     const poll = async (waiting: readonly AnalysisJob[]): Promise<readonly AnalysisJob[]> => {
@@ -144,7 +144,8 @@ export async function runRedisQueueWorker(
     if (thread === undefined) throw new Error("more jobs than threads");
     const outcome = await thread.run(data);
     idle.push(thread);
-    // Discard a result that the shutdown interrupted. The lock expires and the job is reassigned.
+    // If the shutdown interrupted the job, never report its result. The job's lock then expires,
+    // and BullMQ reassigns the job.
     return signal.aborted ? new Promise(() => undefined) : outcome;
   };
   const worker = new Worker<AnalysisJob, JobOutcome>(sourceVersion, processJob, {

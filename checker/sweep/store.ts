@@ -20,7 +20,7 @@ interface ResultCache {
   readonly put: (id: string, result: SweepJobResult) => void;
 }
 
-/** Returns the default location, inside the user's cache directory. */
+/** Returns the default directory of the result cache, inside the user's cache directory. */
 const defaultCacheDirectory = (): string =>
   join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quorate", "sweeps");
 
@@ -93,7 +93,7 @@ export const toCanonicalJson = (value: unknown): string =>
 
 const hashHexDigits = 24;
 
-/** Returns a 96-bit hash. Among a billion values, a collision has a probability below 1e-11. */
+/** Returns a 96-bit hash. The probability of a collision among a billion values is below 1e-11. */
 export const computeContentHash = (text: string): string =>
   createHash("sha256").update(text).digest("hex").slice(0, hashHexDigits);
 
@@ -104,8 +104,8 @@ export const computeContentHash = (text: string): string =>
 declare const QUORATE_RULES_VERSION: string | undefined;
 
 /**
- * Returns the hash of the sources. The build embeds the same hash in the package, so installed
- * copies and checkouts can share a sweep.
+ * Returns the hash of the sources. The build embeds the same hash in the package, so an installed
+ * package and a source checkout of the same version can run jobs for the same sweep.
  */
 export const getQuorateSourceHash = (): string =>
   typeof QUORATE_RULES_VERSION === "string" ? QUORATE_RULES_VERSION : hashSourceFiles();

@@ -46,7 +46,7 @@ interface ThreadOptions extends AnalysisJobOptions {
 }
 
 /**
- * Creates an executor with `count` threads. If it is aborted, running searches return partial
+ * Creates an executor with `count` threads. If `signal` is aborted, running searches return partial
  * results.
  */
 export const createThreadPoolExecutor =

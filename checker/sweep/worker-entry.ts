@@ -21,7 +21,8 @@ export function resolveWorkerUrl(name: WorkerName): URL {
 
 /**
  * Returns a data URL that registers tsx and imports the entry point. In Node 20, threads do not
- * inherit `--import` hooks. A data URL cannot resolve package names, so the parent resolves tsx.
+ * inherit `--import` hooks. A module that is loaded from a data URL cannot import packages by name,
+ * so the parent thread resolves the location of tsx.
  */
 function createTsxLoaderUrl(name: WorkerName): URL {
   const entry = JSON.stringify(new URL(`../${name}.ts`, import.meta.url).href);

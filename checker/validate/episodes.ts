@@ -204,8 +204,8 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
         !previousPrecededRequest &&
         membersAgreeOnLeader()
       ) {
-        // Since etcd 3.5, a leadership transfer logs two lines in one step that are both in
-        // `triggerKinds`. Keep them in the same episode.
+        // Since etcd 3.5, the target of a leadership transfer logs two lines in one step, and the
+        // kinds of both lines are in `triggerKinds`. Keep them in the same episode.
         if (current[i]!.lines.at(-1)?.kind !== "startedElectionForTransfer") finishEpisode();
       }
       previousPrecededRequest = precedesRequest;

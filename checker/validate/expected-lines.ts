@@ -19,7 +19,7 @@ export interface ExpectedLogLine {
   readonly beginsProcess: boolean;
 }
 
-/** A member of the cluster, with the lines of its log if that was provided. */
+/** A member of the cluster and, if its log was provided, its log lines. */
 export interface MemberSeenInLogs {
   /** The member's number, starting at 1. Like etcd, validation orders members by ID. */
   readonly node: NodeId;
@@ -170,8 +170,8 @@ export function parseMembershipLine(
 /**
  * Lists the possible memberships at the start of a member's log. One possibility consists of the
  * member and the peers to which it sent vote requests before its first configuration line. The
- * others are the configurations, from any log, whose voters include all of these members. An
- * `undefined` element means that all members are voters.
+ * other possibilities are the configurations, from any member's log, in which the member and all of
+ * those peers are voters. An `undefined` element means that all members are voters.
  */
 export function listPossibleInitialMemberships(
   { node, lines }: MemberSeenInLogs,

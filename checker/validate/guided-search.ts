@@ -2,13 +2,14 @@
  * Searches the cluster model for an execution that prints the log lines of an episode (the period
  * from a disruption until the members agree on a leader, see episodes.ts).
  *
- * A step is explored only if it prints its member's next lines or prints nothing, at a time that
- * the timestamps allow. The search starts with a synchronous network and no faults, and then raises
- * the number of allowed deviations (such as a late message or a crash) by one at a time. This is
- * the approach of delay-bounded scheduling (Emmi, Qadeer and Rakamarić, 2011). If the search stops
- * matching new lines, it moves on to the next bound, and returns to the unfinished lower bounds in
- * a later pass. As a result, a trace has few deviations but not always the fewest. The search is
- * incomplete: a trace may exist even if none is found.
+ * A step is explored only if it prints either nothing or the next lines of its member's server log,
+ * and only if its timing is consistent with the logged timestamps. The search starts with a
+ * synchronous network and no faults, and then raises the number of allowed deviations (such as a
+ * late message or a crash) by one at a time. This is the approach of delay-bounded scheduling
+ * (Emmi, Qadeer and Rakamarić, 2011). If the search stops matching new lines, it moves on to the
+ * next bound, and returns to the unfinished lower bounds in a later pass. As a result, a trace has
+ * few deviations but not always the fewest. The search is incomplete: a trace may exist even if
+ * none is found.
  */
 
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
@@ -91,7 +92,8 @@ const maxStatesWithoutProgressAfterDeviation = 1500;
 
 /**
  * How much the deviation bound grows with each pass. Whenever an execution matches more lines than
- * any before it, the bound is also raised to this many deviations above that execution's count.
+ * any earlier one, the bound is also raised to at least that execution's number of deviations plus
+ * this value.
  */
 const deviationsPerPass = 4;
 
@@ -329,8 +331,8 @@ export class LogGuidedSearch {
       case "crash": {
         const hasLoggedAll = followedBy !== "lines" && node.cursors[i] === (lines?.length ?? 0);
         if (!hasLoggedAll || member.isolated) return null;
-        // After the first tick, a late or lost message is a more likely cause of silence than a
-        // crash.
+        // After the first tick, a member that stops logging is more likely to be affected by a late
+        // or lost message than to have crashed, so a crash costs more.
         return isStart ? faultCost : 3;
       }
       case "propose": {
@@ -349,9 +351,10 @@ export class LogGuidedSearch {
    */
   private expectsContact({ cursors }: GuidedSearchNode, i: number): boolean {
     const { members } = this.episode;
-    // The partition of the suspected member does not heal before the first line is matched. A
-    // partition also lasts until the member has logged the campaigns that it started in isolation,
-    // so lines after its second remaining campaign are ignored.
+    // The partition of the suspected member does not heal before the first line is matched. In
+    // addition, a partition lasts until the member has logged the campaigns that it started while
+    // isolated. If the member has two or more campaigns left to match, lines that were logged after
+    // the second of them are therefore ignored.
     const pending = members[i]!.lines?.slice(cursors[i]) ?? [];
     if (i === this.suspectedMember && cursors.every((cursor) => cursor === 0)) return false;
     const lastPosition =

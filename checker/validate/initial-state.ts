@@ -74,8 +74,9 @@ export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpe
 
 /**
  * Rewinds the cluster to before the leader's latest client writes, so that the search can replay
- * them and have them in flight during the episode. The leader and its running followers get the
- * same Raft log. Returns `cluster` unchanged if that is impossible.
+ * them and have them in flight during the episode. The leader and the running followers whose last
+ * entry is from the leader's term are all truncated to the same index. Returns `cluster` unchanged
+ * if it cannot be rewound.
  */
 export function rewindBeforeLatestClientWrites(
   cluster: readonly InitialMemberSpec[],
@@ -142,9 +143,9 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
 }
 
 /**
- * Infers the state of a member whose server log is missing. If the episode begins with a MsgAppResp
- * with a higher term from that member, the member is assumed to have already campaigned in that
- * term.
+ * Infers the state of a member whose server log is missing. If the first line of the episode
+ * reports a higher-term MsgAppResp from that member, the member is assumed to have already
+ * campaigned in the term of that message.
  */
 function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode): LoggedMemberState {
   const [first] = listEpisodeLines(episode);

@@ -196,9 +196,9 @@ function addToFrontier(frontier: Map<number, SearchNode[]>, lastStep: MatchedSte
 }
 
 /**
- * Returns the state before the last step, if there is one, as a candidate for a restart. etcd logs
- * a step before persisting it, so a member that is killed in between restarts as if the step had
- * not happened.
+ * Returns the state before the last step, if there is one, as a state from which the member may
+ * restart. etcd logs a step before persisting it, so a member that is killed in between restarts as
+ * if the step had not happened.
  */
 function undoLastStep({ state, lastStep }: SearchNode): readonly SearchNode[] {
   const persisted = lastStep?.previous?.state;
@@ -349,8 +349,9 @@ interface LineMatch {
 const maxMissingLinesPerStep = 2;
 
 /**
- * Compares a step's events with the log from `lineIndex` on, and counts the missing lines. A log or
- * a process may begin or end in the middle of a step, so lines missing there are not counted.
+ * Compares a step's events with the log from `lineIndex` on, and counts the missing lines. A log,
+ * or the output of one process within it, may begin or end in the middle of a step. Lines that are
+ * missing for this reason are not counted.
  */
 export function matchEventsToLines(
   events: readonly RaftEvent[],

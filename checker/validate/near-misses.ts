@@ -124,7 +124,7 @@ function describeInput(members: readonly MemberSeenInLogs[], input: MemberStepIn
   }
 }
 
-/** A line that another member's line contradicts. */
+/** A log line that is contradicted by a line in another member's log. */
 interface Contradiction {
   readonly member: MemberSeenInLogs;
   readonly line: number;

@@ -36,8 +36,8 @@ export const defaultMaxStatesPerEpisode = 50_000;
 export interface EpisodeReproduction {
   readonly match: Omit<EpisodeMatchSummary, "trace">;
   /**
-   * An execution that prints all lines of the episode, or, if none was found, the longest matching
-   * prefix of those lines.
+   * An execution that prints all lines of the episode. If none was found, this is the execution
+   * that prints the longest prefix of those lines.
    */
   readonly trace: Trace;
 }

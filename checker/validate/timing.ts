@@ -3,8 +3,8 @@
  *
  * Each member ticks periodically with an unknown phase, and writes timestamps from a clock with an
  * unknown constant offset. Every tick and every matched line bounds the difference between the
- * current time and one of these unknowns. A {@link DifferenceBoundMatrix} represents the set of all
- * solutions of these constraints, which is called a zone. All times are integer milliseconds.
+ * current time and one of these unknowns. The set of all solutions of these constraints is called a
+ * zone, and is represented by a {@link DifferenceBoundMatrix}. All times are integer milliseconds.
  */
 
 import type { ExpectedLogLine } from "./expected-lines.ts";
@@ -12,8 +12,8 @@ import type { LogEpisode } from "./episodes.ts";
 import { DifferenceBoundMatrix } from "./clock-zone.ts";
 
 /**
- * The variable for the start time of the episode, the part of the logs being matched (see
- * episodes.ts).
+ * The variable for the start time of the episode. An episode is the part of the logs that is being
+ * matched (see episodes.ts).
  */
 const start = 0;
 /** The variable for the time of the latest step. */

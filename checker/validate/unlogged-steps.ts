@@ -1,8 +1,8 @@
 /**
  * Infers what happened to a member between two lines of its server log. Appends, commits and ticks
- * are not logged, so the validator assumes as many as the next line requires. Changes of term,
- * vote, leader and role are logged, so each such change that has to be assumed counts as a line
- * missing from the server log.
+ * are not logged, so the validator assumes that as many of them occurred as the next line requires.
+ * Changes of term, vote, leader and role are logged, so each such change that has to be assumed
+ * counts as a line missing from the server log.
  */
 
 import { noNode } from "../../model/raft/ids.ts";
@@ -122,7 +122,10 @@ function inferTerm(
   return term > node.term ? term : `the member is at term ${node.term}, and terms never decrease`;
 }
 
-/** Raises the member's term. This counts as a missing line, unless no line has shown a term yet. */
+/**
+ * Raises the member's term. This counts as a missing line, unless the member's term was unknown
+ * until now.
+ */
 function advanceToTerm(
   { node, knowledge, missing }: InferredMemberState,
   term: number,
@@ -265,7 +268,10 @@ function inferLeader(
   return isDifferentLeader && isLeaderCertain ? null : lead;
 }
 
-/** Returns a candidate's own vote, plus enough assumed responses to reach the logged counts. */
+/**
+ * Returns the votes that a candidate or pre-candidate has received, including its own. Responses
+ * are added as needed to reach the vote counts that the precondition requires.
+ */
 function inferVotes(
   { id, role, votes, log }: NodeState,
   { voteCounts: loggedCounts, responder, needsOneMoreVote }: StepPrecondition,

@@ -128,7 +128,10 @@ function matchMemberLogs(
 
 type FailedResult = MemberResult & { readonly mismatch: Mismatch };
 
-/** Returns the member with the earliest impossible line, after correcting for clock skew. */
+/**
+ * Returns the result of the member whose mismatch is earliest after correcting for clock skew, or
+ * null if there is no mismatch.
+ */
 function findFirstMismatch(
   results: readonly MemberResult[],
   clocks: ClockSkewEstimate,
@@ -190,9 +193,9 @@ const defaultElectionTick = 10;
 const defaultTickMs = 100;
 
 /**
- * Returns the election timeout in ticks, from the logged settings or else etcd's default. The
- * remaining ticks in a "lease is not expired" line never exceed the timeout, so the result is at
- * least the largest such value.
+ * Returns the election timeout in ticks, from the logged settings or else etcd's default. A "lease
+ * is not expired" line reports a number of remaining ticks, which never exceeds the timeout, so the
+ * result is at least the largest number reported.
  */
 export function inferElectionTick({ members }: Pick<LogHistory, "members">): number {
   const logged = members.map(({ settings }) => settings);
@@ -208,7 +211,8 @@ export function inferElectionTick({ members }: Pick<LogHistory, "members">): num
 
 /**
  * Lists the variants that may have written these logs, most likely first. If a version is logged,
- * only its variant is listed. Otherwise the wording of the lines determines the order.
+ * only its variant is listed. Otherwise the variant of the version inferred from the wording of the
+ * log lines comes first.
  */
 export function rankLikelyVariants({ members }: Pick<LogHistory, "members">): readonly string[] {
   const settings = {

@@ -74,8 +74,8 @@ export interface SearchConfig {
 }
 
 /**
- * The default bound on campaigns when term normalization is off. In that mode, a livelock would
- * have infinitely many states without a bound.
+ * The default bound on campaigns when term normalization is off. Without term normalization or a
+ * bound, a livelock would have infinitely many states.
  */
 export const defaultMaxCampaignsWithoutNormalization = 4;
 
@@ -183,8 +183,8 @@ export interface FaultBudgets {
   /** The number of ReadIndex retries. The default is 0. */
   readonly readRetries?: number;
   /**
-   * The number of election timeouts that may expire on an asynchronous network. If absent, the
-   * model counts ticks and does not limit timeouts.
+   * The number of times that an election timer may expire on an asynchronous network. If absent,
+   * the model counts ticks and does not limit timeouts.
    */
   readonly expiries?: number;
   /** The number of periodic heartbeats. It applies only if `expiries` is set. The default is 0. */

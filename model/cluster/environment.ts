@@ -37,7 +37,7 @@ export interface ReadLinearizabilityState {
    * has no pending read.
    */
   readonly floors: readonly LogIndex[];
-  /** The most recent read if it was served below its floor, and otherwise null. */
+  /** The most recent read if it was served at an index below its floor, and otherwise null. */
   readonly stale: {
     readonly processIndex: number;
     readonly index: LogIndex;
@@ -77,7 +77,7 @@ export const clusterBoundNames = [
   "delay",
   "capacity",
   "campaigns",
-  "farGap",
+  "largeGap",
 ] as const;
 
 /** The names of the bounds in a search with client reads or free timers (see free-timers.ts). */
@@ -87,8 +87,8 @@ export const clusterBoundNamesWithReads = [...clusterBoundNames, ...readBudgetKi
 export interface SharedEffect {
   readonly processIndex: number;
   /**
-   * The effect on the member's clock. "waits" leaves the clock unchanged but, like a tick, is
-   * enabled on a synchronous network only when no message is in flight.
+   * The effect on the member's clock. "waits" leaves the clock unchanged. On a synchronous network,
+   * a transition with "waits" or "ticks" is enabled only when no message is in flight.
    */
   readonly clock: "ticks" | "stops" | "starts" | "waits" | null;
   readonly spends: BudgetKind | null;
@@ -106,7 +106,7 @@ export interface ClientReadEffect {
   readonly isInvoked: boolean;
   /** The index at which a read was served in this step, or null if none was. */
   readonly servedIndex: LogIndex | null;
-  /** Whether the server has no pending read after the step. */
+  /** Whether the member has no pending read after the step. */
   readonly isFinished: boolean;
 }
 
@@ -213,7 +213,10 @@ export function applySharedEffect(
   };
 }
 
-/** Tests whether no read is pending and the read budget is spent, so no stale read can follow. */
+/**
+ * Tests whether no read is pending and the read budget is spent, in which case no stale read can
+ * occur later.
+ */
 const areReadsFinished = (
   { floors }: ReadLinearizabilityState,
   { reads }: RemainingBudget,

@@ -5,10 +5,11 @@
  * In such a search, a member can tick any number of times before anything else happens, so the
  * exact value of its timer does not limit what it can do next: a follower's election timeout may
  * expire immediately, its lease may expire without a timeout, and a leader may check its quorum
- * before anyone has responded. An active lease only delays a response, as a slow message would.
+ * before anyone has responded. The only effect of an unexpired lease is to delay the response to a
+ * vote request, which a slow network can also do.
  *
- * One state therefore represents all timer states. Budgets bound the number of timeouts and
- * heartbeats.
+ * States that differ only in their timer values are therefore merged into one. The `expiries` and
+ * `heartbeats` budgets limit the number of election timeouts and heartbeats.
  */
 
 import { createTimeoutWithLowerBound } from "../raft/election.ts";
@@ -23,8 +24,8 @@ import type { Member } from "./member.ts";
 interface TimerExpiry {
   readonly member: Member;
   /**
-   * Whether the election timer expires. For a leader, true means that it fails its quorum check,
-   * and false that it sends heartbeats.
+   * Whether the election timer expires. For a leader, true means that the leader fails its quorum
+   * check, and false means that it sends heartbeats.
    */
   readonly fires: boolean;
   readonly spends: BudgetKind;

@@ -11,8 +11,8 @@ import type { SearchConfig } from "./config.ts";
 import { messageKey, nodeStateKey } from "./member.ts";
 
 /**
- * Tables that map equal values to one shared object. The first such value to be looked up becomes
- * the shared object.
+ * Tables that map equal values to one shared object. Among equal values, the first one that is
+ * looked up becomes the shared object.
  */
 interface HashConsTables {
   readonly node: (node: NodeState) => NodeState;

@@ -159,9 +159,10 @@ const filterDeliverable = (
 
 /**
  * Clears values that the protocol never reads again, so that they do not distinguish equivalent
- * states. These are the index of an applied membership change, and any elapsed ticks past the
- * election timeout, which accumulate at a member that cannot campaign. A variant module may read
- * both values, so nothing is cleared if `isModule` is set.
+ * states. These are `pendingConfIndex` once the membership change has been applied, and the part of
+ * `electionElapsed` that exceeds the election timeout. A member that cannot campaign keeps counting
+ * ticks past its timeout. A variant module may read both values, so nothing is cleared if
+ * `isModule` is set.
  *
  * Differs from etcd: the library keeps both values.
  */

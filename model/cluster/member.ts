@@ -57,7 +57,10 @@ type FieldKeys<Value> = {
   readonly [Field in keyof Value]-?: (value: Value[Field]) => string | undefined;
 };
 
-/** Builds a key function that joins the fields' keys. Optional fields need distinct prefixes. */
+/**
+ * Builds a key function that joins the fields' keys. An absent optional field is left out of the
+ * key, so the keys of optional fields need distinct prefixes.
+ */
 function createKeyFunction<Value extends object>(
   fieldKeys: FieldKeys<Value>,
 ): (value: Value) => string {
@@ -182,8 +185,8 @@ export interface Member {
   /** If the member is paused, the number of ticks that it will still miss. */
   readonly paused?: number | undefined;
   /**
-   * The number of ticks that remain in the tick advance, with which etcd fast-forwards the election
-   * timer after a restart.
+   * After a restart, etcd fast-forwards the election timer, which it calls the initial tick
+   * advance. This is the number of those ticks that remain.
    */
   readonly pendingAdvanceTicks: number;
   /** Whether the tick advance is in progress. The member takes no other step until it ends. */
@@ -197,8 +200,8 @@ export interface Member {
   /** The server's read state, which is absent before its first read. */
   readonly serverReads?: ServerReadState | undefined;
   /**
-   * The messages in flight, sorted by sender and then by send order (FIFO) or by age and key
-   * (unordered).
+   * The messages in flight to this member, sorted by sender. Messages from the same sender are in
+   * send order if channels are FIFO, and are otherwise sorted by age and then by `messageKey`.
    */
   readonly inbox: readonly InFlightMessage[];
 }
@@ -342,7 +345,7 @@ export const dequeueMessage = (member: Member, position: number): Member => ({
   inbox: member.inbox.toSpliced(position, 1),
 });
 
-/** Ages every message by one tick, if delay is bounded. */
+/** If delay is bounded, ages every message by one tick and updates `peerWaitTicks`. */
 export function ageInboxMessages(member: Member, searchConfig: SearchConfig): Member {
   if (searchConfig.network.delay === "async") return member;
   const peerWaitTicks =

@@ -1,13 +1,13 @@
 /**
  * Models a server's read loop (etcdserver `linearizableReadLoop`, `requestCurrentIndex`).
  *
- * The Raft log orders all writes. A history is therefore linearizable if committed entries survive
- * and each read sees everything that was committed when it was invoked. Checking this needs only
- * two indexes per read (`ReadLinearizabilityState`), and no search for a linearization.
+ * The Raft log orders all writes. A history is therefore linearizable if committed entries are
+ * never lost and each read sees everything that was committed when it was invoked. Checking this
+ * needs only two indexes per read (`ReadLinearizabilityState`), and no search for a linearization.
  *
  * Differs from etcd: a server sends a request only while it knows a leader, because the Raft
  * library would drop the request otherwise. The server waits for the response until it learns of a
- * new leader, with no 7-second timeout.
+ * new leader. etcd's 7-second request timeout is not modeled.
  */
 
 import type { ClientReadEffect } from "./environment.ts";
@@ -109,8 +109,8 @@ function applyReadResult(
 }
 
 /**
- * Tests whether a step is visible to clients, because it advances the commit index, or starts or
- * finishes a read.
+ * Tests whether a step is visible to clients. A step is visible if it advances the commit index,
+ * starts a read or finishes a read.
  */
 function changesClients(
   { committed, isInvoked, isFinished }: ClientReadEffect,

@@ -1,7 +1,7 @@
 /**
- * Defines the built-in scenarios. Each is an initial cluster and a set of allowed faults. Members
- * are named after those of the etcd 3.1.4 incident (mn-0, mn-1 and sn-2), whose logs are in
- * test/traces/logs/samples/incident.txt.
+ * Defines the built-in scenarios. Each is an initial cluster and a set of allowed faults. The
+ * member names (mn-0, mn-1 and sn-2) come from the etcd 3.1.4 incident (etcd#9464), whose logs are
+ * in test/traces/logs/samples/incident.txt.
  */
 
 import { createInitialEnvironment } from "./environment.ts";
@@ -257,7 +257,10 @@ export const getScenarioClusterSettings = (scenario: Scenario): ClusterSettings 
   oneEntryPerAppend: scenario.oneEntryPerAppend,
 });
 
-/** Returns whether an operator changes the membership, or an initial log contains such a change. */
+/**
+ * Returns whether the scenario has member replacement steps, or any member's initial log contains a
+ * membership change.
+ */
 export const scenarioHasMembershipChanges = ({ steps, cluster = [] }: Scenario): boolean =>
   steps !== undefined || cluster.some(({ log }) => log.some(({ change }) => change !== undefined));
 
@@ -371,7 +374,8 @@ export const initialStatesByScenario: Readonly<Record<ScenarioName, InitialState
     minTerm: 1,
     member: (id, term, settings) => replacementMember(id, term, settings, "up"),
   },
-  // The size includes the new member. With fewer than 4, the dead member would leave no quorum.
+  // The size includes the new member. With a size below 4, the initial voters would have no quorum
+  // without the dead member.
   "replace-dead-member": {
     sizes: [4, 5, 6, 7],
     minTerm: 1,
@@ -408,7 +412,7 @@ function replacementMember(
   };
 }
 
-/** Describes a member of a healthy cluster whose log is committed up to its end, `last`. */
+/** Describes a member of a healthy cluster. Its log ends at index `last` and is fully committed. */
 const describeHealthyMember = (
   leader: NodeId,
   term: number,

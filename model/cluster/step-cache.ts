@@ -40,7 +40,10 @@ export interface StepCache {
   readonly runs: () => number;
 }
 
-/** Creates a cache of steps. With "eager" timeouts, each possible draw is a separate outcome. */
+/**
+ * Creates a cache of steps. If `timeouts` is "eager", each possible value of a random election
+ * timeout yields a separate outcome.
+ */
 export function createStepCache(
   memberRules: readonly RaftRules[],
   timeouts: "lazy" | "eager",

@@ -62,7 +62,10 @@ export interface ClusterTransitionSystem {
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];
   readonly steps: StepCache;
-  /** Tests whether a member's link state allows a message. */
+  /**
+   * Tests whether a member can send or receive a message. It cannot if it is isolated or if the
+   * link is broken in that direction.
+   */
   readonly isLinkUp: typeof isLinkUp;
   readonly hasHeardLeaderOrCandidate: typeof hasHeardLeaderOrCandidate;
   readonly rules: RaftRules;

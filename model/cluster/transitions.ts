@@ -464,8 +464,8 @@ function listLinkFaults(
 }
 
 /**
- * Lists the transitions of a paused member. It resumes with its timers unchanged and its messages
- * queued.
+ * Lists the transitions of a paused member. When the member resumes, its timers are unchanged and
+ * the messages sent to it are still in its inbox.
  */
 function listPausedTransitions(
   processIndex: number,

@@ -26,8 +26,8 @@ interface BranchOptions {
    */
   readonly timeouts: "lazy" | "eager";
   /**
-   * The scenario's initial term if the search normalizes terms and indexes, otherwise null. The
-   * assumptions of that reduction are then checked on the transition.
+   * The scenario's initial term if the search normalizes terms and indexes, otherwise null. If it
+   * is not null, each transition is checked against the assumptions of that reduction.
    */
   readonly normalizedFromTerm: number | null;
 }
@@ -80,9 +80,10 @@ export function computeElectionStartProbability(branches: readonly TimeoutDrawOu
 }
 
 /**
- * Returns the outcomes of a tick in which the election timeout expires if `fires` is true, and the
- * other outcomes if it is false. Their probabilities are rescaled to sum to 1. As in the built-in
- * rules, `fires` is ignored unless both kinds of outcome are possible.
+ * Filters the outcomes of a tick. If `fires` is true, returns the outcomes in which the election
+ * timeout expires; otherwise, returns those in which it does not. Their probabilities are rescaled
+ * to sum to 1. As in the built-in rules, `fires` is ignored unless both kinds of outcome are
+ * possible.
  */
 export function filterTickOutcomesByTimeoutExpiry(
   branches: readonly TimeoutDrawOutcome[],

@@ -204,8 +204,8 @@ export const nonEtcdVariants: readonly RaftVariant[] = [
 ];
 
 /**
- * Returns four variants of a version that enables PreVote by default: the default, and those with
- * PreVote, the initial tick advance, or both disabled.
+ * Returns four variants of a version that enables PreVote by default: one with the default options,
+ * one without PreVote, one without the initial tick advance, and one without either.
  */
 function withOptions(
   name: string,
@@ -299,7 +299,7 @@ export const latestKnownPatchVersions: Readonly<Record<string, number>> = {
 
 /**
  * Resolves a release such as "etcd-3.4.41", "3.5.9" or "etcd-3.6.2+no-tick-advance". Returns null
- * if its version, or its options for that version, are not modeled.
+ * if the version is not modeled, or if the options are not modeled for that version.
  */
 export function findReleaseVariant(name: string): RaftVariant | null {
   const [, minor = "", patch, options = ""] =

@@ -108,7 +108,10 @@ type Events = Record<
   Record<"foundConflict", WithFields<"index" | "existingTerm" | "conflictingTerm">> &
   Record<"replacedUnstable", WithFields<"index">> &
   Record<"rejectedAppend", WithFields<"logTerm" | "messageLogTerm" | "index" | "from">> &
-  /** The rejection hint is an index and, from 3.5 on, its term. */
+  /**
+   * The leader received a MsgApp rejection. `lastIndex` is the follower's rejection hint. Since
+   * etcd 3.5, `logTerm` is the term of the follower's entry at that index.
+   */
   Record<"receivedAppendRejection", WithFields<"lastIndex" | "logTerm" | "from" | "index">> &
   Record<
     "decreasedProgress" | "pausedForSnapshot" | "recoveredFromSnapshot",

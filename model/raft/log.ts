@@ -44,7 +44,10 @@ export function isLogAtLeastAsUpToDate(log: RaftLog, endTerm: Term, endIndex: Lo
 export const entriesAfter = (log: RaftLog, after: LogIndex): readonly LogEntryRun[] =>
   log.runs.filter(({ last }) => last > after);
 
-/** Returns only the first of `entries`, which begin after index `after`. */
+/**
+ * Returns a list that contains only the first entry of `entries`. `after` is the index that
+ * precedes the entries.
+ */
 export const limitToFirstLogEntry = (
   entries: readonly LogEntryRun[],
   after: LogIndex,
@@ -75,7 +78,10 @@ export const appendEntryRuns = (log: RaftLog, entries: readonly LogEntryRun[]): 
   runs: mergeEntryRuns([...log.runs, ...entries]),
 });
 
-/** Merges adjacent runs whose `termOf` is equal. A membership change always ends a run. */
+/**
+ * Merges adjacent runs for which `termOf` returns the same term. A membership change always ends a
+ * run.
+ */
 export function mergeEntryRuns(
   runs: readonly LogEntryRun[],
   termOf = ({ term }: LogEntryRun): Term => term,

@@ -63,7 +63,10 @@ export const listUnappliedConfChanges = ({
 }: NodeState): readonly IndexedConfChange[] =>
   applied === undefined ? [] : changesWithin(log, applied, commit);
 
-/** Applies a change. Adding a voter as a learner demotes it, which etcd's server never requests. */
+/**
+ * Applies a membership change. Adding an existing voter as a learner demotes that voter, although
+ * the etcd server never requests such a change.
+ */
 function applyConfChange(
   { voters, learners }: Membership,
   { kind, member }: ConfChange,

@@ -138,7 +138,10 @@ export interface Membership {
   readonly learners: readonly NodeId[];
 }
 
-/** The last entry that a snapshot has replaced, or term 0 and index 0 for an uncompacted log. */
+/**
+ * The term and index of the last entry that a snapshot has replaced. Both are 0 for an uncompacted
+ * log.
+ */
 export interface CompactionPoint {
   readonly term: Term;
   readonly last: LogIndex;
@@ -157,8 +160,8 @@ export interface CompactionPoint {
 export interface RaftLog {
   readonly base: CompactionPoint;
   /**
-   * Non-empty runs in ascending order of index and term. Adjacent runs have the same term only if a
-   * membership change ends the first.
+   * Non-empty runs in ascending order of index and term. Two adjacent runs have the same term only
+   * if the first run ends with a membership change.
    */
   readonly runs: readonly LogEntryRun[];
 }

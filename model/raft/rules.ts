@@ -238,7 +238,8 @@ export const nonEtcdRuleDefinitions = {
   /**
    * Messages do not reset a free-running timer. When it expires, the follower campaigns only if it
    * has neither heard from a leader nor granted a vote for a whole election timeout; otherwise the
-   * timer starts again. The campaign thus comes one to three timeouts after the last contact.
+   * timer starts again. The follower therefore campaigns one to three election timeouts after the
+   * last contact.
    */
   followerTimer: rule(
     "Whether a follower's timer restarts or keeps running after a leader's message, a granted vote or a higher term.",

@@ -185,7 +185,7 @@ type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
 const networkSupport: SoundArgumentsByField<
   Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"
 > = {
-  // In lockstep, members tick in the order of their numbers, so they are not interchangeable.
+  // On the "lockstep" network, members tick in order of ID, so they are not interchangeable.
   lockStep: ["renumbering"],
   timers: ["renumbering", "symmetry", "deadMessages"],
 };
@@ -224,9 +224,9 @@ export function findRuleUnsupportedByReduction(
   reduction: SoundnessArgumentName,
   rules: VersionRules,
 ): string | null {
-  // A variant module can run arbitrary code. Term normalization ("renumbering") is the only
-  // reduction whose assumptions are checked on every transition of the module, so it is the only
-  // one that applies.
+  // A variant module can run arbitrary code. Only term normalization ("renumbering") can be used
+  // with a module, because it is the only reduction whose assumptions are checked on every
+  // transition.
   if (rules.module !== undefined && reduction !== "renumbering") return "module";
   const supported: Readonly<Record<string, readonly unknown[]>> = supportedRuleValues[reduction];
   const isUnsupported = ([name, value]: readonly [string, unknown]): boolean =>

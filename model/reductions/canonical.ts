@@ -1,7 +1,7 @@
 /**
  * Term normalization: maps all states that differ only in the numbering of terms and log indexes to
- * one canonical state. This makes the state graph of an endless election finite, so that a livelock
- * is a cycle.
+ * one canonical state. This keeps the state graph finite even if elections repeat forever, so that
+ * a livelock appears as a cycle in the graph.
  *
  * Terms. The rules only compare terms and increment a member's current term. A term is *live* if it
  * is at least the lowest term of any member or message, and *dead* otherwise. A member's term never
@@ -11,20 +11,22 @@
  *   same index are compared for equality. (The commit rule compares with a live term, which never
  *   equals a dead one.) Numbering dead terms by rank preserves both. Two terms of adjacent rank can
  *   share a number if every index of the lower term, in any log or message, is below every index of
- *   the higher one. The index then gives the same order as the term did, and no index has both
- *   terms. This remains true, because an entry is only ever copied to the same index.
+ *   the higher one. Comparing the entries of these two terms by index then gives the same order as
+ *   comparing them by term, and the two terms never occur at the same index. This remains true,
+ *   because an entry is only ever copied to the same index.
  *
  * Term 0 marks local messages and unknown entries, and is never renumbered. If it is live, all
  * terms stay unchanged.
  *
  * Indexes. The rules only compare, copy, increment and decrement indexes. The numbering covers
- * every index in the state and the adjacent ones that a step can derive from it. A gap between two
- * such indexes keeps its length if it is *near*, that is, shorter than `nearGap`. Any other gap is
- * *far* and gets the length `farGap`. This preserves order and adjacency, so it commutes with every
- * step that does not create a new index inside a far gap, where the true length would matter. A
- * leader creates such indexes if it keeps appending below another member's last index. Such a step
- * leaves a gap slightly shorter than `farGap`. The search reports that as reaching the bound
- * "farGap", so each verdict shows whether it depends on this abstraction.
+ * every index in the state and the adjacent ones that a step can derive from it. A small gap
+ * between two successive indexes, one shorter than `smallGap`, keeps its exact length. Every larger
+ * gap is given the fixed length `largeGap`, and its true length is discarded. This preserves order
+ * and adjacency, so renumbering commutes with every step that does not create a new index inside a
+ * large gap. The true length matters only for a step that does, as when a leader keeps appending
+ * entries below another member's last index. Such a step leaves a gap slightly shorter than
+ * `largeGap`. The search reports that as reaching the bound "largeGap", so each verdict shows
+ * whether it depends on this abstraction.
  */
 
 import { permuteEnvironment } from "../cluster/environment.ts";
@@ -84,8 +86,8 @@ export interface CanonicalizerOptions {
   /** Whether the members' terms can diverge without bound. */
   readonly termsMayDiverge: boolean;
   /**
-   * Whether crashed members never restart. If so, liveness and worst-case searches ignore their
-   * state.
+   * Whether crashed members never restart. If so, liveness and worst-case searches ignore the state
+   * of a crashed member.
    */
   readonly areCrashesPermanent: boolean;
   readonly hasClients: boolean;
@@ -118,8 +120,9 @@ export function createCanonicalizer(
   if (classes.length > 0)
     return createSymmetricCanonicalizer(members, normalizesTerms ? numbered : () => "", reductions);
   if (!normalizesTerms) return null;
-  // Ignore members that stay down: no step reads their state, and their old terms would keep all
-  // later terms live. A member that has never run is not ignored, because it may still start.
+  // Ignore members that are permanently down. No step reads their state, and their old terms would
+  // prevent all later terms from becoming dead (see the top of this file). A member that has never
+  // run is not ignored, because it may still start.
   const ignoresDown = areCrashesPermanent && searchConfig.reductions.abstraction === "progress";
   const isIgnored = ({ up, node }: Member): boolean =>
     ignoresDown && !up && node.applied !== noIndex;
@@ -259,8 +262,8 @@ function createSymmetricCanonicalizer(
         timers === null ? signature.sortKey : sortKeyWithoutTimer(signature.sortKey),
       );
       const permutation = findSortingPermutation(sortKeys, classes);
-      // The numbering does not depend on the order of the members, so sorting improves the cache's
-      // hit rate.
+      // The numbering does not depend on the order of the members, so sort their signatures to
+      // improve the cache's hit rate.
       const signatureIds = parsed.map(({ number, stable }) => (timers === null ? number : stable));
       const ordered = signatureIds.sort((a, b) => a - b);
       const staleMembers = findStaleMembers(
@@ -271,13 +274,13 @@ function createSymmetricCanonicalizer(
       if (cached !== undefined) return cached;
       const signatureTexts = ordered.map((number) => texts[number] ?? "");
       const relabeling = relabelForBothGaps(
-        (isNear) =>
+        (isSmall) =>
           normalizesTerms
             ? computeTermIndexRenumbering(
                 signatureTexts,
                 stableLeader !== null,
                 termsMayDiverge,
-                isNear,
+                isSmall,
                 hasClients,
               )
             : null,
@@ -313,7 +316,10 @@ const withTimersCleared = (
   apply: (processIndex, member) => change(base?.apply(processIndex, member) ?? member),
 });
 
-/** Resets all clocks to 0. This is sound in a stable cluster, where every member is up. */
+/**
+ * Resets all clocks to 0. This is sound in a cluster whose leader can no longer change (see
+ * stable-leader.ts), where every member is up.
+ */
 const withoutClocks = (environment: ClusterEnvironment): ClusterEnvironment => ({
   ...environment,
   clocks: environment.clocks.map(() => 0),
@@ -341,18 +347,19 @@ const withStalePreVotesDropped = (
 const separator = " ";
 
 /**
- * Returns the relabeling for a state in which a far gap may have shrunk. After a step shortens
- * such a gap by one, its true length may be near or still far. A safety search explores both cases,
- * and confirms any violation without this abstraction.
+ * Returns the relabeling for a state in which a large gap between indexes may have shrunk. The true
+ * length of such a gap is unknown, so after a step shortens it by one, it may or may not be shorter
+ * than `smallGap`. A safety search explores both cases. Any violation that it finds is then
+ * confirmed by a search without this abstraction.
  */
 function relabelForBothGaps(
-  numberingIf: (isNear: boolean) => TermIndexRenumbering | null,
+  numberingIf: (isSmall: boolean) => TermIndexRenumbering | null,
   relabelingBy: (numbering: TermIndexRenumbering | null) => CanonicalStateRelabeling | null,
   isSafety: boolean,
 ): CanonicalStateRelabeling | null {
   const numbering = numberingIf(false);
   const far = relabelingBy(numbering);
-  const near = isSafety && numbering?.mayBeNear === true ? relabelingBy(numberingIf(true)) : null;
+  const near = isSafety && numbering?.mayBeSmall === true ? relabelingBy(numberingIf(true)) : null;
   return far === null || near === null
     ? far
     : { ...far, boundHit: null, alternative: { ...near, boundHit: null } };
@@ -374,7 +381,7 @@ function createRelabeling(
       : createMemberRenumberer(numbering, searchConfig);
   const common = {
     key: `${numbering?.key ?? ""} ${permutation?.join() ?? ""}`,
-    boundHit: numbering?.isWithinFarGap === true ? "farGap" : null,
+    boundHit: numbering?.isWithinLargeGap === true ? "largeGap" : null,
   };
   const renumberEnvironment = (environment: ClusterEnvironment): ClusterEnvironment =>
     numbering === null ? environment : renumberClients(environment, numbering);
@@ -395,9 +402,9 @@ function createRelabeling(
 }
 
 /**
- * Renumbers the client history. A read's floor (the commit index when it was invoked) is rounded up
- * to the nearest index in the state. This is exact, because the floor is only compared with read
- * indexes, which derive from indexes in the state.
+ * Renumbers the client history. Each element of `floors` is the commit index at the time a read was
+ * invoked, and is rounded up to the nearest index in the state. Rounding loses no precision,
+ * because the value is only compared with read indexes, which derive from indexes in the state.
  */
 function renumberClients(
   environment: ClusterEnvironment,

@@ -11,7 +11,8 @@
  *   response may advance the peer's match index, which never decreases, and may confirm a read. The
  *   response can therefore have a later effect only if the leader appends an entry or a read ID is
  *   reused. An ID is reused when a message is duplicated or a member retries a read with the same
- *   ID. If the configuration allows any of this, such responses are kept.
+ *   ID. If the configuration allows the leader to append an entry or a read ID to be reused, such
+ *   responses are kept.
  */
 
 import type { SearchConfig } from "../cluster/config.ts";

@@ -12,7 +12,7 @@
  *     it rejects a violation that needs a longer one.
  *  3. A member without a known leader reads its timer only when it ticks. If every message arrives
  *     before the next tick, then a message in flight that has a higher term, or comes from the
- *     leader of the member's term, resets the timer before it is read.
+ *     leader of the member's term, resets the timer before the member reads it.
  *  4. With PreVote, a member is *stale* if it knows no leader, its log is a proper prefix of every
  *     other log, and no append in flight can change that. It is granted no pre-vote until a leader
  *     appends to its log, so it cannot raise the term. Its requests do not change other members. A
@@ -22,11 +22,11 @@
  *     treated as never expiring.
  *  5. In a stable cluster (stable-leader.ts), the leader's log no longer grows, and no other log is
  *     replicated. It is therefore enough to deliver messages in one order, before time passes.
- *     Another order changes when members learn the commit index, but not how entries are replaced:
- *     deliveries to different members commute, and the leader tracks each follower separately.
- *     Commit indexes only grow, so a violation at a lower commit index persists at a higher one. If
- *     two logs conflict, one of them conflicts with the leader's log, or did so when the cluster
- *     became stable.
+ *     The order affects the time at which members learn the commit index, but not how entries are
+ *     replaced: deliveries to different members commute, and the leader tracks each follower
+ *     separately. Commit indexes only grow, so a violation at a lower commit index persists at a
+ *     higher one. If two logs conflict, one of them conflicts with the leader's log, or did so when
+ *     the cluster became stable.
  *
  * A progress search, which checks liveness and worst-case bounds, uses only item 1 and an exact
  * form of item 3 (`clearIrrelevantTimer`).
@@ -133,10 +133,10 @@ function willResetTimer({ type, term }: Message, memberTerm: number): boolean {
  * next tick.
  *
  * A message from the current leader resets the elapsed ticks. A new timeout is also drawn if the
- * member is campaigning, or if a message raises its term. Until then, the elapsed ticks only decide
- * whether the lease is valid, so they are left unchanged if the lease has already expired. A vote
- * request cannot raise the term during a lease, so it is treated as a reset only if no lease can
- * begin before it arrives.
+ * member is campaigning, or if a message raises its term. Until the message is delivered, the
+ * elapsed ticks only determine whether the leader lease is valid, so they are left unchanged if the
+ * lease has already expired. A vote request cannot raise the term during a lease, so it counts as a
+ * timer reset only if the member cannot have a lease when the request arrives.
  */
 export function clearIrrelevantTimer(member: Member, rules: RaftRules): Member {
   const { node, up, pendingAdvanceTicks, advancing, inbox } = member;
@@ -207,7 +207,7 @@ export function rejectsPreVotesForShorterLogs(rules: RaftRules): boolean {
 export interface StaleMemberCheckFields {
   readonly log: RaftLog;
   readonly term: number;
-  /** Whether the member knows no leader and has been granted no pre-vote but its own. */
+  /** Whether the member has no known leader and no other member has granted it a pre-vote. */
   readonly isUnsupported: boolean;
   /**
    * The lowest `index` field of any MsgApp in the member's inbox, or null if there is no MsgApp.

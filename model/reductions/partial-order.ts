@@ -6,11 +6,12 @@
  * because each ample delivery removes a message. There are three cases:
  *
  *  1. An ignored message with a lower term. Terms never decrease, so the message is ignored in any
- *     order. Losing it instead would only reduce the remaining loss budget.
+ *     order. Losing the message instead of delivering it would only reduce the remaining loss
+ *     budget.
  *  2. With FIFO channels, delay 0, and no proposals, transfers or reads: a response with the
  *     member's current term that changes nothing except its sender's `recentActive`. Only ticks
- *     read that flag, and the member cannot tick before the delivery. A message that arrives first
- *     can do one of the following.
+ *     read that flag, and the member cannot tick before the delivery. Another message that is
+ *     delivered before the response can do one of the following.
  *     - It raises the term or ends the leadership. The response is then ignored, and `recentActive`
  *       is cleared in either order.
  *     - It advances another peer's progress, which the response does not affect.
@@ -21,8 +22,8 @@
  *     all, because a loss leaves `recentActive` unchanged.
  *  3. With delay 0: a granted pre-vote at a member that is not a pre-candidate. The message carries
  *     a higher term but does not change the member's term. Only a tick can make the member a
- *     pre-candidate, and no tick can come first. If another message raises the term, the pre-vote
- *     is still ignored.
+ *     pre-candidate, and the member cannot tick before the delivery. If another message raises the
+ *     term, the pre-vote is still ignored.
  *
  * After a restart, etcd fast-forwards the election timer (the tick advance). The delay bound does
  * not apply to those ticks, so only case 1 holds while a member has a tick advance pending.
@@ -67,7 +68,8 @@ export function findAmpleTransition(
     );
     return transitions.length === 1 && hasNoEffect ? 0 : null;
   }
-  // A pause disables the member's deliveries, so it commutes with none of them.
+  // A paused member cannot receive messages, so a pause does not commute with any delivery to that
+  // member.
   const mayPause = faultConfig.pauseTicks !== undefined && hasBudget("partitions");
   if (mayPause && isTarget(processIndex)) return null;
   const mayChangeMembers = changes.length > 0 && searchConfig.network.delay !== "sync";

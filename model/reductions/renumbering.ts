@@ -1,6 +1,8 @@
 /**
  * Computes the canonical numbering of terms and log indexes. See canonical.ts for the soundness
- * argument, and for the definitions of live and dead terms and of near and far gaps.
+ * argument, and for the definitions of live and dead terms. A small gap between two successive
+ * indexes keeps its exact length. A large gap, of at least `smallGap`, is given the fixed length
+ * `largeGap`, and its true length is discarded.
  */
 
 import { noTerm } from "../raft/ids.ts";
@@ -58,25 +60,26 @@ export interface TermIndexRenumbering {
   readonly indexOf: (index: number) => number;
   /** Returns the new number of the lowest index in the state that is at least `index`. */
   readonly ceilingOf: (index: number) => number;
-  /** Whether a step created an index inside a far gap, whose true length is unknown. */
-  readonly isWithinFarGap: boolean;
+  /** Whether a step created an index inside a large gap, whose true length is unknown. */
+  readonly isWithinLargeGap: boolean;
   /**
-   * Whether exactly one far gap has shrunk, and by only one index, so that it may now be a near
-   * gap.
+   * Whether exactly one large gap has shrunk, and by only one index. Its true length may then have
+   * dropped below `smallGap`.
    */
-  readonly mayBeNear: boolean;
+  readonly mayBeSmall: boolean;
 }
 
 /**
- * The length from which a gap between indexes counts as far. Shorter gaps are near, and keep their
- * exact length.
+ * The minimum length of a large gap between indexes. Shorter gaps keep their exact length.
  */
-const nearGap = 2;
-/** The canonical length of a far gap. It is so large that no near gap can grow to it. */
-const farGap = 2 ** 20;
-/** An upper bound on how much one step can shorten a far gap. */
+const smallGap = 2;
+/**
+ * The fixed length given to every large gap. It is high enough that no small gap can grow to it.
+ */
+const largeGap = 2 ** 20;
+/** An upper bound on how much one step can shorten a large gap. */
 const maxShrink = 2 ** 10;
-/** The length from which a gap between terms counts as far. */
+/** The minimum length of a large gap between terms. Shorter gaps keep their exact length. */
 const nearTerms = 3;
 
 /** Serializes a signature. Members with the same effect on the numbering get equal strings. */
@@ -132,7 +135,8 @@ function parseSignature(text: string): TermIndexSignature {
  * Computes the numbering of a state, or returns null if it is already canonical.
  *
  * @param abstractsTerms - Whether to also merge the terms of entries (see `AbstractedLogDetail`).
- * @param isNear - Whether to treat a far gap that has shrunk as a near gap (see `mayBeNear`).
+ * @param isSmall - Whether to assume that a large gap that has shrunk is now shorter than
+ *   `smallGap` (see `mayBeSmall`).
  * @param hasClients - If true, the result is never null, because the indexes in the client history
  *   may still need renumbering.
  */
@@ -140,7 +144,7 @@ export function computeTermIndexRenumbering(
   signatures: readonly string[],
   abstractsTerms = false,
   termsMayDiverge = false,
-  isNear = false,
+  isSmall = false,
   hasClients = false,
 ): TermIndexRenumbering | null {
   const parsed = signatures.map(parseSignature);
@@ -163,7 +167,7 @@ export function computeTermIndexRenumbering(
   const areCommitsUnread = commits.length > 0 && Math.max(...commits) <= lowestAppend;
   const readCommits = areCommitsUnread ? [] : commits.flatMap((index) => [index, index + 1]);
   const positions = parsed.flatMap((signature) => signature.positions);
-  const indexes = indexNumbers([...ends, ...readCommits, ...positions], isNear);
+  const indexes = indexNumbers([...ends, ...readCommits, ...positions], isSmall);
   const isAbstracted = areCommitsUnread && commits.some((index) => index !== 0);
   const areTermsUnchanged = terms.shift === 0 && (live === null || isIdentity(live.numbers));
   const isUnchanged =
@@ -188,12 +192,12 @@ export function computeTermIndexRenumbering(
     indexOf,
     ceilingOf: (index) =>
       indexOf(Math.min(...[...indexes.numbers.keys()].filter((known) => known >= index))),
-    isWithinFarGap: indexes.shrunk.length > 0 || (live !== null && live.shrunk.length > 0),
-    mayBeNear: indexes.shrunk.length === 1 && indexes.shrunk[0] === 1 && live === null,
+    isWithinLargeGap: indexes.shrunk.length > 0 || (live !== null && live.shrunk.length > 0),
+    mayBeSmall: indexes.shrunk.length === 1 && indexes.shrunk[0] === 1 && live === null,
   };
 }
 
-/** Renumbers the live terms, giving all far gaps the same length. */
+/** Renumbers the live terms, giving every large gap the length `largeGap`. */
 function liveNumbers(
   liveTerms: readonly number[],
   extents: readonly TermIndexRange[],
@@ -231,20 +235,27 @@ function termNumbers(
 
 interface CompressedNumbering {
   readonly numbers: ReadonlyMap<number, number>;
-  /** For each far gap that is shorter than `farGap`, the amount by which it has shrunk. */
+  /**
+   * For each large gap that a step has shortened below `largeGap`, the amount by which it shrank.
+   */
   readonly shrunk: readonly number[];
 }
 
-/** Renumbers 0, 1 and the given indexes, giving all far gaps the same length. */
-const indexNumbers = (positions: readonly number[], isNear: boolean): CompressedNumbering =>
-  compressGaps(0, [1, ...positions.filter((index) => index > 0)], nearGap, isNear);
+/** Renumbers 0, 1 and the given indexes, giving every large gap the length `largeGap`. */
+const indexNumbers = (positions: readonly number[], isSmall: boolean): CompressedNumbering =>
+  compressGaps(0, [1, ...positions.filter((index) => index > 0)], smallGap, isSmall);
 
-/** Renumbers the values above `first`. With `isNear`, far gaps that have shrunk become near. */
+/**
+ * Renumbers the values above `first`. A gap shorter than `near` keeps its length, and any other gap
+ * gets the length `largeGap`. If `isSmall` is true, a large gap that has shrunk gets the length
+ * `near
+ * - 1` instead.
+ */
 function compressGaps(
   first: number,
   values: readonly number[],
   near: number,
-  isNear = false,
+  isSmall = false,
 ): CompressedNumbering {
   const numbers = new Map<number, number>([[first, first]]);
   const shrunk: number[] = [];
@@ -252,10 +263,10 @@ function compressGaps(
   let number = first;
   for (const index of sortedDistinct(values)) {
     const gap = index - before;
-    const isShrunk = gap < farGap && gap >= farGap - maxShrink;
-    if (isShrunk) shrunk.push(farGap - gap);
+    const isShrunk = gap < largeGap && gap >= largeGap - maxShrink;
+    if (isShrunk) shrunk.push(largeGap - gap);
     if (gap < near) number += gap;
-    else number += isShrunk && isNear ? near - 1 : farGap;
+    else number += isShrunk && isSmall ? near - 1 : largeGap;
     numbers.set(index, number);
     before = index;
   }
@@ -414,20 +425,21 @@ const withNext = (index: number): readonly number[] => [index, index + 1];
  * searches discard the terms of entries, since their properties compare these terms only with each
  * other. Only progress searches also discard commit indexes. The two soundness arguments follow.
  *
- *  1. The term of an entry is compared with other entries, and with a member's own term only if
- *     that member is a leader or candidate. It is therefore dead if it is below the terms of all
- *     such members, even if it is not below every live term. No later campaign can win in the term
- *     of an existing entry: a quorum elected the leader that created the latest entry, and grants
- *     no vote at or below that term.
+ *  1. The term of an entry is compared with the terms of other entries. It is compared with a
+ *     member's own term only if that member is a leader or candidate. The entry's term can
+ *     therefore be treated as dead if it is below the terms of all leaders and candidates, even if
+ *     it is not below every live term. No later campaign can win in the term of an existing entry.
+ *     The leader that created the latest entry was elected by a quorum, and the members of that
+ *     quorum grant no further vote at or below that leader's term.
  *  2. A follower reads its commit index when it receives an append that starts below that index. If
  *     every append that is in flight or is sent next starts at or above all commit indexes, this
  *     never happens. A leader also compares its commit index with the quorum's match index, but
- *     commits only entries of its own term. The first such entry is above all commit indexes, and
- *     from then on the leader's commit index is kept (`committedEntryInCurrentTerm`). The only
- *     remaining difference is the index in a repeated MsgAppResp, which has no effect after the
- *     first. This argument requires FIFO channels, no loss, and a leader that ignores its
- *     followers' commit indexes, which excludes etcd 3.6 (`createProgressCanonicalizer` in
- *     canonical.ts).
+ *     commits only entries of its own term. The first such entry is above all commit indexes. Once
+ *     the leader has committed that entry, its commit index is no longer discarded
+ *     (`committedEntryInCurrentTerm`). The only remaining difference is the index in a repeated
+ *     MsgAppResp, and only the first of those responses has an effect. This argument requires FIFO
+ *     channels, no message loss, and a leader that ignores its followers' commit indexes. The last
+ *     condition excludes etcd 3.6 (see `createProgressCanonicalizer` in canonical.ts).
  */
 type AbstractedLogDetail = "nothing" | "terms" | "termsAndCommits";
 

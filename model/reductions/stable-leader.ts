@@ -2,12 +2,13 @@
  * The stable-leader reduction (`reductions.abstraction`). A cluster is stable if its leader can no
  * longer change. A progress search, which checks liveness and worst-case bounds, keeps one state
  * per stable leader. A safety search keeps the logs and messages, which can still change, and
- * discards the timers. That is sound because no timeout expires, and a lease only affects pre-votes
+ * discards the timers. Discarding the timers is sound because no timeout expires in a stable
+ * cluster. The timers also determine the leader lease, but the lease then affects only pre-votes
  * that no member is waiting for.
  *
  * A cluster is stable if all of the following hold:
- * - One member leads term T, and every other member follows it in T or has a message from it in
- *   flight.
+ * - One member is the leader in term T. Every other member either follows that leader in term T or
+ *   has a message from the leader in flight.
  * - No restarted member has a pending tick advance, and no message can raise a term above T.
  * - Each follower hears from the leader before its timeout expires. A follower ticks at most
  *   `silence` times between two heartbeats, because clocks differ by at most `skew` in either
@@ -16,9 +17,10 @@
  * - The leader hears from a quorum before each quorum check. It ticks at most `roundTrip` times
  *   between two responses from the same follower.
  *
- * Then no timeout expires, no member campaigns, and no term increases. A message with a lower term
- * is ignored or answered in T. A pre-vote changes no term, and matters only if a pre-candidate can
- * still be granted one. The argument assumes that no term has two leaders (ElectionSafety).
+ * Under these conditions, no timeout expires, no member campaigns, and no term increases. A message
+ * with a lower term is either ignored or answered with term T. A pre-vote request does not change
+ * any term, and matters only if a pre-candidate can still be granted a pre-vote. The argument
+ * assumes that no term has two leaders (ElectionSafety).
  *
  * The reduction is disabled if messages can be duplicated or any of the scenario's budgets is
  * nonzero. applicability.ts lists the rules and faults that the argument covers.

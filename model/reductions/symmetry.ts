@@ -79,8 +79,9 @@ export interface MemberSortKey {
 }
 
 /**
- * Computes the sort key of a member. If `isFiner` is true, the key also covers the log, message
- * types and reads, which break ties when timers are abstracted away.
+ * Computes the sort key of a member. If `isFiner` is true, the key also includes the last log
+ * index, the commit index, the types of the queued messages and the read counts. These break ties
+ * when timers are abstracted away.
  */
 export function computeMemberSortKey(
   { node, up, isolated, inbox, serverReads }: Member,
@@ -168,8 +169,9 @@ const permuteNodeId = (permutation: MemberPermutation, id: NodeId): NodeId =>
   id === noNode ? noNode : asNodeId((permutation[id - 1] ?? id - 1) + 1);
 
 /**
- * `T` with every field required, so that a new field is a compile error until it is handled here.
- * Membership is not permuted, because symmetry is disabled in scenarios with membership changes.
+ * `T` with every field required, so that adding a field causes a compile error until the functions
+ * below handle it. Membership is not permuted, because symmetry is disabled in scenarios with
+ * membership changes.
  */
 type AllFields<T> = { readonly [Field in keyof Required<T>]: T[Field] };
 
@@ -220,8 +222,8 @@ function permuteNode(node: NodeState, permutation: MemberPermutation): NodeState
   const permute = (id: NodeId): NodeId => permuteNodeId(permutation, id);
   const votes = node.votes.map(({ from, granted }) => ({ from: permute(from), granted }));
   const progress = node.progress.map((peer) => ({ ...peer, id: permute(peer.id) }));
-  // `own` and `maxTimeout` can be omitted: only variant modules set them, and those are searched
-  // without symmetry.
+  // `own` and `maxTimeout` can be omitted: only variant modules set them, and symmetry reduction is
+  // disabled for variant modules.
   const renamed: AllFields<Omit<NodeState, "applied" | "reads" | "own" | "maxTimeout">> = {
     id: permute(node.id),
     term: node.term,

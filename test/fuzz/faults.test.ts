@@ -85,7 +85,7 @@ test("reports a full disk and leaves no partial file", (context) => {
 
 // Only Linux has /dev/full.
 if (process.platform === "linux") {
-  test("reports a full disk on standard output", () => {
+  test("reports an error if standard output is redirected to a full disk", () => {
     const { status, stderr } = bash("$quorate list > /dev/full");
     assert.match(stderr, /^quorate: standard output: cannot be written \(ENOSPC[^\n]+\n$/);
     assert.equal(status, 2);

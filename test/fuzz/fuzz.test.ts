@@ -1,5 +1,6 @@
 /**
- * Runs a sample of the cases of `npm run fuzz`, and regression tests for the bugs that it found.
+ * Runs a small sample of the cases that `npm run fuzz` generates. Also contains regression tests
+ * for the bugs that the fuzzer has found.
  */
 
 import assert from "node:assert/strict";

@@ -89,7 +89,10 @@ test("the console examples in the READMEs match the output", () => {
   }
 });
 
-/** Matches output against expected lines. "…" matches any lines, or the rest of a line. */
+/**
+ * Matches output against expected lines. On a line of its own, "…" matches any number of lines. At
+ * the end of a line, it matches the rest of that line.
+ */
 function matchesOutput(printed: readonly string[], [first, ...rest]: readonly string[]): boolean {
   if (first === undefined) return printed.length === 0;
   if (first === "…")

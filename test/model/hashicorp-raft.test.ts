@@ -13,7 +13,7 @@ async function checkRejoin(variant: string, termsAhead: number, property: string
   return (await check(config, { properties: [property] })).results[0]!;
 }
 
-test("a late vote rejection does not reveal the higher term, so a third leader can be deposed", async () => {
+test("a rejoining member can depose three leaders, because candidates ignore the term in a late vote rejection", async () => {
   const { verdict, worst, reason } = await checkRejoin("hashicorp-raft-1.3", 12, "StepDowns");
   assert.deepEqual([verdict, worst, reason], ["unknown", undefined, "at least 3 step-downs"]);
 });
@@ -61,7 +61,7 @@ test("a member that autopilot removes and adds back may depose three leaders", a
   assert.equal(results[0]?.verdict, "violated");
 });
 
-test("a scenario's leader does not track a member that its log has removed", () => {
+test("the initial leader does not track the progress of a member that was removed by an entry in its log", () => {
   const [{ localStates }] = createTransitionSystemForSetup(
     buildModelSetup("hashicorp-raft-1.3", { scenario: autopilot }),
   ).initial;

@@ -83,7 +83,7 @@ test("findFirstConflictIndex finds the first entry with a different term", (cont
   fc.assert(property, createSeededFastCheckOptions(context, 100));
 });
 
-test("limitToFirstLogEntry and lastIndexOfEntries return the first entry and the last index of a list of runs", () => {
+test("limitToFirstLogEntry returns the first entry of a list of runs, and lastIndexOfEntries returns the last index", () => {
   const entries = runsOf([1, 1, 2], 4);
   assert.deepEqual(logs.limitToFirstLogEntry(entries, asIndex(4)), [{ term: 1, last: 5 }]);
   assert.equal(logs.lastIndexOfEntries(entries, asIndex(4)), 7);

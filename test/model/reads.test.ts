@@ -44,13 +44,16 @@ test("a new leader serves a stale read in 3.1.1 but not in 3.1.2 (etcd#7331)", a
   assert.equal(verdictOf(await checkReads("etcd-3.1.2", singleRead)), "holds");
 });
 
-slowTest("reusing the ID of a retried request is safe if there is only one read", async () => {
-  assert.equal(verdictOf(await checkReads("etcd-3.4.41", { reads: 1 })), "holds");
-  assert.equal(verdictOf(await checkReads("etcd-3.4.42", { reads: 1 })), "holds");
-});
+slowTest(
+  "retrying a ReadIndex request with the same ID is safe if there is only one read",
+  async () => {
+    assert.equal(verdictOf(await checkReads("etcd-3.4.41", { reads: 1 })), "holds");
+    assert.equal(verdictOf(await checkReads("etcd-3.4.42", { reads: 1 })), "holds");
+  },
+);
 
 slowTest(
-  "in 3.4.41, a delayed response to a retried request confirms a later read (etcd#20418)",
+  "in 3.4.41, a delayed response to a retried ReadIndex request causes a later read to be stale (etcd#20418)",
   async () => {
     assert.equal(verdictOf(await checkReads("etcd-3.4.41")), "violated 14");
     assert.equal(verdictOf(await checkReads("etcd-3.4.42")), "holds");

@@ -70,8 +70,8 @@ for (const name of ["spawn", "spawnSync", "execFile", "execFileSync", "fork"] as
     throw new Error("Tests cannot start child processes during mutation testing.");
   }) as never;
 }
-// A thread would also load the original sources, and a mismatch with its results would be counted
-// as a killed mutant.
+// A new thread would also load the original sources. A test could then fail only because that
+// thread and the mutated code disagree, and the mutant would be counted as killed.
 workerThreads.Worker = function () {
   throw new Error("Tests cannot start threads during mutation testing.");
 } as never;

@@ -17,8 +17,8 @@ export const repositoryRoot = join(fileURLToPath(new URL(".", import.meta.url)),
 const goldenPath = (name: string): string => join(repositoryRoot, "test", "golden", `${name}.json`);
 
 /**
- * The etcd variants to compare. Variants that add an option to 3.5 or 3.6 are omitted, because they
- * give the same results as their 3.4 counterparts.
+ * The etcd variants to compare. The variants of 3.5 and 3.6 with non-default options are omitted,
+ * because they give the same results as their 3.4 counterparts.
  */
 const comparedVariants = etcdVariants
   .map(({ name }) => name)

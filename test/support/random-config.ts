@@ -32,12 +32,12 @@ export interface RandomModelConfig extends ModelConfig {
   readonly scenario: ScenarioFile;
 }
 
-/** The default member names, which come from the etcd 3.1.4 incident. */
+/** The default member names, which come from the logs of the etcd 3.1.4 outage in etcd#9464. */
 export const memberNames = ["mn-0", "mn-1", "sn-2"] as const;
 const memberName = fc.constantFrom(...memberNames);
 
 /**
- * Generates either `value` or undefined, with odds of 1 to `weight`.
+ * Generates either a value from `value` or undefined. Undefined is `weight` times as likely.
  */
 const rarely = <Value>(value: fc.Arbitrary<Value>, weight = 6): fc.Arbitrary<Value | undefined> =>
   fc.oneof({ arbitrary: fc.constant(undefined), weight }, { arbitrary: value, weight: 1 });
@@ -218,9 +218,9 @@ export const withSearchOverrides = (
 });
 
 /**
- * Generates a resolved configuration with few campaigns, for tests of the explorer and the
- * reductions. It also covers the async network, the step-down counter, and deliberate bugs injected
- * into any variant.
+ * Generates a model setup that allows at most two campaigns, for tests of the explorer and the
+ * reductions. Unlike `arbitraryModelConfig`, it may also use unbounded message delay, count
+ * step-downs, or inject a deliberate bug into any variant.
  */
 export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
   .tuple(
@@ -264,8 +264,8 @@ export async function assertForRandomSetups(
  * Runs a comparison on random inputs until `numRuns` of them have produced results to compare.
  * QUORATE_RUNS overrides that number.
  *
- * @param compare - Asserts agreement and returns the number of results compared. A result of 0
- *   discards the input.
+ * @param compare - Asserts that the results agree and returns how many it compared. If it returns
+ *   0, the input is discarded.
  */
 export async function runComparisonOnGeneratedInputs<Input>(
   context: TestContext,

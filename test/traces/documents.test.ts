@@ -1,4 +1,7 @@
-/** Tests that reports, comparisons, odds and variant files survive a round trip through JSON. */
+/**
+ * Tests that reports, comparisons, recovery time distributions and variant files survive a round
+ * trip through JSON.
+ */
 
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -71,8 +71,8 @@ function perturb(value: Json): Json {
 }
 
 /**
- * Returns true for the path of a field that a replay recomputes. The steps of the cycle are skipped
- * to save time, because they have the same structure as those of the prefix.
+ * Returns true for the path of a field that a replay recomputes. To save time, the steps of the
+ * lasso's cycle are skipped, because they have the same structure as the steps before the cycle.
  */
 const isRecomputed = ([first, position]: Path): boolean =>
   ["members", "initial", "loop"].includes(String(first)) ||

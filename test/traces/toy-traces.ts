@@ -58,8 +58,9 @@ export const recordToyWalk = (path: readonly ClusterStepWithOutputs[]): Trace =>
   recordTrace(toyHeader, toyMachine, path);
 
 /**
- * The number of steps in one term. Each member ticks 3 times before the campaign, 4 messages are
- * delivered, and each member ticks twice more before the leader steps down.
+ * The number of steps in one term. First, each member ticks 3 times before the campaign starts.
+ * Then 4 messages are delivered. Finally, each member ticks twice more before the leader steps
+ * down.
  */
 const stepsPerTerm = 3 * 3 + 4 + 2 * 3;
 

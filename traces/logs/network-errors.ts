@@ -67,8 +67,8 @@ export function classifyNetworkError(text: string): LoggedNetworkError {
 export function pickMostSpecificNetworkError(
   errors: readonly (LoggedNetworkError | null)[],
 ): LoggedNetworkError | null {
-  // Prefer the error from the side that rejected the certificate, which includes the reason. The
-  // other side only logs "bad certificate".
+  // Prefer the error from the side that rejected the certificate, because that error includes the
+  // reason. The other side only logs "bad certificate".
   const rejection = errors.findLast(
     (error) => error?.reason === "certificate" && error.problem !== "rejectedByPeer",
   );

@@ -19,7 +19,10 @@ export interface ProductProfile {
    * timeouts.
    */
   readonly stepDownTimeouts: number;
-  /** How long a new leader must last for an outage to count as over, in election timeouts. */
+  /**
+   * How long a new leader must remain leader for an outage to be considered over, in election
+   * timeouts.
+   */
   readonly stableTimeouts: number;
   /**
    * The maximum delay between a connection failure and the log line that reports it. This is the

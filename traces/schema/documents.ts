@@ -304,8 +304,8 @@ const comparisonRowSchema = strictObject({
   meanSeconds: nullableNumberSchema,
   p99Seconds: nullableNumberSchema,
   /**
-   * The probability that recovery takes 13 seconds or more, as in the etcd 3.1.4 outage in
-   * test/traces/logs/samples/incident.txt.
+   * The probability that recovery takes 13 seconds or more, as it did in the etcd 3.1.4 outage in
+   * etcd#9464 (see test/traces/logs/samples/incident.txt).
    */
   probabilityAtLeast13s: Type.Unsafe<number | null>({
     description: "a probability from 0 to 1, or null",
@@ -446,7 +446,8 @@ export const recoveryTimeOddsSchema = createDocumentSchema(
     electionTick: countSchema,
     tickMs: countSchema,
     /**
-     * The probability of each recovery time, as [ticks, probability] in ascending order of ticks.
+     * The probability of each recovery time, as [ticks, probability] pairs in ascending order of
+     * ticks.
      */
     distribution: Type.Array(
       Type.Unsafe<[ticks: number, probability: number]>({
@@ -588,8 +589,9 @@ export const logValidationReportSchema = createDocumentSchema(
       strictObject({ action: singleLineTextSchema, guard: singleLineTextSchema }),
     ),
     /**
-     * The server log that contradicts `firstImpossibleLine`: "ownLog" for that of the same member,
-     * or "otherLog" for that of another member. It is null if `firstImpossibleLine` is null.
+     * Identifies the server log that contradicts `firstImpossibleLine`. It is "ownLog" for the log
+     * of the member that printed the line, "otherLog" for the log of another member, and null if
+     * `firstImpossibleLine` is null.
      */
     refutedBy: Type.Unsafe<"ownLog" | "otherLog" | null>({ enum: ["ownLog", "otherLog", null] }),
     /** The other variants to which the logs conform. */
@@ -694,8 +696,8 @@ const simulationResultSchema = strictObject({
   /** The seed of the first walk that violated the property, or null if none did. */
   seed: nullableCountSchema,
   /**
-   * The length of that walk up to the violation. `depth` is the length of the shrunk
-   * counterexample.
+   * The length of the first violating walk, up to the violation. `depth` is the length of the
+   * shrunk counterexample.
    */
   walkSteps: nullableCountSchema,
 });

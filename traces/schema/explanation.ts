@@ -76,8 +76,8 @@ const causeFields = {
 /**
  * The period in which the cluster had no stable leader, or null if the logs show none. Its duration
  * is between `minMs` and `maxMs`, with an error of up to two election timeouts. `maxMs` is null if
- * there is no upper bound, and `durationMs` is null if no log shows when the outage began. An
- * ongoing outage is measured up to the last log line.
+ * there is no upper bound. `durationMs` is null if the logs do not show, to within two election
+ * timeouts, when the outage began. An ongoing outage is measured up to the last log line.
  */
 const outage = Type.Union([
   strictObject({ durationMs: amountOrNull, minMs: amount, maxMs: amountOrNull, ongoing: flag }),
@@ -322,7 +322,10 @@ export const explanationSchema = createDocumentSchema(
     expectedEffect: Type.Union([expectedEffect, Type.Null()]),
     /** Evidence that a read may have been stale, or null if there is none. */
     staleReads: Type.Union([staleReads, Type.Null()]),
-    /** The line at which the main finding begins, or null if there is no finding. */
+    /**
+     * The log line at which the outage of the main finding began, or at which the finding itself
+     * began if it caused no outage. It is null if the finding has no evidence.
+     */
     finding: Type.Union([strictObject({ ...locationFields, episode: numberOrNull }), Type.Null()]),
     /** The leaders in chronological order. */
     leadershipPeriods: list(leadershipPeriod),

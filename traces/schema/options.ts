@@ -42,8 +42,8 @@ export interface InitialStateOptions {
 }
 
 /**
- * All options of a model check. A fault budget such as `crashes` is the maximum number of those
- * faults in one execution.
+ * All options of a model check. A fault budget, such as `crashes`, is the maximum number of faults
+ * of that kind in one execution.
  */
 export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets> {
   /**
@@ -63,7 +63,10 @@ export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets>
   readonly loss?: number;
   /** The number of messages that may be duplicated. Default: 0. */
   readonly dup?: number;
-  /** The maximum clock difference in ticks. Default: 1, or "async" on the async network. */
+  /**
+   * The maximum difference between the clocks of running members, in ticks, or "async" for no
+   * limit. Default: 1, or "async" on the asynchronous network.
+   */
   readonly skew?: number | "async";
   /** The members that may fail, by name or number. Default: all, unless the scenario names some. */
   readonly targets?: readonly string[];

@@ -1,7 +1,7 @@
 /**
  * Provides the basic schemas from which the document schemas are composed. Each TypeBox definition
  * is also a JSON Schema, and `InferReadonly` derives its TypeScript type. Validation errors print a
- * schema's `description` after the word "expected", so it must be a noun phrase.
+ * schema's `description` after the word "expected", so each description must be a noun phrase.
  */
 
 import Type from "typebox";

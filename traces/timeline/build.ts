@@ -149,7 +149,7 @@ export function buildTraceTimeline(
   };
 }
 
-/** Returns a function that maps a member's number to its name. */
+/** Returns a function that maps a member's numeric node ID to its name. */
 const createTraceNameLookup =
   (members: Trace["members"]) =>
   (node: number): string =>

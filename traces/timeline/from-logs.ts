@@ -147,7 +147,7 @@ function findProcessEnds(historyEvents: readonly HistoryEvent[]): ReadonlySet<Hi
   return new Set(ended.map(({ line }) => line));
 }
 
-/** Groups lines into steps, ordered by their first lines. */
+/** Groups log lines into steps, and returns the steps in the order of their first lines. */
 function groupLines(historyEvents: readonly HistoryEvent[]): readonly LogLinesOfStep[] {
   const groups: [HistoryEvent, ...HistoryEvent[]][] = [];
   const latest = new Map<string, [HistoryEvent, ...HistoryEvent[]]>();

@@ -108,7 +108,8 @@ export function orderStepsCausally(
     heads.sort((a, b) => a.group[0].position - b.group[0].position);
     const enabled = heads.filter((head) => findCause(head)?.index !== null);
     // If every step is blocked, a pairing by timestamps was wrong or the logs contradict each
-    // other. Take the earliest step anyway, preferring one that respects the causal order.
+    // other. In that case, take the earliest step that respects the causal order or, if there is
+    // none, the earliest step.
     const step = enabled.find((head) => findSender(head)?.index !== null) ?? enabled[0] ?? heads[0];
     if (step === undefined) return ordered;
 

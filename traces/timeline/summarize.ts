@@ -27,7 +27,7 @@ export interface StepRangeSummary {
 
 /**
  * Splits a timeline into ranges of related steps and summarizes each. Every step belongs to exactly
- * one range, and no range crosses the start of a cycle iteration.
+ * one range. If the execution ends in a cycle, each iteration of the cycle starts a new range.
  */
 export function summarizeStepRanges(timeline: ExecutionTimeline): readonly StepRangeSummary[] {
   const { steps, loop } = timeline;

@@ -94,7 +94,10 @@ type StepResult =
   | { readonly ok: true; readonly after: RecordableClusterState }
   | { readonly ok: false; readonly error: string };
 
-/** Replays one step. If its action has several outcomes, the recorded hash selects among them. */
+/**
+ * Replays one step. If its action has several outcomes, the recorded state hash determines which
+ * one is used.
+ */
 function replayStep(
   recorded: TraceStep,
   before: RecordableClusterState,
@@ -180,8 +183,8 @@ function findMemberWithoutTick(
 }
 
 /**
- * Returns a message such as `.term[1]: recorded 153, computed 152.`, or null if the values are
- * equal.
+ * Describes the first difference between two values, for example `.term[1]: recorded 153, computed
+ * 152.` Returns null if the values are equal.
  */
 function describeDifference(recorded: unknown, computed: unknown): string | null {
   const difference = findJsonDifference(recorded, computed);
@@ -197,7 +200,8 @@ function formatJson(value: unknown): string {
 }
 
 /**
- * Explains why an action is not enabled, naming the closest enabled action and any limiting bounds.
+ * Explains why an action is not enabled, naming the most similar enabled action and any model
+ * bounds that disable steps in the current state.
  */
 function describeDisabledAction(
   { action, member }: TraceStep,

@@ -129,7 +129,8 @@ function buildTraceHeader(trace: Trace, options?: ReportPageOptions): PageHeader
   const detail = reason.replace(`${property}: `, "");
   const startsWithName = members.some(({ name }) => detail.startsWith(name));
   let finding = `${startsWithName ? detail : upperFirst(detail)}.`;
-  // Name the property here, because the title of a trace that was matched against logs omits it.
+  // If the trace was matched against logs, its title omits the property, so name the property in
+  // the summary.
   if (trace.history !== undefined && trace.kind === "counterexample")
     finding = `The execution violates ${property}: ${detail}.`;
   const texts = options?.description === undefined ? [finding] : [options.description, finding];

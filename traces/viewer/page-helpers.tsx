@@ -155,7 +155,7 @@ export function useKeyboardShortcuts(actions: Readonly<Record<string, () => void
   }, []);
 }
 
-/** Returns true on phone-sized windows. page.css uses the same breakpoint. */
+/** Returns true if the viewport is at most 760 pixels wide. page.css uses the same breakpoint. */
 export function useIsNarrowViewport(): boolean {
   const [isNarrow, setNarrow] = useState(false);
   useEffect(() => {

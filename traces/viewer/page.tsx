@@ -35,7 +35,7 @@ export const renderExplanationPage = (
 ): Promise<string> => renderInteractivePage(buildLogPageData(history, explanation), []);
 
 /**
- * Writes the incident report to `directory`: index.html, logs.html, and each trace as JSON and
+ * Writes the report on etcd#9464 to `directory`: index.html, logs.html, and each trace as JSON and
  * HTML.
  *
  * @returns The path of index.html, or the error of the first file that could not be written.

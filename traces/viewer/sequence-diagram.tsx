@@ -263,8 +263,8 @@ function labelTerms({ lanes, geometry, y }: DrawingProps): readonly DiagramLabel
 }
 
 /**
- * Creates a label for each selected or non-routine message, selected ones first. Positions are
- * tried from the receiver's end, where the arrows of a broadcast are furthest apart.
+ * Creates a label for each selected or non-routine message, selected ones first. Positions near the
+ * receiver are tried first, because the arrows of a broadcast are farthest apart there.
  */
 function labelArrows(
   routes: readonly ArrowRoute[],

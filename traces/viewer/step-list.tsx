@@ -200,7 +200,10 @@ function useStepPositions(
 const inset = 13;
 /** The height that a row reserves for each of its steps, in pixels. */
 const stepHeight = 22;
-/** The maximum heights that a row reserves for its steps, in pixels. */
+/**
+ * The maximum height that an event row and a routine row, respectively, reserve for their steps, in
+ * pixels.
+ */
 const maxRowHeight = 340;
 const maxRoutineRowHeight = 64;
 

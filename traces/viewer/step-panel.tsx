@@ -341,7 +341,9 @@ function CycleNote({ timeline: { loop } }: { readonly timeline: ExecutionTimelin
   );
 }
 
-/** Counts each kind of event and links to its first occurrence. */
+/**
+ * Shows the number of steps in which each kind of event occurs, with a link to the first such step.
+ */
 function EventCounts({ timeline }: { readonly timeline: ExecutionTimeline }) {
   if (timeline.steps.every(({ events }) => events.length === 0))
     return <p>No election or fault occurs in this trace.</p>;

@@ -1,6 +1,6 @@
 /**
- * Builds the Markov chain whose states are canonical cluster states and whose steps are tick
- * rounds, in which every member ticks once (see schedule.ts).
+ * Builds a Markov chain over canonical cluster states. Each step of the chain is one round, in
+ * which every member ticks once (see schedule.ts).
  */
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";

@@ -98,9 +98,10 @@ export const secondsToTicks = (seconds: number, tickMs: number): number =>
   Math.ceil((seconds * 1000) / tickMs - probabilityTolerance);
 
 /**
- * Approximates the distribution for an election timeout of `to` ticks from the one for `from`
- * ticks, by stretching its cumulative distribution linearly. Recovery time is a sum of timeouts,
- * which are all proportional to the election timeout, so the error shrinks as `from` grows.
+ * Given the distribution for an election timeout of `from` ticks, approximates the distribution for
+ * a timeout of `to` ticks by linearly scaling the time axis of the cumulative distribution.
+ * Recovery time is a sum of timeouts, which are all proportional to the election timeout, so the
+ * error shrinks as `from` grows.
  */
 export function extrapolateToElectionTimeout(
   original: LastElectionDistribution,
@@ -306,7 +307,7 @@ function computeNoElectionProbabilities(
   return noElectionProbability;
 }
 
-/** Flags the states that reach neither a goal nor an unexplored state. */
+/** Flags the states from which neither a goal nor an unexplored state is reachable. */
 function findTrapStates({ transitions, isGoal }: MarkovChain): readonly boolean[] {
   const isExit = transitions.map(
     (outgoing, state) => isGoal[state] === true || outgoing.length === 0,

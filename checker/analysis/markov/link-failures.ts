@@ -89,7 +89,8 @@ export function computeLinkFailureRecoveryTimes(
 
 /**
  * Lists the timer states of a healthy cluster at the end of a tick round, with their probabilities.
- * They vary with the tick order and the time since the leader's last quorum check.
+ * The timer states depend on the order in which the members ticked and on the time since the
+ * leader's last quorum check.
  */
 function listInitialTimers(
   { initial: [{ localStates }], processCount }: ClusterTransitionSystem,
@@ -208,13 +209,14 @@ function findStatesThatMayStabilize(graph: TickRoundGraph["graph"]): Uint8Array 
  * and only if some member has two-way links to a majority.
  *
  * - Only if: a member needs responses from a majority both to be elected and to remain leader.
- * - If: let h have the most up-to-date log among those members. No other log is more up to date,
- *   because the last entry of any log was appended by a member that was elected. Without PreVote,
- *   the following sequence has a positive probability in every state. First, all members except h
- *   time out in the same tick round, with h's neighbors timing out last. Then h times out before
- *   any of them times out again. At that point no lease is active and h knows the highest term
- *   among its neighbors, so they elect it. With PreVote, no member disrupts h. The evidence for
- *   this case is that `quorate links` computes finite worst cases.
+ * - If: among the members that have two-way links to a majority, let h be the one with the most
+ *   up-to-date log. No other log is more up to date, because the last entry of any log was appended
+ *   by an elected leader, and only those members can be elected. Without PreVote, the following
+ *   sequence has a positive probability in every state. First, all members except h time out in the
+ *   same tick round, with h's neighbors timing out last. Then h times out before any of them times
+ *   out again. At that point no lease is active and h knows the highest term among its neighbors,
+ *   so they elect it. With PreVote, no member disrupts h. The PreVote case is not proved, but is
+ *   supported by the finite worst cases that `quorate links` computes.
  */
 
 /** Returns the members that have two-way links to a majority, counting themselves. */
@@ -240,15 +242,16 @@ export function markMembersCutOffFromQuorumDown(members: readonly Member[]): rea
 
 /**
  * Creates a test for stability between ticks, when no message is in flight. A cluster is stable if
- * its leader has two-way links to a majority, and every member with such a link follows that leader
- * and will not time out before the next heartbeat. Once this condition holds, it holds forever:
+ * its leader has two-way links to a majority, and every member that has a two-way link to the
+ * leader follows it and will not time out before the next heartbeat. Once this condition holds, it
+ * holds forever:
  *
  * - A member ticks at most twice between heartbeats, so no follower times out and the leader passes
  *   every quorum check.
  * - With CheckQuorum, the followers' leases make them ignore vote requests with a higher term, so
  *   no other member wins a majority.
- * - A member without a two-way link cannot respond to the leader, so it cannot report a higher
- *   term.
+ * - A member without a two-way link to the leader cannot respond to it, and therefore cannot tell
+ *   it about a higher term.
  */
 export function createStabilityPredicate(
   membersOf: (untimed: number) => readonly Member[],

@@ -1,8 +1,8 @@
 /**
- * Builds the Markov chain of a cluster's recovery to a stable leader. Time advances in tick rounds,
- * in each of which every member ticks once, in a random order. A state consists of an untimed state
+ * Builds the Markov chain of a cluster's recovery to a stable leader. Time advances in tick rounds.
+ * In each round, every member ticks once, in a random order. A state consists of an untimed state
  * (see timer-abstraction.ts) and the timers at the end of a round. Symmetric states are merged, and
- * rounds in which timers only advance are skipped.
+ * rounds whose only effect is to advance the timers are skipped.
  */
 
 import type { StateGraph } from "../../explore/graph.ts";
@@ -105,7 +105,10 @@ export class RandomTickOrderExplorer {
     return this.#lengths.length === this.#states.length;
   }
 
-  /** Adds the initial state, whose edges lead to the given timers, and the merged stable state. */
+  /**
+   * Adds the artificial initial state and the state that represents all stable states. The edges of
+   * the initial state lead to `untimed` combined with each set of timers in `starts`.
+   */
   initialize(untimed: number, starts: readonly ElectionTimersRoundOutcome[]): void {
     const successors: StateDistribution = new Map();
     for (const { timers, probability } of starts) {
@@ -133,7 +136,7 @@ export class RandomTickOrderExplorer {
     this.#lengths.push(length);
   }
 
-  /** Expands the next state, skipping rounds in which timers only advance. */
+  /** Expands the next state, skipping rounds whose only effect is to advance the timers. */
   #expandNext(): void {
     const { unpack, pack, idleTicks, afterIdle } = this.#table;
     const codes = this.#codes;
@@ -375,7 +378,8 @@ function createOutcomeCache(
     codeMaps.set(key, codeMap);
     return codeMap;
   };
-  // Treat larger IDs as out of bounds: `pack` would exceed 2^53 and merge distinct states.
+  // IDs above this limit are treated as out of bounds, because the result of `pack` could exceed
+  // 2^53, and distinct states could then be packed into the same number.
   const maxUntimedId = Math.floor(Number.MAX_SAFE_INTEGER / timers.length ** processCount) - 1;
   const outcomeCache = new Map<number, readonly EncodedTickOutcome[]>();
   return (untimed, processIndex, regionBits) => {

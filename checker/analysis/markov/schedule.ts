@@ -79,8 +79,8 @@ const createBranch = (members: readonly Member[]): Branch => ({
 });
 
 /**
- * Ticks one member, branching on whether its timeout expires if that timeout has not been drawn
- * yet.
+ * Ticks one member. If its election timeout has not been drawn yet, the result branches on whether
+ * the timeout expires on this tick.
  */
 function tickMember(
   cluster: ClusterTransitionSystem,
@@ -109,12 +109,14 @@ function tickMember(
 /**
  * Returns the probability that an undrawn timeout expires on the tick that reaches its lower bound,
  * `timeout`. etcd draws uniformly from [electionTick, 2 * electionTick) at every reset, whereas the
- * model defers the draw. Deciding tick by tick gives the same distribution:
+ * model defers the draw. Deciding at each tick whether the timeout expires gives the same
+ * distribution, for these reasons:
  *
  * - The rules read the timeout only at a tick, by comparing it with the elapsed ticks. Below the
  *   lower bound, the result of that comparison is already known.
- * - A uniform draw with lower bound b is uniform on [b, 2 * electionTick), so it equals b with
- *   probability 1 / (2 * electionTick - b). Overall, each value has probability 1 / electionTick.
+ * - Given that the timeout is at least b, it is uniform on [b, 2 * electionTick), so it equals b
+ *   with probability 1 / (2 * electionTick - b). Overall, each value has probability 1 /
+ *   electionTick.
  * - If the timer restarts without a new draw, as after a heartbeat or a granted vote, b is
  *   unchanged.
  * - Draws are independent, and no other state depends on an undrawn timeout.
@@ -152,7 +154,7 @@ export class EndlessDeliveryError extends UsageError {}
 const maxDeliveries = 100_000;
 const maxQueuedMessages = 1000;
 
-/** Delivers all messages in flight, including those that the deliveries send. */
+/** Delivers all messages in flight, including those that members send in response. */
 function deliverAll(cluster: ClusterTransitionSystem, branch: Branch): readonly TickOutcome[] {
   const pending = [branch];
   const done: TickOutcome[] = [];

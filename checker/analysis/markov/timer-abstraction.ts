@@ -1,12 +1,12 @@
 /**
  * Splits a cluster state into its election timers and the rest of the state. The canonical form of
- * that rest is called the *untimed state*.
+ * the state without its timers is called the *untimed state*.
  *
  * Timers that the protocol rules cannot distinguish during one tick form a *region*. Each timer is
  * replaced by the representative of its region, so that the protocol rules run once for all timers
  * in that region. The representative gives the same result as those timers in every comparison. A
- * tick can only reset a timer, increment it or leave it unchanged, and the same change is then
- * applied to the concrete timer.
+ * tick can only reset a timer, increment it or leave it unchanged. The change that a tick makes to
+ * the representative is then applied to the concrete timer.
  */
 
 import { mapValues } from "es-toolkit";
@@ -165,7 +165,8 @@ function findSymmetries(
     const permuteNode = indexes.map((processIndex) =>
       memoizeByObject((member: Member) => apply(processIndex, member).node),
     );
-    // A link is stored at one of its ends, so link state is not permuted.
+    // A broken link is recorded in only one of the two members that it connects. The permutation
+    // preserves the links, so move only the Raft node and leave the link state in place.
     const permute = (members: readonly Member[]): readonly Member[] =>
       members.map((member, to) => {
         const from = processIndexes.indexOf(to);

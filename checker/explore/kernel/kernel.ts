@@ -106,9 +106,9 @@ export function unpackState(from: usize, to: usize): void {
   storeId(to, processCount, (<i32>(word >>> sharedShift)) & sharedMask);
 }
 
-// Hash tables with linear probing. A key is one or more words, and its first word is never 0. An
-// entry's home slot, at which probing starts, increases monotonically with its hash, which lets a
-// table grow in place.
+// Hash tables with linear probing. A key is one or more words, and its first word is never 0. The
+// slot at which probing for an entry starts is called its home slot. Home slots increase
+// monotonically with the hash, so a table can grow in place.
 
 /**
  * The number of extra slots after the last home slot. They are needed because probing does not wrap
@@ -296,7 +296,7 @@ function transitionListOf(localState: i32): usize {
 
 /**
  * Takes the first transition that is an ample set by itself (partial-order reduction). Returns
- * false if there is none or a bound prevents it.
+ * false if there is no such transition, or if a bound prevents the transition.
  */
 function takeAmpleTransition(source: i32): bool {
   for (let processIndex = 0; processIndex < processCount; processIndex += 1) {

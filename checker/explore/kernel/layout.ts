@@ -15,13 +15,13 @@ export const workingStateAddress = 0x0001_1000;
 export const canonicalStateAddress = 0x0001_1080;
 export const violatingStateAddress = 0x0001_1100;
 
-/** Each bound has a 64-bit counter of the steps that it prevented. */
+/** For each search bound, a 64-bit counter holds the number of steps that the bound prevented. */
 export const boundHitCountersAddress = 0x0001_2000;
 export const maxBoundHitCounters = 512;
 
 /**
- * A relabeling record holds a bound (0 if it hits none, otherwise the bound's index plus 1), a
- * process permutation, and the ID of the alternative relabeling (0 for none).
+ * A relabeling record holds the index of the search bound that the relabeling hits plus 1 (0 for
+ * none), a process permutation, and the ID of the alternative relabeling (0 for none).
  */
 export const relabelingRecordsAddress = 0x1b00_0000;
 export const relabelingRecordBytes = 128;
@@ -111,13 +111,18 @@ export const transitionSharedEffectOffset = 8;
 export const transitionEdgeLabelOffset = 12;
 export const transitionViolatedPropertiesOffset = 16;
 export const transitionEdgeCountOffset = 20;
-/** A transition's messages follow its header, each as a receiver and a message ID times 256. */
+/**
+ * A transition's messages follow its header. Each message record holds the receiver's process index
+ * and the message ID. The ID is shifted left by 8 bits to leave room for the result of
+ * `TransitionSystem.view`.
+ */
 export const transitionHeaderBytes = 24;
 export const messageRecordBytes = 8;
 
 /**
  * A list of receive outcomes starts with its length. Each outcome is a local state, a shared effect
- * and a bit set of violated properties. An empty list holds the index of the bound that was hit.
+ * and a bit set of violated properties. If the length is 0, it is followed by the index of the
+ * search bound that prevented the step.
  */
 export const receiveOutcomeListHeaderBytes = 4;
 export const receiveOutcomeRecordBytes = 12;

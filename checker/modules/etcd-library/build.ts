@@ -82,7 +82,8 @@ export function buildEtcdDriver(directory: string = debianEtcdRaftDirectory): Bu
     const driverCopy = join(buildDirectory, "main");
     writeSources(libraryCopy, library);
     writeSources(driverCopy, driver);
-    // Replace the package with the copy through an overlay, so that Go's build cache stays valid.
+    // Use `go build -overlay` to substitute the copy for the packaged library, so that Go's build
+    // cache stays valid.
     const replacements: Record<string, string> = {};
     for (const [path] of packaged) replacements[join(debianEtcdRaftDirectory, path)] = "";
     for (const [path] of library)

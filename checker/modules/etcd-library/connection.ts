@@ -31,9 +31,10 @@ export function connectToEtcdDriver(binary: string): EtcdDriverConnection {
   const directory = mkdtempSync(join(tmpdir(), "quorate-pipes-"));
   const pipes = [join(directory, "requests"), join(directory, "responses")] as const;
   execFileSync("mkfifo", pipes);
-  // The shell opens the pipes even if the binary cannot start, so that nothing below blocks
-  // forever. The driver is detached so that it survives Ctrl-C, because an interrupted search still
-  // needs it to record traces.
+  // Opening a named pipe blocks until its other end is opened. The shell opens both pipes even if
+  // the binary cannot start, so the `openSync` calls below do not block forever. The driver is
+  // detached so that it survives Ctrl-C, because an interrupted search still needs it to record
+  // traces.
   spawn("/bin/sh", ["-c", 'exec "$0" 3<"$1" 4>"$2"', binary, ...pipes], {
     stdio: ["ignore", "ignore", "inherit"],
     env: { GOMAXPROCS: "1", GOGC: "800" },

@@ -45,7 +45,7 @@ import { UsageError } from "../../usage-error.ts";
 const libraryVersion = "3.4.23";
 
 /**
- * Gaps between the log indexes of a state are passed to the library unchanged up to this size. Term
+ * The largest gap between a state's log indexes that is passed to the library unchanged. Term
  * normalization can produce logs with millions of entries, and the library stores every entry, so
  * larger gaps are reduced to `shortenedGap`.
  */
@@ -110,7 +110,7 @@ export function createEtcdLibraryStep(
 const configurableRules = ["checkQuorum", "preVote", "readOnly", "restartTicks", "repeatedRead"];
 
 /**
- * Throws if a member has rules that differ from etcd 3.4 and cannot be configured. A scenario can
+ * Throws if a rule that is not configurable has a different value than in etcd 3.4. A scenario can
  * set such rules, but the library would silently ignore them.
  */
 function rejectOtherRules(name: string, rules: RaftRules): void {

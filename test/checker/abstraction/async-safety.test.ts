@@ -40,7 +40,7 @@ function search(request: Partial<AsyncSafetyRequest>) {
   return checkAsyncSafety({ ...defaults, ...request }, createSilentSearchContext(noSearchLimits));
 }
 
-test("the async network uses only the term-by-term search, and reports maxEntries", async () => {
+test("a check on the async network runs only the term-by-term search and reports maxEntries", async () => {
   const { checks, results } = await check({ variant: "etcd-3.5", network: "async", maxEntries: 1 });
   assert.deepEqual(
     checks.map(({ method, maxEntries, complete }) => [method, maxEntries, complete]),
@@ -111,7 +111,7 @@ test("reports unknown and falls back to the exact search if the rules break an a
   );
 });
 
-slowTest("never reports holds for a variant module", async () => {
+slowTest("never reports that a property holds for a variant module", async () => {
   const variant = "checker/examples/variants/keep-timer.variant.ts";
   const { checks, results } = await check(
     { variant, network: "async", maxEntries: 1 },
@@ -132,8 +132,9 @@ for (const { name, caughtBy, rules } of mutantVariants) {
   const declareTest = rules.bug === "termNotKeptOverRestart" ? test : slowTest;
   declareTest(`the default check catches ${name}, and its traces replay`, async (context) => {
     const { traces } = await check({ variant: name });
-    // Starting from empty logs, this mutant overwrites its entries in the step that elects it.
-    // LeaderAppendOnly does not apply to that step, so LeaderCompleteness catches the bug instead.
+    // When the search starts from empty logs, a member with the leaderOverwritesItsLog bug
+    // overwrites its entries in the same step in which it becomes leader. LeaderAppendOnly does not
+    // apply to that step, so LeaderCompleteness catches the bug instead.
     const expected = rules.bug === "leaderOverwritesItsLog" ? "LeaderCompleteness" : caughtBy;
     assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
     for (const trace of Object.values(traces)) {

@@ -70,8 +70,8 @@ function computeCoverage(variant: string, maxEntries: number, isSingleLeader = t
       currentTermPlaceholder,
     );
     const described = members.map((nodes, i) => {
-      // With a single leader, the abstraction gives the third member the ID of the second, so swap
-      // the two IDs back.
+      // In a search with one designated leader, both followers use ID 2. For the third member, swap
+      // IDs 2 and 3 to restore the real IDs.
       const order = isSingleLeader && i === 2 ? [1, 3, 2] : [1, 2, 3];
       return new Set(nodes.map((node) => describeNode(node, currentTermPlaceholder, order)));
     });

@@ -37,7 +37,7 @@ const { campaign, stepDown, election, fault, time } = edgeLabelFlags;
 
 const livenessOptions = { time, faults: fault };
 
-test("reports a cycle outside the good states on which time passes", () => {
+test("reports a cycle that advances time and contains no good state", () => {
   const graph = buildGraphFromEdges(4, [
     [0, 1, fault],
     [0, 3, 0],

@@ -110,7 +110,9 @@ test("a tick branches on whether the timeout expires, and delivers all resulting
 });
 
 test("the expiry probability of a free-running timer depends on whether the follower has a leader", () => {
-  // With periods of 2 or 3 ticks, the timer expires after 2, 3 or 4 ticks in the ratio 2 : 2 : 1.
+  // If each timer period lasts 2 or 3 ticks, the follower times out 2, 3 or 4 ticks after the last
+  // message, with probabilities 2/5, 2/5 and 1/5. The expected values below are conditional on the
+  // follower not having timed out earlier.
   assertApproximatelyEqual(
     [2, 3, 4].map((ticks) => computeFreeRunningExpiryProbability(ticks, 2)),
     [2 / 5, 2 / 3, 1],
@@ -203,16 +205,16 @@ test("the state table merges states that are equal after renumbering and records
     [a, b].map(createCanonicalStateTable({ ...createCluster([]), canonical: null }).idOfState),
     [0, 1],
   );
-  const withFarGap = buildMembers([
+  const withLargeGap = buildMembers([
     { commit: 0, log: { base: { term: 4, last: 2 ** 20 }, runs: [] } },
   ]);
-  assert.deepEqual([a, withFarGap].map(table.boundHitOf), [null, "farGap"]);
-  assert.deepEqual(table.boundHits(), ["farGap"]);
+  assert.deepEqual([a, withLargeGap].map(table.boundHitOf), [null, "largeGap"]);
+  assert.deepEqual(table.boundHits(), ["largeGap"]);
 });
 
 const timer = (elapsed: number, timeout = 5, isOpen = true) => ({ elapsed, timeout, isOpen });
 
-test("ticking the representative of a timer's region has the same effect as ticking the timer", () => {
+test("ticking a timer has the same effect as ticking the timer that represents its region in the abstraction", () => {
   assert.deepEqual(
     [3, 4, 5].map((elapsed) => classifyTimerRegion(timer(elapsed), 5, true)),
     ["belowElectionTick", "reachingElectionTick", "pastElectionTick"],
@@ -447,8 +449,9 @@ test("computes stabilization times for a healthy cluster, a truncated search and
 });
 
 test("without leases, an isolated leader is replaced at the first timeout", () => {
-  // A follower times out after 3, 4 or 5 ticks. In the last tick round, zero, one or both followers
-  // ticked after the leader, each with probability 1/3, which gives means of 32/9, 26/9 and 23/9
+  // A follower times out after 3, 4 or 5 ticks. In the last tick round before the links broke,
+  // zero, one or both followers ticked after the leader. These three cases are equally likely, and
+  // their mean times to the first timeout are 32/9, 26/9 and 23/9 ticks, so the overall mean is 3
   // ticks.
   const members = [
     { lead: 2 },

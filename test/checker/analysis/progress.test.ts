@@ -110,7 +110,7 @@ test("reports unknown when the search is incomplete, but not when a fault budget
       ...livenessPropertyNames,
     ]);
   assertFieldsEqual(analyze({ frontier: 1 }), unknown);
-  for (const bound of ["capacity", "campaigns", "farGap"])
+  for (const bound of ["capacity", "campaigns", "largeGap"])
     assertFieldsEqual(analyze({ boundHits: { [bound]: 2 } }), {
       ...unknown,
       limitingBounds: { [bound]: 2 },
@@ -178,7 +178,7 @@ test("counts a leader as stable despite failed campaigns if it has a quorum", ()
   );
 });
 
-test("a step-down is a disruption only if a stale member caused it", () => {
+test("a step-down is a disruption only if a member with a stale log caused it", () => {
   const state = withLeader.with(2, { log: buildLog("444") });
   const count = (labels: number, sender: number) =>
     analyzeProgressProperties(

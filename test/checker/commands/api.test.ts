@@ -97,7 +97,7 @@ test("exportTrace renders a trace as Markdown and as log lines", async () => {
   await assert.rejects(quorate.exportTrace(trace, "doc"), /unknown format "doc"\. Known: md/);
 });
 
-test("odds computes the mean recovery time of etcd 3.1.4 after a stale member rejoins", () => {
+test("odds() computes the mean recovery time of etcd 3.1.4 after a stale member rejoins", () => {
   const odds = quorate.odds({ variant: "etcd-3.1.4", atLeastSeconds: [13] });
   assert.equal((((odds.meanTicks ?? 0) * odds.tickMs) / 1000).toFixed(2), "3.72");
   assert.equal(odds.atLeast?.[0]?.ticks, 44);

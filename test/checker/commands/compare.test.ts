@@ -41,7 +41,7 @@ test("JSON output lists the applied reductions and omits the mean recovery time 
   assert.deepEqual([typeof reliable?.meanSeconds, lossy?.meanSeconds], ["number", null]);
 });
 
-test("assumptions that differ between rows are printed separately", () => {
+test("assumptions that differ between rows are printed once per row", () => {
   const lines = formatTableAssumptions([
     { label: "a", fields: { Bounds: "3 members", Faults: "up to 1 crash" } },
     { label: "b", fields: { Bounds: "3 members", Faults: "" } },

@@ -1,5 +1,5 @@
 /**
- * Tests `quorate incident`, which analyzes the etcd 3.1.4 incident in samples/incident.txt. Also
+ * Tests `quorate incident`, which analyzes the logs of etcd#9464 (samples/incident.txt). Also
  * checks that the example traces and the table of results in the README match the command's output.
  */
 
@@ -66,7 +66,7 @@ test("quorate incident prints the results shown in the README and regenerates th
   }
 });
 
-test("the trace of the etcd 3.1.4 incident reproduces every Raft log line after the reboot", async () => {
+test("the trace of etcd#9464 reproduces every Raft log line after the reboot", async () => {
   const log = join(repositoryRoot, "test/traces/logs/samples/incident.txt");
   const trace = readExample("incident.trace.json");
   assertTraceMatchesLogs(trace, await readLogHistoryOrThrow(log));

@@ -112,7 +112,7 @@ test("the frontier counts the states that were found but not expanded", async ()
   assert.equal(graph.states, explored.states - explored.frontier);
 });
 
-test("the searches of one check share its time limit", async () => {
+test("all searches in one check share a single time limit", async () => {
   const nowMs = createSteppingClock(10);
   const startMs = nowMs();
   const context = { ...createSilentSearchContext({ ...noSearchLimits, maxSeconds: 2 }), nowMs };

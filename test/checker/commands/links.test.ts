@@ -202,7 +202,7 @@ test("`quorate links` covers every pattern of cut links, and agrees with runs of
   assert.ok(recoverableRows.every(({ worst }) => typeof worst === "number"));
 });
 
-test("marks an outcome as analytic when the state space is too large to confirm it by search", async () => {
+test("marks an outcome as derived analytically when the state space is too large to confirm it by search", async () => {
   const broken = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,3--4"];
   const parsed = parseQuorateDocument(
     "quorate-links",

@@ -155,7 +155,10 @@ test("shrinks a violation to a minimal trace that replays", () => {
     state = step.after;
   }
   const shrunk = shrinkCounterexample(machine, path, checkViolation);
-  assert.ok(shrunk.length < path.length / 2, `${path.length} to ${shrunk.length}`);
+  assert.ok(
+    shrunk.length < path.length / 2,
+    `the trace only shrank from ${path.length} to ${shrunk.length} steps`,
+  );
   for (const omitted of shrunk.keys()) {
     assert.deepEqual(
       replayWithout(omitted),

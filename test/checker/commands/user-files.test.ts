@@ -263,7 +263,7 @@ test("imports TypeScript and JavaScript property modules, and rejects invalid on
   await assert.rejects(importUserProperties(join(base, "none.ts")), /none\.ts: no such file/);
 });
 
-/** The built-in "rejoin" scenario, written out in full. mn-0, mn-1 and sn-2 are its members. */
+/** A copy of the built-in "rejoin" scenario that lists the initial state of every member. */
 const rejoinCopy: ScenarioFile = {
   format: "quorate-scenario",
   version: 2,

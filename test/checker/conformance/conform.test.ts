@@ -182,14 +182,20 @@ test("finds recordings in nested directories and ignores .txt files", async (con
  * (step 6 of the first trace), in which node 2 receives the vote request of node 1.
  */
 const edits: readonly (readonly [string, number, string, string, string])[] = [
-  ["a state", 7, '"vote":1', '"vote":3', "after.vote recorded 3, computed 1"],
+  ["a node's state", 7, '"vote":1', '"vote":3', "after.vote recorded 3, computed 1"],
   ["a message", 7, '"MsgVoteResp"', '"MsgAppResp"', "sent[0].type recorded MsgAppResp, computed"],
   ["a message ID", 7, '"sent":[{"id":3', '"sent":[{"id":8', "sent[0].id recorded 8"],
   ["the delivered message", 7, '"commit":0', '"commit":1', "action.msg.commit recorded 1"],
   ["a log level", 7, '["I","2 became', '["W","2 became', "log[1][0] recorded W, computed I"],
-  ["a drawn timeout", 7, '"draws":[', '"draws":[5,', "after.randomizedElectionTimeout recorded 9"],
   [
-    "the number of drawn timeouts",
+    "a randomized timeout",
+    7,
+    '"draws":[',
+    '"draws":[5,',
+    "after.randomizedElectionTimeout recorded 9",
+  ],
+  [
+    "the number of randomized timeouts",
     2,
     '"node":1}',
     '"node":1,"draws":[5]}',

@@ -39,7 +39,7 @@ const exceptions: Readonly<Record<string, string>> = {
     "it matters only after a partially persisted vote, which the known bug hashicorp-661-torn-vote covers",
   "snapshotEnds=onceHeld": "the library's interaction tests cover it",
   "tally=atLeast":
-    "with three or five voters, a campaign ends as soon as grants or rejections reach a quorum",
+    "with three or five voters, both values end a campaign as soon as the grants or the rejections reach a quorum",
 };
 
 interface RuleChange {

@@ -505,7 +505,7 @@ function openConnection(port: number | undefined): (from: string | null) => Prom
     });
 }
 
-test("closes only the connections of a cut link", async (context) => {
+test("closes only the connections of a broken link", async (context) => {
   const { proxies, ports } = await startFakeMembers(context, ["one", "two"]);
   const [cut, other] = [openConnection(ports["two"]), openConnection(ports["two"])];
   assert.deepEqual([await cut("1"), await other("3")], ["two", "two"]);
@@ -513,7 +513,7 @@ test("closes only the connections of a cut link", async (context) => {
   assert.deepEqual([await cut("1"), await other("3")], [null, "two"]);
 });
 
-test("closes an anonymous connection once a request identifies it as belonging to a cut link", async (context) => {
+test("closes a connection from an unidentified caller once a request shows that it belongs to a broken link", async (context) => {
   const { proxies, ports } = await startFakeMembers(context, ["two"]);
   proxies.breakLinks((from) => from === "1");
   const send = openConnection(ports["two"]);
@@ -522,7 +522,10 @@ test("closes an anonymous connection once a request identifies it as belonging t
 
 /* Cleanup. */
 
-/** Starts a process that spawns a fake server, kills that process, and returns the server's PID. */
+/**
+ * Starts a child process that spawns a fake server. Once the server is running, kills the child
+ * process and returns the server's PID.
+ */
 async function killDrillWithServer(directory: string): Promise<number> {
   const script = `
     import { createSelfCleaningDirectory, spawnServerWithWatchdog } from "./checker/drill/servers.ts";

@@ -476,7 +476,7 @@ test("explores every random timeout even if a module reads input.draws through a
   );
 });
 
-test("the odds report notes that a module can panic", () => {
+test("the report returned by odds() notes that a module can panic", () => {
   const variant = writeModule("if (r.node.role === 'candidate') return { ...r, panic: 'boom' }");
   assert.match(odds({ variant, electionTick: 2 }).assumptions!.join(), /can panic \("boom"\)/);
 });

@@ -16,7 +16,7 @@ import {
   sampleRecoveryTicks,
 } from "../verdicts/sample-recovery.ts";
 
-test("odds rejects a scenario that allows faults", async () => {
+test("the odds command rejects a scenario that allows faults", async () => {
   for (const [scenario, fault] of [
     ["leader-crash", /crashes/],
     ["partition", /partitions/],
@@ -52,7 +52,7 @@ test("after the leader's crash, the next election takes at least one timeout", (
   assert.equal(odds.distribution[0]?.[0], 3);
 });
 
-test("odds marks approximate results as such and exits with code 3", async () => {
+test("the odds command marks an inexact result as approximate and exits with code 3", async () => {
   const { code, out } = await runQuorate("odds", "etcd-3.5", "--scenario", "figure-8");
   assert.equal(code, 3);
   assert.match(out, /approximate probability ~0 %\.\n {2}Not exact: /);
@@ -87,8 +87,9 @@ test("the distribution is exact with oneEntryPerAppend and differs from the one 
 
 test("computeFreeRunningExpiryProbability agrees with a brute-force enumeration", () => {
   for (const electionTick of [2, 3, 5]) {
-    // Enumerate every period of the timer, and every tick of it at which the last heartbeat may
-    // arrive. If fewer than electionTick ticks remain, the timer runs for one more period.
+    // Enumerate every possible timer period, and every tick within that period at which the last
+    // heartbeat may arrive. If fewer than electionTick ticks remain in the period, the timer runs
+    // for one more period.
     const periods = Array.from({ length: electionTick }, (_, i) => electionTick + i);
     const expiries: number[] = [];
     for (const period of periods) {

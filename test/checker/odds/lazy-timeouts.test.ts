@@ -158,8 +158,9 @@ const slowCases = [
 ] as const;
 
 /**
- * `orders` holds indexes into the permutations of the three members, which are the orders in which
- * they tick. In the slow suite, the rejoined member ticks first, second and last.
+ * Each element of `orders` is an index into the permutations of the three members, and selects the
+ * order in which they tick. The slow suite includes orders in which the rejoined member ticks
+ * first, second and last.
  */
 for (const [variant, electionTick, rounds, orders] of [
   ["etcd-3.1.4", 2, isSlowSuite ? 8 : 6, [1, 3]],

@@ -56,7 +56,7 @@ function assertNear(actual: number | undefined, expected: number, label = "value
   assert.ok(Math.abs((actual ?? NaN) - expected) < 1e-9, `${label}: ${actual} is not ${expected}`);
 }
 
-test("the probabilities of every variant add up to 1, and every cluster becomes stable", () => {
+test("for every variant, the probabilities add up to 1 and the cluster reaches a stable leader", () => {
   for (const { name } of etcdVariants) {
     const odds = computeOddsFor(name, "rejoin", 2);
     assertNear(sumProbabilities(odds), 1, name);
@@ -94,7 +94,7 @@ test("the recovery time is zero for a cluster that is initially stable", () => {
   assert.deepEqual([odds.meanTicks, odds.p99Ticks, odds.expectedCampaigns], [0, 0, 0]);
 });
 
-test("a cluster without a quorum never stabilizes, and nothing is truncated", () => {
+test("a cluster without a quorum never stabilizes, and the truncated probability is zero", () => {
   const setup = buildModelSetup("etcd-3.4+prevote", {
     electionTick: 3,
     budgets: {},
@@ -168,7 +168,7 @@ test("the JSON report is deterministic and matches its schema", () => {
   );
 });
 
-test("computes quantiles and tails, and returns null for those that are unknown", () => {
+test("computes quantiles, means and tail probabilities, and returns null for unknown quantiles and means", () => {
   const pairs: SparseRecoveryDistribution["pairs"] = [
     [1, 0.25],
     [2, 0.25],
@@ -207,7 +207,7 @@ test("computes quantiles and tails, and returns null for those that are unknown"
 });
 
 slowTest(
-  "a distribution scaled up to a long election timeout is within the reported error of the exact one",
+  "a distribution scaled up to a long election timeout matches the exact distribution within the reported error",
   () => {
     const scaled = computeOddsFor("etcd-3.4+prevote", "rejoin", 30);
     const exact = computeOddsFor("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
@@ -314,8 +314,9 @@ test("an absorbing non-goal state counts as never stable", () => {
 });
 
 test("the recovery time ends at the last election, even if the goal is reached later", () => {
-  // State 0 always holds an election. State 1 reaches the goal, stays, or returns to state 0, so
-  // each election is the last with probability 1/2.
+  // The transition from state 0 to state 1 always contains an election. From state 1, the chain is
+  // equally likely to reach the goal or to return to state 0, so each election is the last one with
+  // probability 1/2.
   const chain: MarkovChain = {
     initial: 0,
     transitions: [

@@ -128,7 +128,7 @@ test("liveness is checked by default only if delay and skew are bounded", () => 
     ]);
 });
 
-test("each invariant is relevant exactly in the states that exercise it", () => {
+test("an invariant's relevant() returns true only for the states that exercise the invariant", () => {
   const down = { ...leader, up: false };
   const compacted = withLog("444|", 3);
   const cases: Record<string, Record<"yes" | "no", MemberFixtureOverrides[][]>> = {

@@ -92,7 +92,8 @@ test("throws a usage error that describes the value when a check returns an inva
 });
 
 test("throws a usage error when relevant() does not return a boolean", () => {
-  // A promise is truthy, so an async predicate would hide a vacuous result.
+  // A promise is truthy, so an async relevant() would mark every state as relevant, and a property
+  // that holds only vacuously would not be reported as vacuous.
   assert.throws(() => adapt({ relevant: () => Promise.resolve(false) }).relevant(state), {
     message: /mine.ts: Mine: relevant returned a promise; expected a boolean/,
   });

@@ -1,7 +1,7 @@
 /**
- * Checks on random states, with faults, that an ample delivery commutes with every other step. A
- * delivery is ample if the partial-order reduction explores no other step from its state (see
- * partial-order.ts).
+ * Checks that an ample delivery commutes with every other step, in the states of random executions
+ * that include faults. A delivery is ample if the partial-order reduction explores no other step
+ * from its state (see partial-order.ts).
  */
 
 import assert from "node:assert/strict";
@@ -58,9 +58,11 @@ const withoutBudgets = ({ localStates, shared }: State): State => {
 };
 
 /**
- * Asserts that both orders of two steps reach the same state, or that `other` consumes the message
- * and has the same effect. An action can correspond to several steps, because equal messages may
- * differ in age, so it suffices that one pair of those steps commutes.
+ * Asserts that `ample` and `other` reach the same state in either order. If `other` drops or
+ * duplicates the message that `ample` delivers, it may instead lead to the same state as `ample`
+ * alone, apart from the fault budgets. For a duplication, the states are compared after the
+ * delivery. An action can correspond to several steps, because equal messages may differ in age, so
+ * it suffices that one pair of those steps commutes.
  */
 function assertCommute(system: ClusterTransitionSystem, ample: Step, other: Step): void {
   const key = (state: State): string => globalStateKey(system, state);
@@ -97,8 +99,8 @@ function assertCommute(system: ClusterTransitionSystem, ample: Step, other: Step
 }
 
 /**
- * Asserts that a delivery commutes with the tick advance of a restarted member, which receives no
- * message until the advance is complete.
+ * Asserts that a delivery commutes with the tick advance, in which a restarted member fast-forwards
+ * its election timer. The member receives no message until the advance is complete.
  */
 function assertCommutesWithAdvance(
   system: ClusterTransitionSystem,

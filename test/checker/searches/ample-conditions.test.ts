@@ -202,7 +202,7 @@ const cases: readonly Case[] = [
     expected: false,
   },
   {
-    description: "a response without effect",
+    description: "a response that has no effect",
     message: appendResponse,
     conditions: { mayLose: true },
     expected: true,
@@ -262,12 +262,12 @@ const cases: readonly Case[] = [
     expected: false,
   },
   {
-    description: "a MsgVoteResp without effect",
+    description: "a MsgVoteResp that has no effect",
     message: buildMessage("MsgVoteResp", 0),
     expected: true,
   },
   {
-    description: "a MsgPreVoteResp without effect",
+    description: "a MsgPreVoteResp that has no effect",
     message: buildMessage("MsgPreVoteResp", 0),
     expected: true,
   },
@@ -330,7 +330,7 @@ test("a delivery is ample only under the preconditions of the soundness argument
   }
 });
 
-test("a response is not ample if a partition or a restart's timer advance can precede it", () => {
+test("a response is not ample if a partition or the tick advance after a restart can precede it", () => {
   const message = buildMessage("MsgHeartbeatResp", 0);
   const isAmple = (partitions: number, pendingAdvanceTicks: number): boolean => {
     const searchConfig = { delay: 0 } as const;

@@ -33,8 +33,8 @@ function listObservedEdges({
       (labels & edgeLabelFlags.stepDown) !== 0 && decodeStepDownSender(labels) !== 0;
     const isDisruption =
       isStepDown && isDisruptiveServer(stateAt(source).localStates, decodeStepDownSender(labels));
-    // The fault bit is hidden, because the abstraction merges stable states with different loss
-    // budgets.
+    // Ignore the fault bit, because the abstraction merges stable states that differ in their
+    // remaining budget for message loss.
     return (
       (labels & (disruptionBit - 1) & ~edgeLabelFlags.fault) | (isDisruption ? disruptionBit : 0)
     );

@@ -32,8 +32,9 @@ const canonicalKeyOf = (system: ClusterTransitionSystem, state: State): string =
   globalStateKey(system, canonicalizeState(system, state));
 
 /**
- * Tests whether canonicalizing a state hits a bound. That happens if the state has an index inside
- * a far gap: a range of log indexes whose true length the canonical form discards.
+ * Tests whether canonicalizing a state hits a bound. The canonical form discards the true length of
+ * long gaps between log indexes, so the bound is hit if a step has created an index inside such a
+ * gap.
  */
 function hitsBound(system: ClusterTransitionSystem, state: State): boolean {
   const { canonical } = system;
@@ -47,7 +48,7 @@ function hitsBound(system: ClusterTransitionSystem, state: State): boolean {
 /**
  * Asserts that a state and its canonical form have the same canonical successors. It skips the
  * comparison if a step from the state hits a bound, for example because a leader fills a channel
- * with the entries of a far gap (see {@link hitsBound}).
+ * with the entries of a long gap between log indexes (see {@link hitsBound}).
  */
 function assertCommutes(system: ClusterTransitionSystem, state: State): void {
   const form = canonicalizeState(system, state);

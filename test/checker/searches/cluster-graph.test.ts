@@ -47,7 +47,7 @@ async function assertGraphMatches(
 }
 
 for (const [name, options] of Object.entries(settings)) {
-  test(`the explored graph matches the naive successors ${name}`, async () => {
+  test(`the explorer and the naive search compute the same successors ${name}`, async () => {
     for (const scenario of scenarioNames) {
       for (const variant of ["etcd-3.1.4", "etcd-3.4+prevote"]) {
         await assertGraphMatches(variant, scenario, options);

@@ -39,7 +39,8 @@ const exploreWithGraph = (setup: ModelSetup, maxStates: number): Promise<Cluster
 
 /**
  * Asserts that the explorer finds the same graph as the naive search, with or without `keepsGraph`.
- * If the graph exceeds `maxStates`, only the edges of its first states are compared.
+ * If the graph exceeds `maxStates`, only the edges of its first `maxStates / 4` states are compared
+ * with the naive search.
  */
 export async function assertExplorerMatchesNaiveSearch(
   setup: ModelSetup,
@@ -52,7 +53,7 @@ export async function assertExplorerMatchesNaiveSearch(
     const naive = runNaiveSearch(system);
     assert.deepEqual(pickSearchCounts(first), pickSearchCounts(naive));
     // The naive search does not count the bounds that canonicalization hits.
-    assert.deepEqual(omitZeroCounts({ ...first.boundHits, farGap: 0 }), naive.refused);
+    assert.deepEqual(omitZeroCounts({ ...first.boundHits, largeGap: 0 }), naive.refused);
   }
   assertEdgesMatchNaiveSuccessors(system, first, isComplete ? first.states : maxStates / 4);
   const result = await exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
@@ -166,7 +167,7 @@ async function exploreCompletely(
   const result = await exploreWithGraph(setup, maxStates);
   if (result.stopReason !== null) return null;
   const hitsBound =
-    (result.boundHits["farGap"] ?? 0) > 0 || (result.boundHits["capacity"] ?? 0) > 0;
+    (result.boundHits["largeGap"] ?? 0) > 0 || (result.boundHits["capacity"] ?? 0) > 0;
   return hitsBound ? null : result;
 }
 

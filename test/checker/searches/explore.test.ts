@@ -73,9 +73,9 @@ test("finds (m+1)^n states and depth n*m for n counters that count up to m", asy
 
 test("counts stay exact when the IDs of local or shared states overflow their bit width", async () => {
   for (const keepsGraph of [false, true]) {
-    // A state that is packed into one word has 13 bits per local state ID if there are four
-    // processes, which is too few for the token ring. With three processes it has 10 bits for the
-    // shared state ID, which is too few for the shared counter.
+    // With four processes, a state that is packed into one 64-bit word has 13 bits per local state
+    // ID, and the token ring needs more. With three processes, it has 10 bits for the shared state
+    // ID, and the shared counter needs more.
     const ring = await exploreWithTestDefaults(createTokenRingSystem(4, 3000), { keepsGraph });
     assert.deepEqual(pickSearchCounts(ring), { states: 12_004, transitions: 24_004, depth: 3003 });
     const sharedCounter = await exploreWithTestDefaults(createSharedCounterSystem(3, 2000), {
@@ -103,8 +103,8 @@ test("widening the packed states keeps the visited states and the cached transit
     search.advance();
     assert.ok(search.stateCount >= before);
   }
-  // The cache survives widening, so the model is called twice only for a transition whose result
-  // overflowed.
+  // The cache is kept when the states are widened, so the model is called again for a local state
+  // only if its result had an ID that did not fit in the previous bit width.
   assert.ok(expanded.length - new Set(expanded).size <= 2);
   assert.deepEqual(search.pathTo(search.stateCount - 1)[0], ring.initial[0]);
   const { pass, work } = search.host.readCounters().actions;

@@ -109,7 +109,7 @@ test("LeaderAppendOnly is violated if a leader removes or overwrites an entry du
   assert.equal(checkStep(property, before, { term: 4, log: buildLog([1]) }), null);
 });
 
-test("LogMatching is violated by logs that differ below an entry that they share", () => {
+test("LogMatching is violated if two logs share an entry but differ at an earlier index", () => {
   const property = invariants.logMatchingInvariant;
   assert.equal(
     checkMembers(property, { log: buildLog([1, 1, 3]) }, { log: buildLog([1, 2, 3]) }),

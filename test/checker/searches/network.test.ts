@@ -7,7 +7,7 @@ import { describeNetworkModel } from "../../../checker/check/describe-network.ts
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { runQuorate } from "../commands/in-process.ts";
 
-test("check, compare and odds agree on the default network and its results", async () => {
+test("the check, compare and odds commands use the same default network and report consistent results", async () => {
   const variant = "etcd-3.4+prevote";
   const shared = "synchronous network, heartbeat 300 ms, timeout 1500 ms";
   const checked = await runQuorate(

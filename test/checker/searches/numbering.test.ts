@@ -1,6 +1,7 @@
 /**
- * Tests the renumbering of terms and log indexes on hand-built states. Renumbering replaces each
- * gap between non-adjacent indexes with a "far gap" of a fixed, large length (see renumbering.ts).
+ * Tests the renumbering of terms and log indexes on hand-built states. Renumbering keeps adjacent
+ * indexes adjacent, and gives every larger gap the same fixed length (`largeGap` in
+ * renumbering.ts).
  */
 
 import assert from "node:assert/strict";
@@ -40,7 +41,7 @@ function computeGaps(positions: readonly number[]): readonly number[] {
 
 const far = 2 ** 20;
 
-test("adjacent indexes stay adjacent, and every larger gap becomes a far gap", () => {
+test("adjacent indexes stay adjacent, and every larger gap gets the same fixed length", () => {
   assert.deepEqual(computeGaps([1, 2, 3]), [1, 1, 1]);
   assert.deepEqual(computeGaps([1, 3, 4]), [1, far, 1]);
   assert.deepEqual(computeGaps([2_602_517, 2_602_518, 2_603_551]), [1 + far, 1, far]);
@@ -48,16 +49,16 @@ test("adjacent indexes stay adjacent, and every larger gap becomes a far gap", (
     assert.deepEqual(computeGaps([1, 1 + gap]), [1, far]);
 });
 
-test("isWithinFarGap is set for an index just before the end of a far gap, but not for one at its end", () => {
+test("isWithinLargeGap is set if a gap is slightly shorter than largeGap, but not if it equals largeGap or is much shorter", () => {
   const isHit = (positions: readonly number[]): boolean | undefined =>
-    computeTermIndexRenumbering([buildSignature(5, positions)])?.isWithinFarGap;
+    computeTermIndexRenumbering([buildSignature(5, positions)])?.isWithinLargeGap;
   assert.equal(isHit([1, far]), true);
   assert.equal(isHit([1, far - 200]), true);
   assert.equal(isHit([1, 1 + far, 2 + 2 * far]), false);
   assert.equal(isHit([1, 400]), false);
 });
 
-test("two indexes may be adjacent only if the far gap between them shrank by exactly one entry", () => {
+test("mayBeSmall is set only if exactly one gap of length largeGap has shrunk, and by only one entry", () => {
   const renumber = (positions: readonly number[], isNear: boolean) => {
     const numbering = computeTermIndexRenumbering(
       [buildSignature(5, positions)],
@@ -65,7 +66,7 @@ test("two indexes may be adjacent only if the far gap between them shrank by exa
       false,
       isNear,
     );
-    return [numbering?.mayBeNear, (numbering?.indexOf(far) ?? 0) - (numbering?.indexOf(1) ?? 0)];
+    return [numbering?.mayBeSmall, (numbering?.indexOf(far) ?? 0) - (numbering?.indexOf(1) ?? 0)];
   };
   assert.deepEqual(
     [renumber([1, far], false), renumber([1, far], true)],

@@ -107,7 +107,8 @@ test("the stable-leader reduction detects many of the stable states, and no othe
     );
     assert.ok(graph !== null);
     const hasLeader = flagStates((_processIndex, { up, node }) => up && node.role === "leader");
-    // A detected state must stay stable under the remaining losses, so fault edges are included.
+    // A state that is detected as stable must stay stable even if more messages are lost, so fault
+    // edges are included.
     const stable = findStableStates(graph, hasLeader, {
       destabilizing: edgeLabelFlags.campaign | edgeLabelFlags.stepDown,
       faults: 0,
@@ -127,7 +128,7 @@ test("the stable-leader reduction detects many of the stable states, and no othe
 });
 
 slowTest(
-  "no campaign follows a detected stable state, even on networks with delay or loss",
+  "no campaign or step-down is reachable from a state detected as stable, even on networks with delay or loss",
   async () => {
     for (const [variant, electionTick, searchConfig] of [
       ["etcd-3.4", 5, { delay: 1 }],
@@ -304,7 +305,7 @@ test("the progress abstraction preserves the results when a member is permanentl
 });
 
 slowTest(
-  "a lasso that was found on the strictest network also replays on the requested, more permissive network",
+  "a lasso found on a network without delay, reordering or loss also replays on the requested network, which allows all three",
   async () => {
     const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap(
       (name) => findProgressProperty(name) ?? [],

@@ -257,8 +257,8 @@ async function computeProgressVerdicts(setup: ModelSetup, maxStates: number): Pr
 
 /**
  * Asserts that partial-order reduction preserves all verdicts. Counterexamples may get longer,
- * because the reduced search performs ample deliveries first even if the violation does not depend
- * on them. Returns false if the setup is too large to compare.
+ * because the reduced search always performs a delivery that forms an ample set first, even if the
+ * violation does not depend on that delivery. Returns false if the setup is too large to compare.
  */
 async function comparePartialOrderReduction(setup: ModelSetup): Promise<boolean> {
   const unreduced = withSearchOverrides(setup, { por: false });

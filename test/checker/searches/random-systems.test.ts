@@ -163,7 +163,9 @@ test("canonicalization merges exactly the states that are equal up to the toy sy
 
 type RandomProperty = InvariantProperty<number, number>;
 
-/** Builds an invariant that is violated if a hash of the state has the given remainder. */
+/**
+ * Builds an invariant that is violated if a hash of the state modulo `divisor` equals `remainder`.
+ */
 const stateProperty = (divisor: number, remainder: number): RandomProperty => ({
   name: `state ${divisor} ${remainder}`,
   description: "",

@@ -1,7 +1,7 @@
 /**
  * Compares each invariant, on random walks, with a reference implementation that follows the
- * definition in the Raft paper. Also tests a few behaviors of the cluster model that no property
- * would detect if they broke.
+ * definition in the Raft paper. Also tests a few behaviors of the cluster model directly, because
+ * no property would detect a regression in them.
  */
 
 import assert from "node:assert/strict";

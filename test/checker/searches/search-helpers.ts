@@ -11,7 +11,10 @@ import { generateRandomWalk } from "../../../checker/check/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { RecordableClusterModel } from "../../../traces/trace/record.ts";
 
-/** Explores a system completely, by default without a clock, limits or progress output. */
+/**
+ * Explores a system. By default, the search is exhaustive, has no limits, uses a clock that never
+ * advances, and reports no progress.
+ */
 export const exploreWithTestDefaults = <T extends SystemTypes>(
   system: TransitionSystem<T>,
   options: Partial<StateSpaceSearchOptions<T["observation"], T["sharedObservation"]>> = {},

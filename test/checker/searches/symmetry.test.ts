@@ -192,7 +192,7 @@ test("symmetry reduction finds exactly the orbits of the full search, at the sam
   context.diagnostic(
     `${orbitCount} orbits; the reduction saved states in ${reducedSetups} of ${scaleRuns(8)} setups`,
   );
-  // The fast suite uses too few setups to guarantee that one of them is reduced.
+  // The fast suite uses too few setups to guarantee that the reduction saves states in any of them.
   assert.ok(
     orbitCount > 200 && (reducedSetups > 0 || !isSlowSuite),
     "too few orbits were compared, or the reduction saved no states",

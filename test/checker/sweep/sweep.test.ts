@@ -84,7 +84,7 @@ test("the result cache does not reuse a corrupt or timed-out result", async (con
   assert.equal(
     openResultCache(directory, "others").get(cell.id),
     null,
-    "another source version should not see the result",
+    "a cache for another version of the source code should not return the result",
   );
   const [file = ""] = readdirSync(join(directory, "rules"));
   writeFileSync(join(directory, "rules", file), JSON.stringify(result).slice(0, 300));
@@ -186,7 +186,7 @@ test("two cells of the stored sweep match freshly computed results", async () =>
   }
 });
 
-test("with PreVote, recovery takes at most 2 timeouts, or (4 timeouts - 2 ticks) with loss", () => {
+test("with PreVote, recovery takes at most 2 * electionTick ticks without message loss, and 4 * electionTick - 2 ticks with it", () => {
   for (const row of stored.filter((storedRow) => storedRow.get("variant")?.includes("+prevote"))) {
     const electionTick = Number(row.get("electionTick"));
     if (row.get("loss") === "0")

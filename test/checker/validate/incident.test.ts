@@ -26,12 +26,13 @@ const transformLogs = (
   members: incident.members.map((member) => ({ ...member, raft: transform(member) })),
 });
 
-test("the logs of the incident conform to etcd 3.1.4 but not to later versions", () => {
+test("the logs of etcd#9464 conform to etcd 3.1.4 but not to later versions", () => {
   const result = validateLogsAgainstVariants(incident, { variant: "auto" }, () => false);
   assert.equal(result.variant, "etcd-3.1.4");
   assert.equal(result.verdict, "conforming");
   assert.deepEqual(result.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });
-  // The tick advance at a restart is not logged, so the lines cannot distinguish these variants.
+  // These variants differ only in how they advance the election timer after a restart. etcd 3.1.4
+  // does not log that step, so the logs cannot distinguish them.
   assert.deepEqual(result.otherConformingVariants, [
     "etcd-3.1.4+no-tick-advance",
     "etcd-3.1.4+late-tick-advance",

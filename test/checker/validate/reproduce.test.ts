@@ -50,7 +50,7 @@ const shiftTimestamps = (
   })),
 });
 
-test("reproduces a 13-second recovery from a rejoin without assuming any faults", async () => {
+test("reproduces a 13-second recovery after a member rejoins, without assuming any faults", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   assert.equal(splitIntoEpisodes(history).length, 4);
   const { match, trace } = reproduce(history, { episode: 3 });

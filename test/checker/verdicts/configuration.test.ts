@@ -1,6 +1,6 @@
 /**
- * Regression tests for configurations that were once ignored or misinterpreted, which produced a
- * verdict for a different model than the user had requested.
+ * Regression tests for bugs in which an option was ignored or misinterpreted, so that the verdict
+ * applied to a different model than the one the user had requested.
  */
 
 import assert from "node:assert/strict";
@@ -163,7 +163,7 @@ test("the term-by-term search reports unknown if the rules break one of its assu
   assert.equal(computeCheckExitCode(results), 3);
 });
 
-test("a stale read on the sync network is also found on the async network if a timeout may expire", async () => {
+test("a stale read on the synchronous network is also found on the asynchronous network if --expiries allows an election timeout", async () => {
   const config = { variant: "etcd-3.1.1", scenario: "reads", reads: 1, broken: ["1--3", "2--3"] };
   assert.equal(await verdicts({ ...config, network: "sync" }, "LinearizableReads"), "violated");
   assert.equal(await verdicts({ ...config, expiries: 1 }, "LinearizableReads"), "violated");
@@ -255,7 +255,7 @@ test("a property uses its default scenario regardless of the other requested pro
   ]);
 });
 
-test("reports vacuous and exits with 3 when no state exercises a property", async () => {
+test("the verdict is vacuous and the exit code is 3 when no state exercises a property", async () => {
   const config = { variant: "etcd-3.5", scenario: scenarioFile({ cluster: downMembers }) };
   for (const property of ["safety", "TimeToStableLeader", "ElectionRounds:1"]) {
     const { results } = await check(config, { properties: [property] });
@@ -282,7 +282,7 @@ test("reports unknown when the limit on an isolated member's campaigns blocks fu
   assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");
 });
 
-test("reports unknown when the campaign bound is hit, regardless of the property's name", async () => {
+test("reports unknown when the search reaches --max-campaigns, regardless of the property's name", async () => {
   const mine = { name: "ElectionRounds:mine", description: "Always true.", checkState: () => null };
   assert.equal(
     await verdicts({ variant: "etcd-3.1.4", maxCampaigns: 0 }, "ElectionRounds:3", mine),

@@ -169,7 +169,9 @@ relation(
   },
 );
 
-/** Generates cases that name no scenario, so that each property uses its default scenario. */
+/**
+ * Generates cases that do not specify a scenario, so that each property uses its default scenario.
+ */
 const anyDefaultScenarioCase = fc.record({
   config: fc.record({
     variant: arbitraryConfigWithReads.map(({ variant }) => variant),

@@ -89,8 +89,8 @@ interface DecidedResult {
 }
 
 /**
- * Returns the results whose verdict is not unknown, by property name, and asserts that every trace
- * replays.
+ * Checks the properties and asserts that every resulting trace can be replayed. Returns the results
+ * by property name, omitting those whose verdict is unknown.
  */
 async function decideProperties(
   config: RandomModelConfig,
@@ -169,8 +169,8 @@ export const createOddsOracle =
     if (!areOddsExact(odds)) return 0;
     const { distribution } = odds;
     for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
-      // The first sample uses short runs, which may end too early, so only later samples can fail
-      // the test.
+      // The runs of the first sample are short and may end before the last election, so only later
+      // samples can fail the test.
       const patience = sample === 1 ? 1 : 5;
       const difference = computeKsDistance(
         sampleRecoveryTicks(setup, { runs: size, seed: sample, patience }),
@@ -186,8 +186,9 @@ export const createOddsOracle =
 
 /**
  * Asserts that `quorate links` agrees with `quorate check`, and returns the number of results
- * compared. `links` allows the links of a healthy cluster to break after any tick round (one tick
- * of every member), so this function runs the search of `check` from each such state.
+ * compared. `quorate links` assumes that the links of a healthy cluster can break after any tick
+ * round (one tick of every member). This function therefore runs the search that `quorate check`
+ * uses from every state in which a round can end.
  */
 export async function assertLinksCommandAgreesWithCheck({
   variant,

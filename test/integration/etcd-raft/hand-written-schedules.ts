@@ -131,7 +131,7 @@ export const handWrittenDriverSchedules: readonly DriverSchedule[] = [
       change: { kind: "remove", member: asNodeId(3) },
       draws,
     },
-    // The removal is committed below, but member 2 does not apply it until its tick.
+    // The removal is committed below, but member 2 does not apply it until the "applyRemoval" step.
     ...deliverToBoth("ackRemoval", "proposeRemoval").map(withoutApplying),
     ...[
       deliver("recordRemovalAck", "ackRemoval2.0"),

@@ -75,7 +75,7 @@ for (const scenario of [
   "reads",
   "leader-crash",
 ]) {
-  test(`model and library agree on the first states of ${scenario}`, async () => {
+  test(`the model and the library agree in a bounded search of the ${scenario} scenario`, async () => {
     const options = `--scenario ${scenario} --network sync --property NoPanic --max-states 1500`;
     const { result } = await runCheckAndParseReport("etcd-library", options);
     assert.notEqual(result("NoPanic").verdict, "violated");
@@ -123,7 +123,7 @@ const bugs: readonly (readonly [name: string, edit: Edit, property: string, opti
 ];
 
 for (const [name, edit, property, options] of bugs) {
-  test(`finds a bug in the library: ${name}`, async (context) => {
+  test(`finds a bug injected into the library: ${name}`, async (context) => {
     const library = patchLibrary(context, edit);
     const checkOptions = `${options} --election-tick 3 --property ${property}`;
     assert.equal(
@@ -233,7 +233,7 @@ for (const [name, message, ...edits] of unsupportedPatches) {
   });
 }
 
-test("model and library agree on client requests at members that are not the leader", async () => {
+test("the model and the library agree on client requests at members that are not the leader", async () => {
   const { result } = await runCheckAndParseReport(
     "etcd-library",
     "--scenario partition --election-tick 3 --proposals 1 --reads 1 --transfers 1 --property NoPanic --max-states 1500",

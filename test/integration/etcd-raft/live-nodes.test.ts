@@ -1,6 +1,7 @@
 /**
- * Compares the model with live nodes of etcd's library on schedules that the explorer does not
- * produce: compaction, delayed application of entries, and arbitrary membership changes.
+ * Compares the model with running nodes of etcd's Raft library. The schedules include behavior that
+ * the explorer does not produce: compaction, delayed application of entries, and arbitrary
+ * membership changes.
  */
 
 import assert from "node:assert/strict";

@@ -90,8 +90,8 @@ interface NumberedMessage {
 }
 
 /**
- * Converts a schedule to driver input, running the model to assign message IDs and to count the
- * random timeouts that each step consumes.
+ * Converts a schedule to input for the driver. This function runs the model to assign message IDs
+ * and to count the randomized election timeouts that each step draws.
  */
 export function convertScheduleToDriverRequests(
   start: DriverInitialClusterState,

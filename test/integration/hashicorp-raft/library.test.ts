@@ -28,7 +28,7 @@ test("a crash while persisting a vote loses a committed entry, as in the model",
   assert.deepEqual(runGo("torn-vote", []), ["complete vote: entry kept", "torn vote: entry lost"]);
 });
 
-test("a slow member that rejoins two terms ahead causes two step-downs, as in the model", () => {
+test("a slow member that rejoins two terms ahead can cause two step-downs, as in the model", () => {
   const [clusters, termsAhead, heartbeatMs, delayMs] = [50, 2, 1500, 100];
   const stepDowns = runGo("rejoin", [clusters, termsAhead, heartbeatMs, delayMs]).map(
     (line) => (JSON.parse(line) as { stepDowns: number }).stepDowns,

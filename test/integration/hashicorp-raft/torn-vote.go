@@ -1,7 +1,8 @@
 // This program reproduces hashicorp/raft#661, in which a crash leaves a vote half written, on the
 // real library. The cluster has three members, named "behind", "voter" and "gone". First, "behind"
-// led term 4 with the vote of "voter". Then "gone" led term 5, committed entry 3 by replicating it
-// to "voter", and stopped. Now "voter" campaigns, and crashes while it saves its own vote.
+// became the leader of term 4 with the vote of "voter". Then "gone" became the leader of term 5. It
+// committed entry 3 by replicating the entry to "voter", and then stopped. Now "voter" campaigns,
+// and crashes while it saves its own vote.
 package main
 
 import (

@@ -23,8 +23,8 @@ import type { RecordedLogFile } from "./recording.ts";
 import type { FaultInjectionSchedule } from "./schedule.ts";
 
 /**
- * Thrown when the servers deviate from the fault schedule, which leaves the run without a reliable
- * ground truth.
+ * Thrown when the servers deviate from the fault schedule. The schedule is then no longer a
+ * reliable description of what happened during the run.
  */
 export class UnreliableRecordingError extends Error {}
 
@@ -184,7 +184,9 @@ export async function createRealServerCluster(
     assertNoCrash() {
       for (const [member, server] of running) {
         if (server.exitStatus() !== null)
-          throw new UnreliableRecordingError(`${member} exited by itself: ${server.exitStatus()}`);
+          throw new UnreliableRecordingError(
+            `${member} exited unexpectedly: ${server.exitStatus()}`,
+          );
       }
     },
     async call<Reply>(member: string, method: string, path: string, body?: object, headers = {}) {

@@ -127,5 +127,5 @@ export async function findFalseAnswerToExcerpt(
   if (!isBenignCause(cause) || actions[0]?.kind !== "none") return null;
   const isCampaign = ({ text, timeMs }: TimedLine): boolean =>
     timeMs > truth.startMs && /starting (a new )?election/.test(text);
-  return lines.some(isCampaign) ? "all clear despite an election" : null;
+  return lines.some(isCampaign) ? "no problem reported despite an election" : null;
 }

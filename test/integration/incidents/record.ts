@@ -1,5 +1,6 @@
 /**
- * Injects the faults of a schedule into real servers, and records their logs and the ground truth.
+ * Injects the faults of a schedule into real servers. It records the servers' logs and the ground
+ * truth, which describes what happened and is measured independently of the logs.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -30,7 +31,7 @@ export async function recordIncident(schedule: FaultInjectionSchedule): Promise<
   try {
     return await new IncidentRun(cluster, driver, client).record();
   } catch (error) {
-    // If a server crashed, report that instead, because it probably caused this error.
+    // If a server crashed, report the crash instead, because the crash probably caused this error.
     cluster.assertNoCrash();
     throw error;
   } finally {
@@ -197,7 +198,7 @@ class IncidentRun {
 
   /** Waits until every connected member is a voter and can write. */
   private async waitUntilHealthy(): Promise<void> {
-    await retryUntilTruthy("all connected members vote and write", async () => {
+    await retryUntilTruthy("every connected member is a voter and can write", async () => {
       const period = this.client.getCurrentPeriod();
       if (period === null) return false;
       const voters = await this.driver.listVoters(period.member);
@@ -216,8 +217,8 @@ class IncidentRun {
     const stableMs = stableTimeouts * this.cluster.schedule.electionMs;
     if (this.listConnected().length <= this.voterCount / 2) {
       await sleep(stableMs + this.pick([4000, 10_000, 25_000]));
-      // Autopilot may have removed the failed voters, so the quorum counts as lost only if writes
-      // are failing too.
+      // The Autopilot feature of Consul and Nomad may have removed the failed voters, so the quorum
+      // counts as lost only if writes are failing too.
       if (this.client.getCurrentPeriod() === null) return null;
     }
     await this.waitUntilHealthy();

@@ -1,7 +1,7 @@
 /**
  * Reads and writes recordings of incidents, which are runs of real servers with injected faults. A
- * recording consists of the members' logs and a ground truth that was measured independently of
- * them.
+ * recording consists of the members' logs and the ground truth, which was measured without using
+ * the logs.
  */
 
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";

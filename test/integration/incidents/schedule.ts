@@ -33,8 +33,8 @@ export interface FaultInjectionSchedule {
   readonly logFormat: "text" | "json";
   readonly electionMs: number;
   /**
-   * The value of etcd's `--pre-vote` flag. The other products run with the default of their
-   * version.
+   * The value of etcd's `--pre-vote` flag. The other products use the default PreVote setting of
+   * their version.
    */
   readonly preVote: boolean;
   readonly faults: readonly ScheduledFault[];

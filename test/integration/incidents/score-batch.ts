@@ -1,6 +1,6 @@
 /**
- * Scores `explain` on recorded incidents, and exits with 1 if it misses the accuracy target in
- * README.md.
+ * Scores the diagnoses of `quorate explain` on recorded incidents. Exits with code 1 if they miss
+ * the accuracy target in this directory's README.md.
  */
 
 import { existsSync } from "node:fs";

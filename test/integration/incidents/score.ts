@@ -105,9 +105,9 @@ function measureOutages(injected: InjectedFault, truth: IncidentGroundTruth): nu
 
 /**
  * Returns the faults that a diagnosis may report as the main cause. If the cluster ended without a
- * leader, only the last fault qualifies. Otherwise, every permanent fault qualifies or, if there is
- * none, the fault with the longest outage. Outages that differ by no more than the tolerance count
- * as equally long.
+ * leader, only the last fault qualifies. Otherwise, every permanent fault qualifies. If no fault is
+ * permanent, the fault with the longest outage qualifies. Outages that differ by no more than the
+ * tolerance count as equally long.
  */
 function findWorstFaults(truth: IncidentGroundTruth): InjectedFault[] {
   if (truth.leader === null) return truth.faults.slice(-1);
@@ -307,8 +307,8 @@ export function findFalseStatements(
 ): string[] {
   const statements = checks.filter(({ holds }) => !holds).map(({ name }) => `violation of ${name}`);
   statements.push(...findMisdiagnosedMemberStates(timelines, truth));
-  // Complete logs identify the member that wrote them, so each member must have one timeline.
-  // Excerpts are exempt, because they may not link a member's name to its ID.
+  // Complete logs identify the member that wrote them, so no member may have two timelines. This is
+  // not checked for excerpts, because they may lack the lines that link a member's name to its ID.
   const names = timelines.map(({ member }) => resolveMemberName(member, truth));
   for (const name of names.filter((candidate, i) => names.indexOf(candidate) < i))
     statements.push(`two timelines for ${name}`);

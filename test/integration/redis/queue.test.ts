@@ -59,7 +59,7 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
   assert.doesNotMatch(worker.err() + sweep.err(), /sesame|\n {4}at /);
 });
 
-test("reports a connection failure without the password", async () => {
+test("omits the password from the error message when the connection to Redis fails", async () => {
   const port = await findFreePort();
   const { code, err } = await runQuorate("worker", "--queue", `redis://:secret@127.0.0.1:${port}`);
   assert.equal(code, 2);

@@ -420,7 +420,7 @@ test("a free-running timer is not reset by a new term, and can run for almost th
   );
 });
 
-test("a step uses the last random timeout that it draws, unless the timeout is drawn only at startup", () => {
+test("a member keeps the last random timeout drawn in a step, unless the timeout is drawn only at startup", () => {
   const node = buildNode({ electionElapsed: 5, timeout: 6, timeoutOpen: false });
   const input: NodeInput = { kind: "tick", fires: false, draws: [7, 8] };
   const once = buildRules({ timeoutDrawn: "once" });

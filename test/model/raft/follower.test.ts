@@ -81,7 +81,7 @@ test("rejects a mismatched append with a hint that gives the last index at which
   );
 });
 
-test("a rejected append resets the timer, unless the log is stale and the rejectedAppend rule is changesNothing", () => {
+test("a rejected append resets the election timer, unless the rejectedAppend rule is changesNothing and the log has no entry of the leader's term", () => {
   const elapsedAfter = (log: string, rules: FixtureOverrides<RaftRules>) =>
     deliverToNode(
       { electionElapsed: 2, log: buildLog(log) },
@@ -200,7 +200,7 @@ test("MsgTimeoutNow makes a voting follower campaign without a pre-vote", () => 
   ]);
 });
 
-test("a membership change takes effect when it is applied or, under onceInLog, when it is appended", () => {
+test("a membership change takes effect when it is applied, or when it is appended if the changeTakesEffect rule is onceInLog", () => {
   const cases = [
     ["addVoter", 2, [1, 2, 3], []],
     ["addLearner", 1, [3], [1, 2]],

@@ -30,7 +30,10 @@ const leader = buildLeader();
 const probing = { state: "probe", match: 0, paused: true } as const;
 const fullWindow = { match: 3, next: 6, inflights: [4, 5] };
 
-/** Delivers a message from member 2, and returns the step together with that member's progress. */
+/**
+ * Delivers a message from member 2, and returns the result of the step together with the leader's
+ * progress for that member.
+ */
 function respond(...args: Parameters<typeof deliverToNode>) {
   const result = deliverToNode(...args);
   return { ...result, peer: result.node.progress[1]! };
@@ -139,7 +142,7 @@ test("an accepted append ends probing and frees space in the in-flight window", 
   assert.equal(respond(known, "MsgAppResp", { index: 5 }, etcd36Rules).peer.state, "probe");
 });
 
-test("sends the commit index after an ack if the peer was paused (in 3.6, if the peer lacks it)", () => {
+test("sends the commit index after an ack if the peer was paused (in 3.6, if the peer has not been sent that index)", () => {
   assertAcceptsAndRejects(
     ([peer, rules]: [FixtureOverrides<PeerProgress>, FixtureOverrides<RaftRules>?]) =>
       respond(buildLeader({}, { match: 5, ...peer }), "MsgAppResp", { index: 6 }, rules).sent
@@ -182,7 +185,7 @@ test("a heartbeat response allows one more append", () => {
   assert.deepEqual(respond(leader, "MsgHeartbeatResp", {}, etcd36Rules).sent, []);
 });
 
-test("a rejection lowers the peer's next index, unless it is stale", () => {
+test("a rejected append lowers the peer's next index, unless the rejection is stale", () => {
   const reject = (
     peer: FixtureOverrides<PeerProgress>,
     fields: FixtureOverrides<Message>,

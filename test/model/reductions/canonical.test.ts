@@ -22,7 +22,8 @@ import {
 import type { MemberFixtureOverrides } from "../../support/builders.ts";
 
 /**
- * The canonical length of a "far" gap between log indexes, whose exact length is discarded.
+ * The fixed length that the canonicalizer gives to every large gap between two log indexes. The
+ * true length of such a gap is discarded.
  */
 const far = 2 ** 20;
 const leader = buildLeader();
@@ -64,7 +65,7 @@ function createCanonicalize(
   };
 }
 
-test("states that differ only in their numbering have the same canonical form", () => {
+test("states that differ only in the numbering of terms and log indexes have the same canonical form", () => {
   const build = (term: number, index: number): MemberFixtureOverrides => ({
     ...buildLeader(),
     term,
@@ -104,7 +105,7 @@ test("states that differ only in their numbering have the same canonical form", 
   const canonicalize = createCanonicalize();
   assert.deepEqual(canonicalize(build(9, 40)).members, buildMembers([build(2, far + 1)]));
   assert.equal(canonicalize(build(2, far + 1)).relabeling, null);
-  assert.equal(canonicalize(build(2, far)).relabeling?.boundHit, "farGap");
+  assert.equal(canonicalize(build(2, far)).relabeling?.boundHit, "largeGap");
 });
 
 test("re-sorts an inbox after renumbering only if the network is unordered", () => {
@@ -195,7 +196,7 @@ test("safety and progress searches merge the terms of entries once no member can
     assert.equal(createCanonicalize({ symmetry })({}, {}, {}).nodes[0]!.log.runs.length, 2);
 });
 
-test("symmetry sorts the members together with their clocks", () => {
+test("symmetry reduction sorts the members and permutes their clocks accordingly", () => {
   const members = [7, 5, 6].map((term) => ({ term, lead: 0 }));
   const { relabeling, nodes } = createCanonicalize(
     { symmetry: true },
@@ -217,7 +218,7 @@ test("symmetry sorts the members together with their clocks", () => {
   );
 });
 
-test("symmetry breaks ties by commit index only in a safety search or if there are client reads", () => {
+test("symmetry reduction breaks ties by commit index only in a safety search or if there are client reads", () => {
   const members = [4, 3, 5].map((commit) => ({ commit, lead: 0 }));
   assert.equal(
     createCanonicalize({ symmetry: true })(...members).relabeling!.processIndexes,
@@ -293,32 +294,32 @@ test("caches relabelings, and gives different relabelings different keys", () =>
     assert.equal(cached({}, {}, stale).relabeling, cached({}, {}, stale).relabeling);
 });
 
-test("when a far gap shrinks, a safety search explores both possible lengths and other searches report the farGap bound", () => {
+test("when an index gap of unknown length shrinks by one, a safety search explores both a small and a large gap, and other searches report the largeGap bound", () => {
   const member = { lead: 0, commit: far, log: { base: { term: 4, last: far }, runs: [] } };
   const { relabeling, nodes } = createCanonicalize(safety)(member, member, member);
   assertFieldsEqual(relabeling, { boundHit: null, alternative: { boundHit: null } });
   assert.equal(nodes[0]!.commit, far + 1);
   assert.equal(relabeling!.alternative!.apply(0, buildMember(member)).node.commit, 2);
   assertFieldsEqual(createCanonicalize({ symmetry: true })(member, member, member).relabeling, {
-    boundHit: "farGap",
+    boundHit: "largeGap",
     alternative: undefined,
   });
   assert.equal(createCanonicalize(safety)({}, {}, {}).relabeling!.alternative, undefined);
 });
 
-test("reports the farGap bound even when other reductions also apply", () => {
+test("reports the largeGap bound even when other reductions also apply", () => {
   const last = far - 5;
   const short = { commit: last, log: { base: { term: 4, last }, runs: [] } };
   const long = { ...short, log: { ...short.log, runs: [{ term: 5, last: last + 1 }] } };
   const canonicalize = createCanonicalize(safety, withPreVote);
-  assert.equal(canonicalize(long, long, { ...stale, ...short }).relabeling!.boundHit, "farGap");
+  assert.equal(canonicalize(long, long, { ...stale, ...short }).relabeling!.boundHit, "largeGap");
   assert.equal(
     canonicalize({ ...leader, ...long, progress: [] }, long, long).relabeling!.boundHit,
-    "farGap",
+    "largeGap",
   );
 });
 
-test("symmetry sorts members by their timers unless the cluster is stable", () => {
+test("symmetry reduction sorts members by their election timers unless the cluster is stable", () => {
   const members = [2, 1, 3].map((electionElapsed) => ({ electionElapsed, lead: 0 }));
   assert.deepEqual(createCanonicalize(safety)(...members).relabeling!.processIndexes, [1, 0, 2]);
 });

@@ -191,7 +191,7 @@ test("a response to a leader is not dead if the log may grow or a read ID may be
   assert.ok(isDead(withMessage(activeLeader, "MsgHeartbeatResp"), reusingIds));
 });
 
-test("a cluster reports the abstraction that it actually applies", () => {
+test("a cluster's abstraction field names the abstraction that is applied, which may not be the requested one", () => {
   for (const loss of [0, 1]) {
     for (const config of [{ loss }, { loss, abstraction: "safety", delay: 2 } as const]) {
       assertFieldsEqual(createCluster(config), { abstraction: "none", unreduced: undefined });

@@ -149,7 +149,7 @@ test("in a stable cluster, a member's first delivery is marked as ample unless a
   assert.equal(select(["deliver"], 5), null);
 });
 
-test("createAmpleDeliveryRunner takes ample deliveries until one affects another member, and caches the result", () => {
+test("createAmpleDeliveryRunner stops before the first ample delivery that affects another member, and caches the result", () => {
   for (const effect of [
     { sharedEffect: createEmptySharedEffect(0) },
     { messages: [{ to: 1, message: heartbeat.message }] },

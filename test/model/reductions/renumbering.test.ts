@@ -24,8 +24,8 @@ import {
 import type { MemberFixtureOverrides } from "../../support/builders.ts";
 
 /**
- * The length of a far gap. After renumbering, this is the distance between two successive indexes
- * that were not adjacent.
+ * The fixed distance that renumbering puts between two successive indexes that were not adjacent
+ * (`largeGap` in renumbering.ts).
  */
 const far = 2 ** 20;
 const serialize = (fields: Partial<TermIndexSignature>, termsMayDiverge = false) =>
@@ -104,8 +104,8 @@ test("abstracts gaps of three or more terms if terms may diverge", () => {
     { termsMayDiverge: true },
   );
   assert.deepEqual([5, 7, 10, 11].map(numbering.termOf), [2, 4, far + 4, far + 5]);
-  assert.equal(numbering.isWithinFarGap, false);
-  assert.equal(renumber({ liveTerms: [1, far] }, { termsMayDiverge: true }).isWithinFarGap, true);
+  assert.equal(numbering.isWithinLargeGap, false);
+  assert.equal(renumber({ liveTerms: [1, far] }, { termsMayDiverge: true }).isWithinLargeGap, true);
 });
 
 test("keeps adjacent indexes adjacent and abstracts longer gaps", () => {
@@ -134,13 +134,13 @@ test("keeps the boundary between two runs of entries only if their terms stay di
   assert.deepEqual([7, 8].map(numbering.indexOf), [far + 1, far + 2]);
 });
 
-test("sets isWithinFarGap if an index falls just inside an abstracted gap", () => {
-  assertFieldsEqual(renumber({ positions: [far] }), { isWithinFarGap: true, mayBeNear: true });
+test("sets isWithinLargeGap if an index falls just inside an abstracted gap", () => {
+  assertFieldsEqual(renumber({ positions: [far] }), { isWithinLargeGap: true, mayBeSmall: true });
   for (const positions of [[far - 1], [far - 1023], [far, 2 * far - 1]])
-    assertFieldsEqual(renumber({ positions }), { isWithinFarGap: true, mayBeNear: false });
+    assertFieldsEqual(renumber({ positions }), { isWithinLargeGap: true, mayBeSmall: false });
   for (const positions of [[far + 2], [far - 1024]])
-    assertFieldsEqual(renumber({ positions }), { isWithinFarGap: false, mayBeNear: false });
-  assert.equal(renumber({ positions: [far] }, { termsMayDiverge: true }).mayBeNear, false);
+    assertFieldsEqual(renumber({ positions }), { isWithinLargeGap: false, mayBeSmall: false });
+  assert.equal(renumber({ positions: [far] }, { termsMayDiverge: true }).mayBeSmall, false);
   assert.equal(
     computeTermIndexRenumbering([serialize({ positions: [far] })])!.indexOf(far),
     far + 1,

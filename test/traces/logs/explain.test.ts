@@ -1,6 +1,7 @@
 /**
- * Tests the `explain` command end to end, mostly on samples/incident.txt. That file is the log of
- * the etcd 3.1.4 incident, in a cluster whose members are named mn-0, mn-1 and sn-2.
+ * Tests the `explain` command end to end, mostly on samples/incident.txt. That file contains the
+ * logs of the incident reported in etcd#9464, from an etcd 3.1.4 cluster whose members are named
+ * mn-0, mn-1 and sn-2.
  */
 
 import assert from "node:assert/strict";
@@ -66,7 +67,7 @@ const formatCapnslog = (lines: readonly (readonly [seconds: number, text: string
     )
     .join("");
 
-test("lists every leadership change and campaign in the incident", async () => {
+test("lists every leadership change and campaign in the logs of etcd#9464", async () => {
   const { code, text } = await runExplain([incident]);
   const explanation = JSON.parse(text) as Explanation;
   assert.equal(code, 0);
@@ -101,7 +102,7 @@ test("lists every leadership change and campaign in the incident", async () => {
   );
 });
 
-test("reports the duration and causes of the incident, with the events that prolonged it", async () => {
+test("reports the duration and causes of the etcd#9464 outage, and the events that prolonged it", async () => {
   const { text } = await runExplain([incident]);
   const [, rejoin] = (JSON.parse(text) as Explanation).episodes;
   assert.equal(rejoin?.votesIgnoredByLease, 6);

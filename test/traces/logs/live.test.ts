@@ -152,8 +152,8 @@ test("shares the record limit between files when the first file alone would reac
 });
 
 /**
- * Creates a fake file system root that contains the given files, and adds a fake journalctl that
- * lists `units` to the PATH.
+ * Creates a fake file system root that contains the given files. Also adds a fake journalctl to the
+ * PATH, which reports the systemd units in `units`.
  */
 function createFakeRoot(
   context: TestContext,
@@ -177,7 +177,7 @@ function createFakeRoot(
   return root;
 }
 
-test("discovers local logs in pods, then in Docker, then in the journal", async (context) => {
+test("discovers local logs in this order: Kubernetes pods, Docker containers, the systemd journal", async (context) => {
   const pod = "var/log/pods/kube-system_etcd-cp-1_0a1b2c3d";
   const docker = "var/lib/docker/containers";
   const root = createFakeRoot(

@@ -168,7 +168,7 @@ test("parseRaftLine returns null unless the whole text is a Raft log line", () =
   }
 });
 
-/** The IDs of the members mn-1 and sn-2 in the etcd 3.1.4 incident. */
+/** The IDs of the members mn-1 and sn-2 in the etcd 3.1.4 incident (etcd#9464). */
 const [mn1, sn2] = ["8296553e8d2c027d", "60d080439b99d9ca"];
 
 test("parses the fields of lines from the etcd 3.1.4 incident", () => {

@@ -1,7 +1,7 @@
 /**
  * Tests the diagnosis of operator actions such as forced recoveries and upgrades, which the
- * generated incidents in test/integration/incidents do not cover. samples/operations.json.br holds
- * the logs, recorded on real servers and keyed by scenario and file name.
+ * generated incidents in test/integration/incidents do not cover. The logs were recorded on real
+ * servers. They are stored in samples/operations.json.br, keyed by scenario and file name.
  */
 
 import assert from "node:assert/strict";

@@ -71,7 +71,7 @@ test("reports a violation if a restart loses a term that a peer has already seen
   );
 });
 
-test("reports a term that decreases without a restart, or by more than one", async () => {
+test("reports a violation if the term decreases without a restart, or by more than one across a restart", async () => {
   assert.deepEqual(
     await findViolations([
       ...startupLines(2),

@@ -1,6 +1,7 @@
 /**
  * Tests that timelines built from logs are causally ordered and contain every Raft line. Most tests
- * use the logs of the etcd 3.1.4 incident, whose members are named mn-0, mn-1 and sn-2.
+ * use the logs of the etcd 3.1.4 incident (etcd#9464), in which the members are named mn-0, mn-1
+ * and sn-2.
  */
 
 import assert from "node:assert/strict";
@@ -98,7 +99,7 @@ test("the timeline and the diagnosis agree on event counts", async () => {
   );
 });
 
-test("infers the state of a leader whose log is missing from its followers' lines", async () => {
+test("infers a leader's state from a follower's log when the leader's own log is missing", async () => {
   const text = [
     "2024-05-01 10:00:00.1 I | raft: 1a2b3c4d5e6f7081 is starting a new election at term 4",
     "2024-05-01 10:00:00.1 I | raft: 1a2b3c4d5e6f7081 became candidate at term 5",

@@ -199,8 +199,9 @@ export interface FaultPeriodGroup<Period> extends CauseDetection {
 }
 
 /**
- * Groups faults that overlap and began or ended at about the same time, or that all last to the end
- * of the logs. Each group becomes one detection.
+ * Groups related faults, and returns one detection for each group. Two faults are related if they
+ * both last until the end of the logs, or if they overlap and either start or end at about the same
+ * time.
  */
 export function groupConcurrentFaultPeriods<Period extends MemberFaultPeriod>(
   periods: readonly Period[],

@@ -82,8 +82,9 @@ export function findClusterIdsInMismatchErrors({
       if (event.peer !== null && event.theirs !== null) clusterIds.set(event.peer, event.theirs);
     }
   }
-  // If a member never logs its ID, a peer's error may refer to that same member by ID. Drop the
-  // member ID that the peer reported, so that the member is not counted twice.
+  // A member that never logs its own ID can appear twice: once under the name used for its log, and
+  // once under the ID that a peer's error reports. Drop the second entry, so that the member is
+  // counted only once.
   for (const { id } of members.filter((member) => !isHexMemberId(member.id))) {
     const alias = [...clusterIds.keys()].find(
       (other) =>

@@ -146,7 +146,8 @@ export function explainEpisode(
 ): Omit<ExplainedEpisode, "number" | "remedies"> {
   const { began, member, outage, startMs, endMs } = episode;
   const nameOf = (id: string): string => analysis.formatNames([id]);
-  // Look past the end of the episode, because followers log an election after the winner does.
+  // Look past the end of the episode, because followers log the result of an election later than
+  // the winner does.
   const untilMs = began === "isolation" ? endMs : endMs + analysis.electionMs;
   const isRelevant = (event: HistoryEvent): boolean =>
     began !== "isolation" || event.member.id === member;

@@ -132,8 +132,9 @@ export function explainHistory(
 }
 
 /**
- * Returns the location of the log line where a finding's outage began, or where the finding began
- * if it caused no outage. Returns null if the finding has no evidence.
+ * Returns the location of the log line at which the finding's worst outage began. If the finding
+ * has no outage, the finding's own start time is used instead. Returns null if the finding has no
+ * evidence.
  */
 function locateFinding(
   finding: CauseFinding,

@@ -95,9 +95,9 @@ function findCurrentConfiguration({ server, raft }: MemberHistory): Configuratio
 }
 
 /**
- * The kinds of line that show that a member had a leader. For followers it is enough to check
- * "lostLeader". Recovery is advised only when there is no leader, so any follower that had a leader
- * has logged losing it.
+ * The kinds of log line that show that a member had a leader. "lostLeader" covers all followers,
+ * because recovery is advised only when the cluster has no leader. By then, every follower that had
+ * a leader has logged losing that leader.
  */
 const leaderLines = new Set(["becameLeader", "lostLeader"]);
 

@@ -28,7 +28,10 @@ const detectors = [
   ...unexplainedCauseDetectors,
 ];
 
-/** A past outage with an unknown cause ranks below every known fault if it is shorter than this. */
+/**
+ * The minimum duration for a past outage with an unknown cause to be ranked as an outage. A shorter
+ * one ranks below every known fault.
+ */
 const minOutageMs = 1000;
 
 /**

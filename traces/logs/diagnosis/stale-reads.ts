@@ -20,7 +20,10 @@ const affected: Readonly<Record<string, readonly [first: number, fixed: number]>
   "3.6": [0, 9],
 };
 
-/** Returns the release with the fix, or null if the version is unaffected or not known exactly. */
+/**
+ * Returns the first release of the member's minor version that fixes etcd#20418, or null if the
+ * member's version is unaffected or not known exactly.
+ */
 function findFixedRelease({ version, versionFrom }: MemberHistory): string | null {
   const [, minor = "", patch] = /^v?(3\.\d+)\.(\d+)$/.exec(version ?? "") ?? [];
   const [first, fixed] = affected[minor] ?? [0, 0];

@@ -133,7 +133,7 @@ const toSentence = (text: string): string =>
   );
 
 /**
- * Returns the advice of the first finding that has any, plus general advice on invariant
+ * Returns the advice from the first finding that provides advice, plus general advice on invariant
  * violations, unsafe etcd versions and missing logs.
  */
 function listActions(
@@ -203,8 +203,9 @@ export function estimateOutageDurationFromLogs(
   { lastMs, electionMs, leader, leaderless }: LogAnalysis,
 ): Diagnosis["outage"] {
   if (!outage?.isClusterWide) return null;
-  // If the logs could have missed an election, count the outage only for as long as some member
-  // reports having no leader.
+  // If the outage is ongoing but the current leader is unknown, an election may be missing from the
+  // logs. In that case, measure the outage only up to the last time that any member reports having
+  // no leader.
   const provedMs =
     isIntervalOngoing(outage) && leader.state === "unknown"
       ? leaderless.reduce((latest, { endMs }) => Math.max(latest, endMs), outage.startMs)
@@ -253,7 +254,7 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): string | n
   return `${lack} ${ongoing || durationMs === null ? "at least " : ""}${formatDuration(minMs)}${from === to ? "" : ` (${from} to ${to})`}`;
 }
 
-/** Describes an outage, if there is one, and the state at the end of the logs. */
+/** Describes the outage, if there is one, and whether there is a leader at the end of the logs. */
 export function describeLeaderStatus(outage: LeaderOutage | null, analysis: LogAnalysis): string {
   const { leader, formatNames } = analysis;
   const gap = outage === null ? null : describeOutage(outage, analysis);

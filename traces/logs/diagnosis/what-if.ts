@@ -93,8 +93,9 @@ function buildQueries(
 const etcdDefaults = { electionTick: 10, heartbeatMs: 100 };
 
 /**
- * Returns the remedies for a finding. If the finding is a rejoin, each remedy that the model can
- * represent includes the predicted recovery time with and without it.
+ * Returns the remedies for a finding. If the `rejoin` scenario covers the finding's cause, each
+ * remedy that the model can represent includes the predicted recovery times with and without that
+ * remedy.
  */
 export function listRemedies(
   finding: CauseFinding,
@@ -157,11 +158,12 @@ const minSamples = 3;
 const heartbeatStepMs = 50;
 
 /**
- * Estimates the timing settings from behavior, for logs that lack the startup lines.
+ * Estimates the timing settings from the members' behavior. This is needed when the logs lack the
+ * startup lines that state the settings.
  *
- * The largest "remaining ticks" value in any lease message is taken as electionTick. A candidate
- * that is not elected campaigns again after electionTick to 2 * electionTick - 1 ticks, so the mean
- * interval between its campaigns gives the length of a tick.
+ * The estimate of electionTick is the largest "remaining ticks" value in any "lease is not expired"
+ * log line. A candidate that is not elected campaigns again after electionTick to 2 * electionTick
+ * - 1 ticks, so the mean interval between its campaigns gives the length of a tick.
  */
 export function estimateTimerSettings({
   history,

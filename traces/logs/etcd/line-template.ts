@@ -244,7 +244,10 @@ function splitTemplate(text: string): readonly TemplatePart[] {
   return [...parts, { literal: text.slice(end), field: null }];
 }
 
-/** Builds the regular expression for a template. A repeated field must have the same value. */
+/**
+ * Builds the regular expression for a template. If a field occurs more than once, all occurrences
+ * must match the same text.
+ */
 function buildPattern(parts: readonly TemplatePart[]): RegExp {
   const seen = new Set<string>();
   const sources = parts.map(({ literal, field }) => {

@@ -250,8 +250,8 @@ export const raftLineTemplates = {
 } as const satisfies TemplatesByEventKind;
 
 /**
- * Templates that are only parsed, because the model lacks the feature or prints a different
- * wording.
+ * Templates that are used for parsing but never for printing, because the model either lacks the
+ * corresponding feature or prints the line with different wording.
  */
 const parseOnlyTemplates = {
   notForwarding: info(
@@ -377,8 +377,8 @@ export function formatRaftEvent(
 }
 
 /**
- * Parses a line with each candidate template, and returns all matches. By default the candidates
- * are the templates that the model prints, of which at most one matches.
+ * Parses a line with each candidate template, and returns all matches. By default, the candidates
+ * are the templates that the model prints. At most one of those matches any given line.
  */
 export function matchRaftLineTemplates(
   text: string,
@@ -406,8 +406,8 @@ export function parseRaftLine(text: string): ParsedRaftLine | null {
 }
 
 /**
- * Quickly rejects most text that the Raft library did not log. It accepts the lines of all
- * templates.
+ * Quickly rejects most text that the Raft library did not log. It accepts every line that matches a
+ * template.
  */
 const raftLinePrefilter = new RegExp(
   String.raw`^(?:[0-9a-f]{1,16} |raft\.node: |newRaft |found c|replace t|truncate t|tocommit|` +

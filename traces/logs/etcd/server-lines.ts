@@ -84,7 +84,8 @@ const peerEvent =
 const peerFailureEvent =
   (kind: "peerInactive" | "streamLost" | "peerUnhealthy"): EventFactory =>
   ({ peer, error = null }) => {
-    // These errors come from the peer itself, so do not report the peer as unreachable.
+    // The following two errors are responses from the peer, so do not report the peer as
+    // unreachable.
     if (error?.includes("permanently removed")) return failureEvent("removed")({ why: error });
     if (error?.includes("cluster ID mismatch"))
       return clusterIdMismatchEvent(peer === undefined ? {} : { peer });
@@ -496,14 +497,15 @@ const leaderOnlyPattern =
 
 function parseTextEvent(text: string): ServerLogEvent | null {
   if (serverLinePrefilter.test(text)) {
-    // Some logs keep zap's messages without their fields.
+    // Some logs contain only the message of each zap line, without its structured fields.
     const factory = factoriesByMessage.get(text);
     if (factory !== undefined && factory !== alarmEvent) return factory({});
     for (const [matcher, event] of factoriesByPattern) {
       const match = matcher.exec(text);
       if (match !== null) return event(match.groups ?? {});
     }
-    // Users often put a legend above pasted logs, such as `mn-0: 4bc7141c11bf71da`.
+    // Users who paste logs often list each member's name and ID above them, in lines such as `mn-0:
+    // 4bc7141c11bf71da`.
     const [, name, hex] = /^([A-Za-z][\w.-]*): ([0-9a-f]{12,16})$/.exec(text.trim()) ?? [];
     if (name !== undefined && hex !== undefined)
       return { kind: "memberMap", names: [{ name, id: hex }] };

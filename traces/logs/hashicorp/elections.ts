@@ -94,7 +94,7 @@ export const lineKindsWithOwnTerm: ReadonlySet<HashicorpLineKind> = new Set([
   "voteGranted",
 ]);
 
-/** The times at which leaders failed to contact peers, and the timeouts that they imply. */
+/** The times at which leaders failed to contact peers, and the timeouts inferred from the logs. */
 export interface UnreachableFollowersAndTimeouts {
   /** The duration of the leader lease, or 0 if it is unknown. */
   readonly leaseMs: number;
@@ -129,7 +129,8 @@ export function findFollowerUnreachableRecords(
       record.timestamp === null ? [] : [{ record, ms: record.timestamp.ms }],
     )
     .toSorted((a, b) => a.ms - b.ms);
-  // Prefer the lease that Vault logs. Take the last one, as Vault triples its timeouts at startup.
+  // Prefer the lease duration that Vault logs to an inferred one. Use the last logged value,
+  // because Vault temporarily triples its timeouts at startup.
   const leaseNs = records.findLast(({ hashicorp }) => hashicorp.kind === "raftConfig")?.hashicorp
     .values.lease;
   const steps = Math.max(

@@ -1,7 +1,7 @@
 /**
  * Determines which server each log line refers to. A line may identify a server by Raft ID, by
- * address or by Serf name, and the address can change over time. These identifiers are called
- * aliases here, and a log's "writer" is the server that produced it.
+ * address or by Serf name, and the address can change over time. This file calls any of these
+ * identifiers an "alias", and calls the server that produced a log its "writer".
  */
 
 import { groupToMap } from "../../util/group.ts";
@@ -73,7 +73,8 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
     }
   }
   /**
-   * Returns the canonical alias of a server: its latest ID, or else its name, or else its address.
+   * Returns the canonical alias of a server. In order of preference, this is its latest ID, its
+   * name or its address.
    */
   const canonicalize = (alias: string): string => {
     const all = aliasSets.get(alias);
@@ -184,7 +185,8 @@ function findBindings(stream: ServerLogLines): readonly AddressBinding[] {
         : [{ lineIndex, address: server.address, alias: server.id }],
     );
   });
-  // Keep only the changes, because most lines repeat the previous binding.
+  // Keep a binding only if it differs from the previous binding of its address. Most lines repeat
+  // the previous one.
   const latest = new Map<string, string>();
   const changes = all.filter(({ address, alias }) => {
     const before = latest.get(address);
@@ -258,7 +260,8 @@ function findWriterAliases(stream: ServerLogLines): readonly string[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
   const peers = findPeers(stream);
   const ids = stream.flatMap(({ kind, values: { id, peer, servers = "" } }, i) => [
-    // If "removed ourself" directly follows a configuration change, the removed peer is the writer.
+    // If "removed ourself" is logged shortly after a configuration change and before the next one,
+    // the peer that the change removed is the writer.
     ...(kind === "configurationChanged" &&
     peer !== undefined &&
     stream
@@ -309,8 +312,9 @@ function findUncontactedServer(
 }
 
 /**
- * Returns the writer's Serf name. If the writer's address is unknown, this takes the first member
- * that Serf reports after a start, unless a peer joined at the same moment.
+ * Returns the writer's Serf name. If the writer's address is unknown, the first server that joins
+ * Serf after startup is assumed to be the writer. The result is null if the next line reports
+ * another server's join, because either server could be the writer.
  */
 function findOwnSerfName(stream: ServerLogLines, own: ReadonlySet<string>): string | null {
   const servers = stream.flatMap((line) =>

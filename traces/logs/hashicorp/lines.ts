@@ -383,7 +383,7 @@ function extractValues(get: (key: string) => string | null): HashicorpLineFields
 
 const keyEntries = Object.entries(logKeysByField);
 
-/** Converts a JSON field to the text that the plain format would have. */
+/** Formats the value of a JSON field as it would appear in a plain-text log line. */
 function formatJsonField(value: unknown): string | null {
   if (value === undefined || value === null) return null;
   if (Array.isArray(value)) return value.map(formatJsonField).join(" ");

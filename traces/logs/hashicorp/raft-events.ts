@@ -93,8 +93,8 @@ const startsRaftOncePerProcess = (lines: readonly HashicorpLineWithIdResolver[])
   );
 
 /**
- * Tests whether a configuration line is from a new Vault server that joins a cluster. That happens
- * long after the process starts, so the line does not mark a start.
+ * Tests whether a configuration line is from a new Vault server that is joining a cluster. A server
+ * joins long after its process starts, so such a line does not mark the start of a process.
  */
 const isVaultJoin = ({ product, values }: HashicorpLine): boolean =>
   product === "Vault" && values.index === "1";
@@ -134,8 +134,8 @@ function inferInitialLeadership(
   const findPeer = ({ values: { peer = "" } }: HashicorpLine): string =>
     resolveId(parseRaftServerList(peer)[0]?.id ?? peer);
   const peer = findPeer(hashicorp);
-  // Require three failures, because a former leader can still log one failed append and one failed
-  // heartbeat.
+  // Treat replication failures as evidence only if there are three for the same peer, because a
+  // former leader can still log one failed append and one failed heartbeat.
   if (hashicorp.kind === "replicationFailed")
     failedRequestCounts.set(peer, (failedRequestCounts.get(peer) ?? 0) + 1);
   if (!leaderOnlyKinds.has(hashicorp.kind) && (failedRequestCounts.get(peer) ?? 0) < 3) return [];
@@ -188,7 +188,7 @@ function translateLine(
     case "lostQuorum":
       return [createRaftLine("quorumNotActive", { node })];
     case "newerTerm":
-      // This line implies a step-down, even if the log ends here.
+      // The leader steps down after this line. If the log ends with this line, add the step-down.
       return [
         translateNewerTerm(line, state),
         ...(index === state.lines.length - 1 ? translateFollowerLine(line, state) : []),
@@ -422,8 +422,8 @@ function follow(
 }
 
 /**
- * Translates "peer has newer term". The line omits that term, so the current term plus one is
- * assumed.
+ * Translates "peer has newer term". The line omits the peer's term, so it is assumed to be the
+ * current term plus one.
  */
 function translateNewerTerm(
   line: HashicorpLineWithIdResolver,
@@ -463,7 +463,8 @@ function translateVoteRejection(
 /**
  * Infers the leaders that a follower had until its next role change. A follower logs nothing while
  * it receives heartbeats, so it is assumed to follow each leader that is elected in that time. If
- * it then times out, the timeout line names the leader that it lost.
+ * the follower then logs a heartbeat timeout, it is assumed to have followed only the leader that
+ * the timeout line names, or none if the line names no leader.
  */
 function inferFollowedLeaders(
   { record }: HashicorpLineWithIdResolver,

@@ -120,8 +120,8 @@ function translateOtherLine(
     case "notVoter":
       return [{ kind: "unclassifiedError", message }];
     case "uninitialized":
-      // Every new Vault server logs this until it has data, so it counts as an error only if the
-      // log ends here.
+      // Every new Vault server logs this line until it has data, so the line counts as an error
+      // only if it is the last one in the log.
       return index === state.lines.length - 1 && state.lastRoleKind === null
         ? [{ kind: "unclassifiedError", message }]
         : [];
@@ -134,7 +134,10 @@ function translateOtherLine(
   }
 }
 
-/** Returns a description if a peer wrongly advertises a loopback address, and null otherwise. */
+/**
+ * Returns an error message if a peer advertises a loopback address although this server's own
+ * address is not a loopback address. Returns null otherwise.
+ */
 function describeLoopbackPeer(
   { hashicorp: { kind, values } }: ParsedHashicorpRecord,
   { address: own }: HashicorpTranslationState,
@@ -178,7 +181,8 @@ const createRemovalEvent = ({ text }: LogRecord, member: string | null): ServerL
 
 /**
  * Tests whether the server never had data and saw no election after its "no known peers" line. A
- * server logs that line only once, so the line alone does not show that it is still waiting.
+ * server logs that line only once, so the line alone does not show that the server is still waiting
+ * to be bootstrapped.
  */
 const isNeverElected = (
   { timestamp }: LogRecord,

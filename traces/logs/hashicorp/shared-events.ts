@@ -34,8 +34,9 @@ export function listHashicorpClockAlignmentEvents(
         if (isNonVoter(resolveId(peer))) add(`added ${resolveId(peer)}`, true);
         break;
       case "memberJoined":
-        // Use only the first join between two new servers, which both of them log. After a restart,
-        // only one of the two servers logs the join.
+        // When two new servers first discover each other, both log a join, so the timestamps can be
+        // compared. Later joins are ignored, because only one of the two servers logs the join
+        // after a restart.
         if (isFirstProcess && !seenPeers.has(resolveId(name)))
           add(`met ${[member, resolveId(name)].sort().join(" ")}`, true);
         seenPeers.add(resolveId(name));

@@ -56,7 +56,7 @@ export function normalizeHashicorpLogs(logs: readonly ParsedLogFile[]): readonly
   if (streams.length === 0) return logs;
   const { members: unaligned, names } = groupByServer(streams);
 
-  // The translation compares times across logs, so it runs on a common clock.
+  // The translation compares timestamps across logs, so first correct them for clock skew.
   const offsets = estimateOffsetsFromAlignmentEvents(
     unaligned.flatMap(({ id, lines }) => listHashicorpClockAlignmentEvents(id, lines)),
   );
@@ -168,8 +168,8 @@ const startsServer = ({ hashicorp: { kind } }: ParsedHashicorpRecord): boolean =
   kind === "processStarted" || kind === "bootstrapExpect" || kind === "configuration";
 
 /**
- * Splits concatenated logs where a new process belongs to a different server than the previous
- * process.
+ * Splits concatenated logs at each process start that belongs to a different server than the
+ * previous process.
  */
 function splitAtOtherServers(records: Stream): Stream[] {
   const processes: ParsedHashicorpRecord[][] = [[]];
@@ -241,8 +241,8 @@ function groupByServer(streams: readonly Stream[]): {
 }
 
 /**
- * The event kinds that apply to any program. Any other etcd event in a HashiCorp log is a false
- * match.
+ * The event kinds that are not specific to etcd. If a line of a HashiCorp log is parsed as any
+ * other etcd event, the match is a false positive.
  */
 const hostEventKinds: ReadonlySet<string> = new Set(["rebooted", "outOfMemory", "panic"]);
 

@@ -61,7 +61,9 @@ export const findLogEventAtOrAfter = ({ order }: LogObservations, timeMs: number
   findFirstAfterTime(order.all, timeMs) ??
   order.all.at(-1)!;
 
-/** If the logs span more than this, times are printed with their date to avoid ambiguity. */
+/**
+ * If the logs span more than this duration, times are printed with their date to avoid ambiguity.
+ */
 const maxSpanWithoutDatesMs = 12 * 3_600_000;
 
 /**

@@ -25,8 +25,8 @@ export interface HistoryEvent {
   /** The event's index in the merged order. */
   readonly position: number;
   /**
-   * The milliseconds since the first line. This strictly increases along the merged order: a line
-   * whose timestamp is missing or out of order is placed just after its predecessor.
+   * The time since the first line, in milliseconds. The value strictly increases along the merged
+   * order: a line whose timestamp is missing or out of order is placed just after its predecessor.
    */
   readonly timeMs: number;
 }
@@ -91,7 +91,7 @@ function findSendingLine(
 }
 
 interface QueuedLine extends Omit<HistoryEvent, "position" | "timeMs"> {
-  /** The line's time, or the latest known time before it. */
+  /** The sort key: the latest timestamp among this line and the member's earlier lines. */
   readonly rank: number;
 }
 

@@ -3,9 +3,9 @@
  * request and its rejection.
  *
  * A single pair of such lines can be misleading, because a paused or restarted member learns of
- * events late. An offset is therefore accepted only if several separate events support it, and far
- * fewer events suggest that the clocks are in sync. An event that can happen only once counts as
- * several.
+ * events late. An offset is therefore accepted only if several separate events support it and far
+ * fewer events suggest that the clocks are in sync. An event that can happen only once has the
+ * weight of several ordinary events.
  */
 
 import { maxBy, median } from "es-toolkit";
@@ -32,7 +32,10 @@ export interface ClockAlignmentEvent {
  */
 export const sharedEventToleranceMs = 600;
 
-/** Only this many lines per member and key are paired, which bounds the work for a long log. */
+/**
+ * The maximum number of lines per member and key that are paired with the lines of other members.
+ * Only the last lines are used, which limits the work for a long log.
+ */
 const maxLinesPerKey = 20;
 
 /**

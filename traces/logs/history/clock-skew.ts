@@ -108,8 +108,8 @@ function findAlignedOffsets({ product, members }: LogHistory): ReadonlyMap<strin
 }
 
 /**
- * Lists the events that several etcd members log at nearly the same time: a new stream, logged at
- * both ends, and a new leader, logged by every connected member.
+ * Lists the events that several etcd members log at nearly the same time. Both peers log a new
+ * stream between them, and every connected member logs a new leader.
  */
 function listSharedEtcdEvents({ id: member, raft, server }: MemberHistory): ClockAlignmentEvent[] {
   const events: ClockAlignmentEvent[] = [];

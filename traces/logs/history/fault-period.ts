@@ -49,7 +49,7 @@ export type MemberFaultPeriod = TimeInterval &
     /** True if the period ends because the member was removed, not because it recovered. */
     readonly endsWithRemoval?: true;
     readonly evidence: readonly HistoryEvent[];
-    /** The most specific error of the connections that failed during the period. */
+    /** The most specific connection error that was logged during the period. */
     readonly error?: LoggedNetworkError | null;
   };
 

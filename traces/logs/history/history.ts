@@ -7,7 +7,10 @@ import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import type { RaftConfigurationServer } from "../hashicorp/lines.ts";
 import type { ServerProduct } from "../products.ts";
 
-/** The parsed logs. Lines of different members are unordered; `causal-order.ts` merges them. */
+/**
+ * The parsed logs. Lines of different members are not ordered relative to each other;
+ * `causal-order.ts` merges them into one sequence.
+ */
 export interface LogHistory {
   /** The program that wrote the logs. */
   readonly product: ServerProduct;
@@ -33,7 +36,8 @@ export interface MemberHistory {
    */
   readonly version: string | null;
   /**
-   * The source of `version`: a line that states it, the wording of the lines, or an option.
+   * The source of `version`: a log line that states it, the version-specific wording of the log
+   * lines, or a command-line option.
    */
   readonly versionFrom: "line" | "wording" | "option" | null;
   readonly settings: LoggedServerSettings;
@@ -69,7 +73,10 @@ export interface ProcessLifetime {
   readonly pid: number | null;
   /** The first relevant line of this process. */
   readonly first: SourceLocation;
-  /** Whether the log includes the start of the process. If not, the initial state is unknown. */
+  /**
+   * Whether the log includes the start of the process. If it does not, the member's initial state
+   * is unknown.
+   */
   readonly begins: boolean;
   /** How the process ended, or null if the log does not show it. */
   readonly end: "signal" | "panic" | "reboot" | "memory" | null;
@@ -162,8 +169,8 @@ export type ServerLogEvent =
   | { readonly kind: "connectionRejected"; readonly from: string; readonly error: string }
   | { readonly kind: "diskSlow"; readonly durationMs: number | null }
   /**
-   * A request was slow. `isOwn` is true for local work, and false for a read that may have been
-   * waiting for the leader.
+   * A request was slow. `isOwn` is true if the time was spent on this member, and false if the
+   * request, such as a read, may have been waiting for the leader.
    */
   | { readonly kind: "applySlow"; readonly durationMs: number | null; readonly isOwn: boolean }
   | { readonly kind: "heartbeatLate"; readonly lateMs: number | null; readonly to: string | null }
@@ -197,8 +204,8 @@ export type ServerLogEvent =
   /** A Consul, Nomad or Vault server is waiting for peers or for its unseal keys. */
   | { readonly kind: "notBootstrapped" | "sealed" | "unsealed" }
   /**
-   * The offset that converts the member's timestamps to the common clock. It is derived from all
-   * logs.
+   * The offset that converts the member's timestamps to a time base that all members share. It is
+   * estimated by comparing the logs of all members.
    */
   | { readonly kind: "clockOffset"; readonly offsetMs: number }
   /** A Vault leader has taken the HA lock. Until then it serves no requests. */
@@ -236,7 +243,8 @@ export type ServerLogEvent =
  * - `replaced`: peers know the member's address under another ID.
  * - `unknownPeer`: a request came from a server that is not a member.
  * - `changeRefused`: a membership change was rejected because members are down.
- * - `stopped` and `crash`: the process ended for an external or an internal reason.
+ * - `stopped` and `crash`: the process ended for an external reason (`stopped`), such as a port
+ *   that is in use, or for an internal one (`crash`).
  * - `exited`: a supervisor reported an exit without a reason.
  */
 export type FatalErrorKind =

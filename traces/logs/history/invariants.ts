@@ -214,11 +214,12 @@ function checkLine(
  * Returns the lines of any term change that was lost in a crash before it was persisted. Such a
  * loss does not violate an invariant.
  *
- * etcd logs "became candidate at term 3" when it takes the step, and persists the term afterwards
- * but before it sends messages (etcdserver/raft.go, `start`). A process that is killed in between
- * restarts at term 2. A term change counts as unpersisted only if it was the last step of a process
- * that did not shut down cleanly, and no peer received a message from the member with a term higher
- * than any that the member logged after the restart.
+ * etcd first logs a term change, such as "became candidate at term 3". It then persists the term,
+ * and only then sends messages (etcdserver/raft.go, `start`). A process that is killed after
+ * logging that line but before persisting the term restarts at term 2. A term change counts as
+ * unpersisted only if it was the last step of a process that did not shut down cleanly, and no peer
+ * received a message from the member with a term higher than any that the member logged after the
+ * restart.
  */
 function findUnpersistedLines(
   member: MemberHistory,
@@ -230,7 +231,7 @@ function findUnpersistedLines(
     member.processes.map(({ number }) => [number, []]),
   );
   for (const line of member.raft) byProcess.get(line.process)?.push(line);
-  // The highest term of all later processes.
+  // The highest term that the member logged after the restart that is being examined.
   let laterTerm = 0;
   for (const [i, next] of [...member.processes.entries()].reverse()) {
     const terms = (byProcess.get(next.number) ?? []).flatMap((line) => extractOwnTerm(line) ?? []);

@@ -1,6 +1,6 @@
 /**
  * Derives leader tenures, outages and the final leader. The inputs are the members' fault periods
- * and the log lines that name a leader, which are called claims (see {@link LoggedLeaderClaim}).
+ * and the leader claims. A claim is a log line that names a leader (see {@link LoggedLeaderClaim}).
  */
 
 import { causalOrderTimeIncrementMs } from "./causal-order.ts";
@@ -245,8 +245,8 @@ function beginsTenure(
   if (observations.profile.library === "etcd" && term !== null && current.term !== null)
     return term > current.term && (kind !== "initial" || leader !== current.leader);
   if (kind !== "followed") return kind === "elected";
-  // Followers learn of an election a moment after the winner has logged it, so a claim this soon
-  // does not begin a new tenure.
+  // Followers learn of an election shortly after the winner has logged it, so a claim within half
+  // an election timeout of that election does not begin a new tenure.
   if (
     current.first.member.id === current.leader &&
     event.timeMs - current.startMs < observations.electionMs / 2
@@ -268,8 +268,8 @@ function beginsTenure(
     )
   )
     return leader !== current.leader || current.first.member.id === leader;
-  // Accept a claim that ends a campaign if the named leader's own log ends before that campaign,
-  // and so could not show the election.
+  // A claim that ends a member's campaign begins a new tenure if the named leader's own log ends
+  // before that campaign, because that log cannot show the election.
   const campaign = observations.leaderless.find(({ next }) => next?.event === event);
   if (
     campaign?.isStart === false &&
@@ -279,7 +279,8 @@ function beginsTenure(
     findFirstAfterTime(listEventsLoggedBy(observations, leader), campaign.startMs) === undefined
   )
     return true;
-  // The leader's own log would show a new election, so this claim refers to an earlier tenure.
+  // If the named leader logged one of its earlier tenures itself, it would also have logged a new
+  // election, so this claim refers to an earlier tenure.
   if (earlier.some((tenure) => tenure.leader === leader && tenure.first.member.id === leader))
     return false;
   return leader !== current.leader || (term ?? 0) > (current.term ?? 0);
@@ -309,7 +310,8 @@ function findTenureEnd(
     const isFatal =
       fault.state === "down" ||
       (fault.state === "paused" && lostMs <= fault.endMs + 2 * electionMs);
-    // Use the exit time, because a stopping etcd leader keeps serving while it tries to hand over.
+    // Use the exit time, because an etcd leader that is shutting down keeps serving while it tries
+    // to transfer leadership.
     const exitMs = fault.state === "down" && profile.library === "etcd" ? fault.exitMs : undefined;
     if (isFatal) endMs = Math.min(endMs, exitMs ?? fault.startMs);
   }
@@ -482,8 +484,8 @@ function describeOutage(
 
   let earliestStartMs = previous === null ? -Infinity : startMs;
   for (const fault of leaderFaults) {
-    // A stopping leader that fails to hand over keeps its role, but since etcd 3.3 it no longer
-    // accepts client requests.
+    // A leader that is shutting down remains leader if it fails to transfer leadership. In etcd 3.3
+    // and later, however, it rejects client requests during the shutdown.
     const version = observations.summaries.get(fault.member)?.member.version ?? null;
     const refusesClients = profile.library === "etcd" && (toComparableVersion(version) ?? 0) >= 303;
     if (fault.state === "down" && fault.reason === "stopped" && refusesClients)
@@ -495,8 +497,9 @@ function describeOutage(
       fault.reason === "sealed"
     )
       continue;
-    // Only a member that kept running can show when an unlogged exit happened. Without such a
-    // member, the exit may have come right after the leader's last line.
+    // If the leader did not log its exit, only the log of a member that kept running can show when
+    // the exit happened. Without such a log, the leader may have exited right after writing its
+    // last line.
     const lastLineMs =
       findLastUpToTime(
         listEventsLoggedBy(observations, fault.member),
@@ -531,8 +534,8 @@ function describeOutage(
   // every committed entry, so a leader that is missing from the logs cannot have committed anything
   // without the winner.
   const isElectionLogged = next !== null && next.first.member.id === next.leader;
-  // Count only members that lacked a leader near the start of the outage. Members that lacked one
-  // at different times do not prove that the quorum was lost.
+  // Count only members that had no leader near the start of the outage. If members had no leader at
+  // different times, a quorum may still have existed throughout.
   const onset = { startMs, endMs: Math.min(gap.endMs, startMs + staleLogTimeouts * electionMs) };
   const unavailable = [
     ...leaderless

@@ -1,5 +1,6 @@
 /**
- * Finds the periods in which a member's own log, or a configuration change, shows that it was down.
+ * Finds the periods in which a member was down, as shown by its own log or by a configuration
+ * change.
  */
 
 import { groupToMap } from "../../util/group.ts";
@@ -39,8 +40,9 @@ function showsExistingData({ line }: HistoryEvent): boolean {
 }
 
 /**
- * Detects a shutdown whose "received signal" line is missing. It relies on the lines logged just
- * before an exit, when etcd stops its peer connections and Vault seals itself.
+ * Detects a shutdown whose "received signal" line is missing. The detection relies on the lines
+ * that a server logs just before it exits: etcd logs that it stops its peer connections, and Vault
+ * logs that it is sealed.
  */
 function findShutdown(
   lines: readonly HistoryEvent[],
@@ -217,9 +219,9 @@ export function findVaultSealedPeriods(
 /**
  * Returns a period for each member that was removed from the configuration.
  *
- * Removals by Autopilot of servers that had already failed are skipped, because they are an effect
- * of that failure. A period ends if the member later becomes leader or a leader resumes replication
- * to it.
+ * If Autopilot removed a server that had already failed, the removal is skipped, because it is only
+ * an effect of that failure. A period ends if the member later becomes leader or a leader resumes
+ * replication to it.
  */
 export function findMemberRemovalPeriods(observations: LogObservations): MemberFaultPeriod[] {
   const { serverEvents, profile, reports, claims, electionMs } = observations;
@@ -254,7 +256,7 @@ export function findMemberRemovalPeriods(observations: LogObservations): MemberF
     const returns = claims
       .filter(({ leader, kind }) => leader === member && kind !== "initial")
       .map(({ event }) => event);
-    // Only with hashicorp/raft can a removed peer reconnect; etcd never reuses a member ID.
+    // A removed peer can reconnect only with hashicorp/raft, because etcd never reuses a member ID.
     if (profile.library === "hashicorp")
       returns.push(...serverEvents("peerActive").filter(({ line }) => line.event.peer === member));
     const endMs =

@@ -43,8 +43,8 @@ export interface LeaderlessInterval extends TimeInterval {
   lostLeader: string | null;
   next: LoggedLeaderClaim | null;
   /**
-   * True if the member stopped campaigning, which implies that it found a leader but wrote no line
-   * about that.
+   * True if the member stopped campaigning without logging a new leader, which implies that it
+   * found one.
    */
   endedSilently: boolean;
 }
@@ -308,8 +308,8 @@ export class MemberLogSummarizer implements MemberLogSummary {
   #follow(claim: LoggedLeaderClaim, previous: string | null): void {
     const { leader, event } = claim;
     if ((this.#state.lead ?? leader) !== leader) this.#loseLeader(event, previous);
-    // Only the leader logs the promotion of a non-voter, so assume that a server that follows a
-    // leader has become a voter.
+    // In hashicorp/raft, only the leader logs the promotion of a non-voter, so assume that a server
+    // that follows a leader has become a voter.
     if (this.#context.profile.library === "hashicorp") this.isVoter = true;
     const interval = this.#openInterval;
     if (interval !== null) {
@@ -323,8 +323,8 @@ export class MemberLogSummarizer implements MemberLogSummary {
   }
 
   /**
-   * Handles a line that only leaders write. If no earlier line has shown who leads, the member must
-   * have been elected before its log begins.
+   * Handles a line that only leaders write. If no earlier line has identified the leader, the
+   * member must have been elected before its log begins.
    */
   #actAsLeader(event: HistoryEvent): void {
     if (this.#state.lead !== undefined) return;

@@ -258,8 +258,8 @@ function inferDown(
   observations: LogObservations,
 ): MemberFaultPeriod[] {
   const events = listEventsLoggedBy(observations, run[0]!.peer);
-  // A member that logs anything after a report was running, so skip such reports. Restarts were
-  // handled in an earlier step.
+  // If the peer logged anything after a report, it was still running, so skip that report. Restarts
+  // have already been detected from the peer's own log.
   const logStartMs = events[0]?.timeMs ?? Infinity;
   const isBeforeLog = run[0]!.timeMs < logStartMs - observations.profile.reportDelayMs;
   const lastLineMs = isBeforeLog ? -Infinity : events.at(-1)!.timeMs;
@@ -334,8 +334,8 @@ function inferPause(
   )
     return [];
   if (period.error !== null && period.error.reason !== "timeout") return [];
-  // If the member had already reported all of those peers as unreachable, it was running, and the
-  // fault is more likely on their side.
+  // If the member had already logged that it could not reach any of the reporting members, then it
+  // was running, and the fault is more likely with the reporting members.
   const reporters = new Set(run.map(({ reporter }) => reporter));
   const earlier = sliceByTime(
     summaries.get(period.member)!.reports,
@@ -374,8 +374,9 @@ function inferPause(
   )
     return [];
   if (!isIntervalOngoing(period)) return [{ ...paused, certainty: "likely", durationMs: null }];
-  // hashicorp/raft logs no recovery if a follower answers again before a request times out. Unless
-  // a request has failed, we therefore assume that the pause has ended.
+  // hashicorp/raft logs no recovery if a follower answers again before a request times out. We
+  // therefore assume that the pause has ended. The exception is when a request has failed and the
+  // member never logs again, in which case no pause is inferred.
   if (resume === undefined && period.error !== null) return [];
   const endMs = Math.min(
     resume?.timeMs ?? Infinity,
@@ -422,8 +423,8 @@ function inferUnreachable(
 }
 
 /**
- * Returns true if any reporting member was on the majority side. If none was, the reporters
- * themselves may be at fault.
+ * Returns true if any reporting member appears to have stayed connected to a majority of the
+ * cluster. If none did, the reporting members themselves may be at fault.
  */
 function hasReporterWithLeader(
   run: readonly UnreachablePeerReport[],

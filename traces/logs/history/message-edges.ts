@@ -24,8 +24,8 @@ export function findSendReceiveEdges({ members, product }: LogHistory): readonly
   const sentMessages = new Map(members.map((member) => [member.id, indexSentMessages(member)]));
   return members.flatMap((member) =>
     member.raft.flatMap((received): readonly SendReceiveEdge[] => {
-      // Most terms in translated hashicorp/raft lines are estimates, which would match the wrong
-      // messages.
+      // When hashicorp/raft lines are translated into etcd's format, most of their terms are
+      // estimated. Matching on an estimated term would select the wrong message.
       if (product !== "etcd" && !received.inferred) return [];
       const receipt = identifyReceivedMessage(member.id, received);
       const sent = receipt === null ? undefined : sentMessages.get(receipt.from)?.get(receipt.key);

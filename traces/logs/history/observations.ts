@@ -104,8 +104,8 @@ export function collectLogObservations(history: LogHistory): LogObservations {
 
 /**
  * Sets `lastContactMs` and `recoveredMs` on each of a member's {@link UnreachablePeerReport}s.
- * These are the times of the member's last contact with the peer before the report, and of its
- * first contact after it.
+ * These are the times of the member's last contact with the peer before the report and of its first
+ * contact after the report.
  */
 function setReportContactTimes(
   { member, reports, contacts }: MemberLogSummary,
@@ -131,8 +131,8 @@ function setReportContactTimes(
 }
 
 /**
- * Keeps only the first event for each election. If the leader's log is missing, its election is
- * inferred once from each follower.
+ * Keeps only the first event for each election. Duplicates occur if the leader's log is missing,
+ * because the same election is then inferred from each follower's log.
  */
 function dropRepeatedElections(events: readonly LoggedElectionEvent[]): LoggedElectionEvent[] {
   const seen = new Set<string>();

@@ -47,8 +47,8 @@ export function findPartitionedPeriods(
     const isQuorumLoss = sliceByTime(summary.electionEvents, startMs, startMs).some(
       ({ kind }) => kind === "lostQuorum",
     );
-    // Repeated votes can also indicate a partition. In a minority of two, one member may never
-    // campaign and only vote for the other.
+    // Repeatedly granting votes can also indicate a partition. If two members are partitioned
+    // together, one of them may never campaign and only vote for the other.
     const votes = filterElectionEventsByKind(
       "granted",
       sliceByTime(summary.electionEvents, startMs, endMs),
@@ -128,10 +128,10 @@ const blockedReasons: ReadonlySet<NetworkErrorReason | null | undefined> = new S
 ] as const);
 
 /**
- * Returns a line that shows a fault in the member's own network. The line shows either that the
- * member's host has no route at all, or that it gets no response from a host that is refusing
- * another member's connections at the same time. This check works even if neither side has a
- * quorum.
+ * Returns a line that shows a fault in the member's own network. There are two cases. In the first,
+ * the member's host has no route at all. In the second, the member gets no response from a peer's
+ * host, although that host must be up, because it is refusing another member's connections at the
+ * same time. This check works even if neither side has a quorum.
  */
 function findOwnNetworkFault(
   { reports }: MemberLogSummary,
@@ -170,8 +170,8 @@ function wasPausedBeforeCampaign(
   const missed = sliceByTime(reports, silentSinceMs, startMs).filter(
     ({ peer, recoveredMs }) => peer === member && recoveredMs > startMs - electionMs,
   );
-  // A timeout is logged long after the last message, so prefer an unanswered heartbeat, whose line
-  // states how long the silence has lasted.
+  // A connection timeout is logged long after the last message was received. Prefer a line about an
+  // unanswered heartbeat, because it states how long the member has been unresponsive.
   const latest =
     missed.findLast(({ event }) => event.line.event.kind === "heartbeatUnanswered") ??
     missed.find(({ error }) => error?.reason === "timeout");
@@ -250,7 +250,8 @@ function findLeaderWitness(
       return event;
   }
 
-  // Case 2: `other` kept its leader for longer than it would have needed to notice a failure.
+  // Case 2: `other` still had a leader so long after the interval began that it would have noticed
+  // by then if that leader had failed or lost its quorum.
   const leader = other.claims.findLast(
     ({ event, kind }) => kind === "initial" || event.timeMs < startMs,
   )?.leader;
@@ -278,7 +279,8 @@ function findLeaderWitness(
   )
     return undefined;
   if (profile.library === "hashicorp" && report === undefined) return undefined;
-  // If the leader had stepped down, that explains the member's timeout without a partition.
+  // If the leader had already stepped down, the member would have timed out even without a
+  // partition.
   const expected = leader ?? interval.lostLeader;
   if (
     expected !== null &&

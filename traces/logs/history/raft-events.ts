@@ -104,7 +104,8 @@ function computeStateDelta(
       return { term, role: "follower", ...(term > (stateBefore.term ?? 0) ? { lead: null } : {}) };
     }
     case "higherTerm": {
-      // The next line records the state change, unless the log ends here.
+      // The next line normally records the state change, so infer the change only if this is the
+      // last line of the log.
       const { type, from, messageTerm: term } = line.fields;
       return lineIndex === lines.length - 1 && isLeaderMessageType(type)
         ? { term, role: "follower", lead: from }
@@ -121,7 +122,8 @@ function computeStateDelta(
     case "receivedVote":
     case "receivedVoteRejection": {
       const { from } = line.fields;
-      // An excerpt may lack the start of each campaign, so only a voter's latest response counts.
+      // A log excerpt may omit the line that starts a campaign and resets the votes, so keep only
+      // each voter's latest response.
       const others = (stateBefore.votes ?? []).filter((vote) => vote.from !== from);
       return { votes: [...others, { from, granted: line.kind === "receivedVote" }], lead: null };
     }
@@ -223,8 +225,8 @@ function extractElectionEvent(
       return interpretLeaderLine(line.fields, context);
     case "lostLeader":
     case "forgotLeader":
-      // Skip a "lost leader" line if an earlier line or the member's own step-down already implies
-      // it.
+      // Skip a "lost leader" line if the member is already known to have no leader, or if the lost
+      // leader is the member itself, which means that it has stepped down.
       if (line.kind === "lostLeader" && (stateBefore.lead === null || line.fields.lead === member))
         return null;
       return { kind: "follows", member, lead: null, term: line.fields.term };
@@ -277,8 +279,9 @@ function interpretBecameFollower(
 }
 
 /**
- * Interprets an "elected leader" or "changed leader" line of raft.node. If the member names itself,
- * the line counts as an election only if no "became leader" line preceded it.
+ * Interprets an "elected leader" or "changed leader" line of raft.node. If the line names the
+ * member itself as the leader, it counts as an election only if the member is not already known to
+ * be the leader, for example from a "became leader" line.
  */
 function interpretLeaderLine(
   { lead, term }: FieldsOf<"electedLeader">,

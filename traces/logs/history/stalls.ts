@@ -1,4 +1,4 @@
-/** Finds the periods in which a member's own log shows that it made no progress. */
+/** Finds the periods in which a member made no progress, as shown by its own log. */
 
 import type { HistoryEvent } from "./causal-order.ts";
 import type { MemberFaultPeriod } from "./fault-period.ts";
@@ -68,8 +68,8 @@ export function findSelfReportedStalls(
     );
     const endMs = group[0]!.event.timeMs;
     const startMs = endMs - durationMs;
-    // A paused process also reports a slow sync if one was in progress. The difference is that a
-    // process that is only waiting for its disk keeps logging.
+    // A process that is paused during a disk sync also reports a slow sync. However, a paused
+    // process logs nothing, whereas a process that is only waiting for its disk keeps logging.
     const isSilent =
       durationMs > pauseThresholdInElectionTimeouts * electionMs &&
       summary.events[0]!.timeMs < startMs &&

@@ -337,8 +337,8 @@ function describeUnsupportedCompression(chunk: Uint8Array): string | null {
 }
 
 /**
- * Tests whether at most a third of the first 4 KiB are control characters. Some are tolerated
- * because a power loss can leave NUL bytes in a log.
+ * Tests whether at most a third of the bytes in the first 4 KiB are control characters. Some
+ * control characters are tolerated because a power loss can leave NUL bytes in a log.
  */
 function looksLikeText(chunk: Uint8Array): boolean {
   const head = chunk.subarray(0, 4096);

@@ -91,7 +91,7 @@ async function* streamOutput(program: string, args: readonly string[]): AsyncGen
     .stdout as AsyncIterable<Uint8Array>;
 }
 
-/** Lists a directory. The result is empty if it is missing or unreadable. */
+/** Lists a directory. The result is empty if the directory is missing or unreadable. */
 function listDirectory(directory: string): readonly string[] {
   try {
     return readdirSync(directory).toSorted();

@@ -220,8 +220,8 @@ function searchUnclassifiedError(
 }
 
 /**
- * Tests for an error that was matched only by keywords. Such a match is a fallback, because parsing
- * from another offset may give a more precise event.
+ * Tests whether a message was recognized as an error only by its keywords. Such a match is used
+ * only as a fallback, because parsing from another offset may give a more precise event.
  */
 const isKeywordMatch = ({ text, events: [event] }: ExtractedLogMessage): boolean =>
   event?.kind === "failure" && event.member === null && event.message === text;
@@ -267,7 +267,10 @@ const isFromOtherProgram = (text: string, [event]: readonly ServerLogEvent[]): b
   otherProgramPattern.test(text) &&
   !etcdSourcePattern.test(text);
 
-/** Matches etcd's systemd unit, container or old logger. */
+/**
+ * Matches text that identifies etcd as the source of a line: the name of its systemd unit or
+ * container, or the prefix that its old logger prints.
+ */
 const etcdSourcePattern =
   /(?:etcd|k3s|rke2)\S*\.service\b|"etcd\\*" with CrashLoop|\d [\d:]{8} etcd\w*: /;
 

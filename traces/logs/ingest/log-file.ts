@@ -219,7 +219,7 @@ const etcdFailureKinds: ReadonlySet<string> = new Set([
   "changeRefused",
 ]);
 
-/** The cap on the count of etcd-specific lines. This many suffice to identify an etcd log. */
+/** The maximum number of etcd-specific lines to count, which is enough to identify an etcd log. */
 const maxEtcdLineCount = 100;
 
 function processIrrelevantLine(state: ParserState, text: string): void {
@@ -363,7 +363,10 @@ const unsampledEventKinds: ReadonlySet<string> = new Set([
 
 /** The number of lines kept at each end of a run of repeated lines. */
 const linesPerRunEnd = 40;
-/** Lines are sampled separately for each kind and peer, in at most this many groups. */
+/**
+ * The maximum number of runs that the sampler buffers. Each combination of line kind and peer has
+ * its own run.
+ */
 const maxRuns = 200;
 
 interface BufferedLine {
@@ -381,8 +384,8 @@ interface Sampler {
 }
 
 /**
- * Creates a sampler that bounds memory use. It keeps both ends of a run of repeated lines, and from
- * the middle only the line with the longest duration.
+ * Creates a sampler that bounds memory use. It keeps the lines at both ends of a run of repeated
+ * lines. Of the lines in between, it keeps only the one that reports the longest duration.
  */
 function createSampler(keep: (record: LogRecord) => void): Sampler {
   const runs = new Map<string, BufferedLine[]>();
@@ -428,7 +431,10 @@ function samplingKeyOf({ parsed, events: [event], hashicorp }: ExtractedLogMessa
   return "peer" in event ? `${event.kind} ${event.peer}` : event.kind;
 }
 
-/** Returns the line with the longest duration, which is kept in place of the omitted lines. */
+/**
+ * Returns the line that reports the longest duration. That line is kept in place of the omitted
+ * lines.
+ */
 function findSlowestLine(run: readonly BufferedLine[]): BufferedLine {
   const tookMs = ({ message }: BufferedLine): number => {
     const [event] = message.events;

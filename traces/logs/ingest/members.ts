@@ -21,9 +21,9 @@ interface AttributedRecords {
 }
 
 /**
- * Groups log records by member and file. Records with the same origin (a process, a container or
- * else the file) belong to one member until a line identifies a different member. If no line
- * contains a member's ID, its name is used as the ID.
+ * Groups log records by member and file. Records with the same origin belong to one member until a
+ * line identifies a different member. The origin is the process or container that wrote the record,
+ * or the file if neither is known. If no line contains a member's ID, its name is used as the ID.
  */
 export function groupLogRecordsByMember(
   logs: readonly Pick<ParsedLogFile, "records" | "etcdLineCount">[],
@@ -55,9 +55,9 @@ export function groupLogRecordsByMember(
       else if (owners.length > 0) unattributed.push(record);
     }
   }
-  // Attribute the streams (the records of one origin) that never identify their writer. Streams
-  // without an origin are handled last. If their file contains only one member, they are assigned
-  // to that member.
+  // Attribute the streams (the records of one origin) that never identify their writer. A stream
+  // without an origin is handled last. If its file contains the records of only one member, the
+  // stream is assigned to that member.
   const unowned = streams.filter(({ stream }) => inferWriters(stream).length === 0);
   for (const { stream, isEtcdLog } of unowned.toSorted(
     (a, b) => originRankOf(a.stream) - originRankOf(b.stream),
@@ -175,7 +175,10 @@ export function assignMemberNames(
   return names;
 }
 
-/** Maps IDs to names, by joining ID-to-URL aliases with the URL-to-name aliases of the cluster. */
+/**
+ * Maps member IDs to names. If an alias maps an ID to a URL, the name is taken from another alias
+ * that maps that URL to a name.
+ */
 function resolveAliases(aliases: readonly MemberAlias[]): Map<string, string> {
   const isUrl = (text: string): boolean => /^https?:/.test(text);
   const byUrl = new Map(aliases.filter(({ id }) => isUrl(id)).map(({ id, name }) => [id, name]));

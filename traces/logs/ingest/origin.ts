@@ -100,7 +100,8 @@ function inferNameFromFields(fields: StructuredLogFields): string | null {
         search(child as StructuredLogFields, childPath, depth + 1);
       } else if (typeof child === "string") {
         const rank = nameKeys.findIndex((pattern) => pattern.test(childPath));
-        // Skip a value with a port: it is the address of a peer, not the name of the writer.
+        // Skip a value with a port: it is the address of a peer, not the name of the member that
+        // logged the line.
         const name = rank === -1 || /:\d+$/.test(child) ? null : inferMemberNameFromPath(child);
         if (name !== null && !names.has(rank)) names.set(rank, name);
       }
@@ -110,7 +111,10 @@ function inferNameFromFields(fields: StructuredLogFields): string | null {
   return names.get(0) ?? names.get(1) ?? names.get(2) ?? null;
 }
 
-/** Matches a logger's level and package prefix, which does not identify the writer. */
+/**
+ * Matches a logger's level and package prefix, which does not identify the member that logged the
+ * line.
+ */
 const loggerPrefix = /[CEWNIDT] \\?\| (?:[\w./-]+: )?$|\[\S+\] \w+ -> \w+ \w+ $/;
 
 function inferNameFromPrefix(text: string): string | null {
@@ -145,7 +149,10 @@ const genericWordPattern = new RegExp(
   "i",
 );
 
-/** Returns the last distinctive component of a pod name, host or path, or null. */
+/**
+ * Returns the last component of a pod name, host or path that is not a generic word such as "logs",
+ * or null if there is none.
+ */
 export function inferMemberNameFromPath(path: string): string | null {
   const [file = "", ...directories] = path.split("/").toReversed();
   const parts = [

@@ -102,7 +102,8 @@ const resolutionOf = ({ records }: MemberLogRecords): number =>
 /** Tests whether the first log contains every Raft line of the second, in order. */
 function containsAllLines(first: MemberLogRecords, second: MemberLogRecords): boolean {
   const raftRecords = second.records.filter(({ parsed }) => parsed !== null);
-  // A short sequence can legitimately recur, so it is a duplicate only if the timestamps match.
+  // A member can log the same short sequence of lines more than once, so a short log is a duplicate
+  // only if the timestamps also match.
   const needsSameTime = raftRecords.length < minLinesWithoutTimeCheck;
   if (raftRecords.length === 0 || (needsSameTime && raftRecords.length < second.records.length))
     return false;
@@ -117,7 +118,7 @@ function containsAllLines(first: MemberLogRecords, second: MemberLogRecords): bo
   return i === raftRecords.length;
 }
 
-/** Time zones differ by multiples of 15 minutes, so timestamps are compared modulo this. */
+/** Time zones differ by multiples of 15 minutes, so timestamps are compared modulo 15 minutes. */
 const zoneStepMs = 15 * 60_000;
 
 /**
@@ -215,7 +216,7 @@ function compareStartTimes(a: MemberLogRecords, b: MemberLogRecords): number {
   if (startA == null || startB == null || startA.basis !== startB.basis) return 0;
   if (Math.abs(startA.ms - startB.ms) >= Math.max(startA.resolutionMs, startB.resolutionMs))
     return startA.ms - startB.ms;
-  // The first timestamps are too coarse to order the files, so the last ones decide.
+  // The first timestamps are too coarse to order the files, so compare the last timestamps.
   const [endA, endB] = [a, b].map(({ records }) => records.findLast(hasTimestamp)!.timestamp!);
   return endA!.ms - endB!.ms;
 }

@@ -53,8 +53,9 @@ export async function readHistoryFromFiles(
 }
 
 /**
- * Lists the files under a path, sorted by name. Symlinks to files, as Kubernetes uses, are followed
- * and deduplicated. Symlinks to directories are skipped, because they can form cycles.
+ * Lists the files under a path, sorted by name. Symlinks to files, which are common in Kubernetes
+ * log directories, are followed and deduplicated. Symlinks to directories are skipped, because they
+ * can form cycles.
  */
 export function listFilesRecursively(path: string): readonly string[] {
   if (!statSync(path).isDirectory()) return [path];

@@ -118,7 +118,10 @@ function assembleHistory(
     : { ...history, otherClusterMembers: [...(history.otherClusterMembers ?? []), ignoredProduct] };
 }
 
-/** If etcd and hashicorp/raft logs are mixed, keeps the kind with more Raft lines. */
+/**
+ * If the input mixes etcd and hashicorp/raft logs, keeps only the records of the library that
+ * logged more Raft lines.
+ */
 function selectLibrary(logs: readonly ParsedLogFile[]): {
   selected: readonly ParsedLogFile[];
   ignoredProduct: string | null;
@@ -332,8 +335,9 @@ function groupIntoClusters(
   }
   const countRaftLines = (group: readonly MemberHistory[]): number =>
     sumBy(group, ({ raft }) => raft.length);
-  // A group of fewer than three IDs with no leader and no known size is too little evidence of a
-  // separate cluster, so it joins the largest one.
+  // A group that mentions fewer than three member IDs, and whose logs show neither a leader nor a
+  // cluster size, is not enough evidence of a separate cluster. It is merged into the largest
+  // cluster.
   const hasLeader = ({ raft }: MemberHistory): boolean =>
     raft.some(({ parsed }) => /^(?:elected|changed)Leader/.test(parsed.kind));
   const fragments = clusters.filter(

@@ -91,9 +91,9 @@ const validDurationOrNull = (ms: number | null | undefined): number | null =>
   ms != null && ms >= 1 && ms <= maxElectionMs ? ms : null;
 
 /**
- * Returns the remaining lease ticks that voters logged when they ignored a vote request. Each value
- * is a lower bound on the election timeout in ticks. Values that no valid configuration allows are
- * dropped.
+ * Returns the numbers of ticks remaining in the leader's lease, as logged by voters when they
+ * ignored a vote request. Each value is a lower bound on the election timeout in ticks. Values that
+ * no valid configuration allows are dropped.
  */
 export const listLoggedRemainingLeaseTicks = (
   members: readonly Pick<MemberHistory, "raft">[],
@@ -126,7 +126,8 @@ export function selectVariantForEtcdVersion(
   const minor = toComparableVersion(version?.split("-")[0] ?? null);
   if (minor === null) return version === "2.x-3.0" ? "etcd-3.1.4" : null;
   if (minor < 303) {
-    // From 3.1.13 and 3.2.18 on, the election timer advances once peers are connected.
+    // Since 3.1.13 and 3.2.18, a restarted server advances its election timer only after its peers
+    // have connected.
     const patch = Number(/^v?\d+\.\d+\.(\d+)/.exec(version ?? "")?.[1] ?? 0);
     return patch >= (minor === 301 ? 13 : 18) ? "etcd-3.1.4+late-tick-advance" : "etcd-3.1.4";
   }

@@ -41,9 +41,9 @@ type action struct {
 	To      uint64   `json:"to,omitempty"`
 	Advance *int     `json:"advance,omitempty"`
 	Draws   []int    `json:"draws,omitempty"`
-	// Change is the argument of proposeChange.
+	// Change is the configuration change that a proposeChange action proposes.
 	Change *raft.ProbeChange `json:"change,omitempty"`
-	// Index is the last index that compact discards.
+	// Index is the last log index that a compact action discards.
 	Index uint64 `json:"index,omitempty"`
 	// Of and Reject are the arguments of reportSnapshot: the receiver of the snapshot and whether the
 	// transfer failed.
@@ -51,7 +51,7 @@ type action struct {
 	Reject bool   `json:"reject,omitempty"`
 	// Hold prevents committed entries from being applied in this step.
 	Hold bool `json:"hold,omitempty"`
-	// Context is the request ID of readIndex.
+	// Context is the request ID of a readIndex action.
 	Context string `json:"context,omitempty"`
 }
 

@@ -37,8 +37,8 @@ type node struct {
 // A disk is a MemoryStorage that reports the configuration even before the first snapshot.
 type disk struct {
 	*raft.MemoryStorage
-	// base is the configuration at the compaction point, and conf is the one at the applied index.
-	// changes records the configuration after each applied change.
+	// base is the configuration at the compaction point, and conf is the configuration at the applied
+	// index. changes records the configuration after each applied change.
 	base    pb.ConfState
 	conf    pb.ConfState
 	changes []pb.SnapshotMetadata
@@ -80,7 +80,7 @@ func (d *disk) compact(index uint64) error {
 	return d.Compact(index)
 }
 
-// newTrace creates a trace with the initial nodes and in-flight messages that start describes.
+// newTrace creates a trace with the initial nodes and in-flight messages in the given header.
 func newTrace(start header) (*trace, error) {
 	if start.Raft != libraryVersion {
 		return nil, fmt.Errorf("unsupported raft version %q; expected %q", start.Raft, libraryVersion)
@@ -100,8 +100,8 @@ func newTrace(start header) (*trace, error) {
 		}
 		initial = append(initial, saved)
 	}
-	// The response contains the state that was read back, so that the client can verify that it was
-	// restored correctly.
+	// The response contains the state as the library reports it, so that the client can verify that
+	// the nodes were restored correctly.
 	t.header.Initial = initial
 	for i, m := range start.InFlight {
 		decoded, err := m.decode()
@@ -400,8 +400,8 @@ func (t *trace) recordStep(n *node, line *actionLine, holds bool, act func(*node
 	return stepErr, nil
 }
 
-// logLeaderChange returns the line that the run loop in node.go would log. A RawNode has no such
-// loop.
+// logLeaderChange returns the line that the run loop in node.go would log if the leader has changed
+// since the previous step. A RawNode has no run loop, so it never logs this line itself.
 func (n *node) logLeaderChange(id uint64) []string {
 	lead, term := raft.ProbeLead(n.raw)
 	before := n.lead

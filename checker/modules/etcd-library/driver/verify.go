@@ -27,7 +27,8 @@ import (
 //go:embed layout.txt
 var knownLayout string
 
-// A declaration is a field of the struct "package.Type" or a variable of "package.var".
+// A declaration is a struct field or a package variable. Its owner is "<package>.<Type>" for a
+// field, and "<package>.var" for a variable.
 type declaration struct{ owner, name, typeName string }
 
 func (d declaration) String() string { return strings.TrimSpace(d.name + " " + d.typeName) }
@@ -56,8 +57,9 @@ func init() {
 	raft.ProbeSaveFieldsExcept(known)
 }
 
-// verifyLayout rejects new package variables, and new fields other than scalars in the raft struct.
-// New struct types need no check: their values can persist only in such a field or variable.
+// verifyLayout rejects package variables and struct fields that are not listed in knownLayout,
+// except for scalar fields of the raft struct. New struct types need no check: their values can
+// persist only in a new field or variable, which is itself rejected.
 func verifyLayout() error {
 	declarations, err := readDeclarations()
 	scalar := regexp.MustCompile(`^(bool|string|u?int(8|16|32|64)?)$`)

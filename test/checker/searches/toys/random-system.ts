@@ -1,8 +1,9 @@
 /**
- * Generates small transition systems from random tables. A local state is a location and a phase on
- * a ring. Transitions depend only on phase differences, so shifting all phases is a symmetry that
- * canonicalization can exploit. Rows are indexed modulo the table length, so every set of tables
- * defines a valid system, even after fast-check shrinks it.
+ * Generates small transition systems from random tables. A local state consists of a program
+ * location and a phase, which is a counter modulo `phaseCount`. Transitions depend only on phase
+ * differences, so shifting all phases is a symmetry that canonicalization can exploit. Rows are
+ * indexed modulo the table length, so every set of tables defines a valid system, even after
+ * fast-check shrinks it.
  */
 
 import fc from "fast-check";

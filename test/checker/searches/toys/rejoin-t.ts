@@ -47,7 +47,7 @@ interface Message {
   readonly from: number;
   readonly term: number;
   /**
-   * In a vote request, `a` and `b` are the last term and index. In a response, `a` is 1 for a
+   * In a vote request, `a` and `b` are the last term and index. In a vote response, `a` is 1 for a
    * rejection.
    */
   readonly a: number;

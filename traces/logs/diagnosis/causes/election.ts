@@ -45,7 +45,7 @@ const plannedTransfer = defineCauseDetector({
   priority: "network",
   detect({ raftEvents, serverEvents, outages, faults, electionMs, profile }) {
     // With hashicorp/raft, a transfer is usually inferred from a campaign without a preceding
-    // timeout, so it is less certain.
+    // timeout, so the detection is less certain than with etcd.
     const certainty = profile.library === "etcd" ? "confirmed" : "likely";
     const requests = [
       ...raftEvents("startedElectionForTransfer").map((event) => ({
@@ -176,8 +176,8 @@ const rejoinerWithHigherTerm = defineCauseDetector({
             campaignedAlone ? "confirmed" : "likely",
           );
       }
-      // Otherwise, look for evidence in the log of the rejoining member. That log shows it ignoring
-      // messages from a leader whose term is at least two below the member's term.
+      // Otherwise, look for evidence in the log of the rejoining member. Such a member logs that it
+      // ignored messages from a leader whose term is at least two below its own.
       const ignored = sliceByTime(
         raftEvents("lowerTerm"),
         outage.startMs - electionMs,

@@ -43,7 +43,7 @@ function lookUpError(
 }
 
 /**
- * Returns one detection for each time that a member failed with an error of this kind. All errors
+ * Returns one detection for each failure of a member with an error of the given kind. All errors
  * logged before the member recovers count as one failure, and the first of them is reported as the
  * reason. Members that were removed afterward are omitted, because their errors no longer matter.
  */

@@ -180,7 +180,7 @@ const clusterIdMismatch = defineCauseDetector({
   },
   describe: ({ members }, { who }) =>
     `${who}${members.length > 1 ? "" : " and its peers"} have different cluster IDs and reject each other.`,
-  // Do not advise keeping the larger side: it may be a new, empty cluster.
+  // Do not advise keeping the cluster that has more members, because it may be new and empty.
   advise: () => [
     createSafeAdvice(
       "fixInitialCluster",

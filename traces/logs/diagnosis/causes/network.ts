@@ -177,8 +177,9 @@ const unreachable = defineCauseDetector({
 });
 
 /**
- * Detects a candidate that cannot hear the leader. The evidence is that voters ignore its vote
- * requests for an election timeout or longer, which shows that they still have a leader.
+ * Detects a candidate that does not receive the leader's messages. The evidence is that voters
+ * ignore its vote requests for an election timeout or longer, which shows that they still have a
+ * leader.
  */
 const unheardLeader = defineCauseDetector({
   kind: "linkLost",

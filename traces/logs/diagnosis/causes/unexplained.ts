@@ -34,7 +34,8 @@ const unexplainedOutage = defineCauseDetector({
       ).map((found) => ({
         ...found,
         outage,
-        // If the logs begin just before an election ends, that is not evidence of an outage.
+        // A short period without a leader at the start of the logs may be only the end of a normal
+        // election, so it is reported as a warning.
         severity:
           outage.previous === null && outage.endMs - outage.startMs <= analysis.electionMs
             ? ("warning" as const)

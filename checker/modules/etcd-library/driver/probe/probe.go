@@ -114,7 +114,8 @@ func ProbeSaveFieldsExcept(known map[string]bool) {
 	}
 }
 
-// fieldPointer returns a pointer to a field, because reflection cannot set unexported fields.
+// fieldPointer returns a pointer to a field of r. It uses package unsafe, because reflection alone
+// cannot set unexported fields.
 func fieldPointer(r *raft, field reflect.StructField) interface{} {
 	return reflect.NewAt(field.Type, unsafe.Add(unsafe.Pointer(r), field.Offset)).Interface()
 }
@@ -337,7 +338,9 @@ type ProbeDraws struct {
 	Drawn        []int
 }
 
-// Int63 encodes the next timeout. Intn(electionTick) returns the upper 32 bits modulo electionTick.
+// Int63 returns a value that makes the library draw the next timeout. The library computes a
+// timeout as electionTick + Intn(electionTick), and Intn returns the upper 32 bits of this value
+// modulo electionTick.
 func (d *ProbeDraws) Int63() int64 {
 	timeout := d.ElectionTick
 	if len(d.Pending) > 0 {
