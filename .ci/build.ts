@@ -95,9 +95,9 @@ function writeLicenses({ inputs }: Metafile): void {
       license: string;
     };
     if (!allowedLicenses.includes(license))
-      throw new Error(`${directory} is bundled and has the license ${license}`);
+      throw new Error(`cannot bundle ${directory}: its license (${license}) is not allowed`);
     const [file] = readdirSync(join(root, directory)).filter((name) => /^licen[cs]e/i.test(name));
-    if (file === undefined) throw new Error(`${directory} is bundled and has no license`);
+    if (file === undefined) throw new Error(`cannot bundle ${directory}: it has no license file`);
     return `${directory.replace("node_modules/", "")}\n\n${readFileSync(join(root, directory, file), "utf8").trim()}\n`;
   });
   writeFileSync(join(dist, "LICENSES"), texts.join(`\n${"-".repeat(80)}\n\n`));

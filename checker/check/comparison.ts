@@ -77,7 +77,7 @@ export async function computeProgressRow(
     context,
   );
   const [{ progress, explored }] = analyses;
-  note("odds");
+  note("computing the recovery time distribution");
   // The Markov chain requires term normalization, so do not compute the recovery time distribution
   // if normalization was found to be unsound for the variant module.
   const canNormalize =

@@ -256,7 +256,7 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
   );
   const approximation =
     `Scaled up from an election timeout of ${scalingBaseTicks} ticks: times may be off by about ` +
-    `${(100 * error).toFixed(1)} % and ${Math.ceil(electionTick / scalingBaseTicks)} ticks. ` +
+    `${(100 * error).toFixed(1)} % plus ${Math.ceil(electionTick / scalingBaseTicks)} ticks. ` +
     "Small probabilities are unreliable. --max-states 1000000 disables the scaling.";
   return {
     ...base,

@@ -215,7 +215,7 @@ export function resolveVariant(name: string): RaftVariant {
   const current = upgradeLegacyVariantName(name);
   if (current !== name) {
     throw new UsageError(
-      `variant "${name}" was renamed: use "${current}" (this variant disables the feature)`,
+      `variant "${name}" was renamed: use "${current}" (both names mean that the feature is disabled)`,
     );
   }
   const unknown = formatUnknownNameError(

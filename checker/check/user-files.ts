@@ -467,7 +467,7 @@ function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknow
   if (unknown !== undefined)
     return `unknown field "${unknown}"; expected one of name, description, checkState, checkTransition, relevant`;
   if (typeof name !== "string" || !/^[\w][\w .:+-]{0,99}$/.test(name)) {
-    return `name: expected up to 100 letters, digits and inner spaces, got ${formatValueForError(name)}`;
+    return `name: expected 1 to 100 letters, digits, underscores, spaces or characters from ".:+-", starting with a letter, digit or underscore, got ${formatValueForError(name)}`;
   }
   if (typeof description !== "string") return `${name}: description: expected a string`;
   const functions = [checkState, checkTransition, relevant].filter((field) => field !== undefined);

@@ -30,7 +30,7 @@ export function addCompareCommand(program: Command, { out, setExitCode }: Comman
     .addOption(
       new Option(
         "--property <name>",
-        "LinearizableReads: compare read modes across network models",
+        "compare read modes across network models; the name must be LinearizableReads",
       ).conflicts("jobs"),
     )
     .addHelpText(

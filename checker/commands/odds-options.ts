@@ -28,14 +28,14 @@ export function addOddsCommand(program: Command, { out, setExitCode }: CommandCo
     )
     .option(
       "--max-states <n>",
-      "stop after this many states for each tick order",
+      "maximum number of states for each order in which the members can tick",
       createIntegerParser(1),
     );
   addInitialStateOptions(odds)
     .option("--election-tick <ticks>", "election timeout in ticks", createIntegerParser(0))
     .option(
       "--crashes <n>",
-      "set to 0 to remove the scenario's crashes, which odds cannot model",
+      "set to 0 to remove the scenario's crashes, which this command cannot model",
       createIntegerParser(0),
     )
     .option("--restarts <n>", "set to 0 to remove the scenario's restarts", createIntegerParser(0))

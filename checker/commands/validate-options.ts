@@ -47,7 +47,7 @@ export function addValidateLogsCommand(
     )
     .option(
       "--max-states <n>",
-      "with --out: state limit for each episode (default: 50000)",
+      "with --out: state limit for each period of elections in the logs (default: 50000)",
       createIntegerParser(1),
     )
     .option(

@@ -209,7 +209,7 @@ function resolveTimers(
     return {
       tickMs,
       electionTick: Math.max(2, ticks),
-      source: isLogged ? "from the logs" : "as given",
+      source: isLogged ? "from the logs" : "set or overridden by options",
     };
   }
   const guess =

@@ -171,7 +171,7 @@ export function compareDrillWithModel(
       ({ unparsed, violatedInvariants }) => unparsed === 0 && violatedInvariants.length === 0,
     ),
     checkLogs(
-      "every election episode has an identified cause",
+      "explain gives a complete diagnosis",
       ({ episodesWithoutCause }) => episodesWithoutCause === 0,
     ),
     checkLogs(

@@ -76,7 +76,8 @@ export const drillFaults: Readonly<Record<DrillFaultName, DrillFault>> = {
     scenario: () => ({ ...createScenario({}), broken: ["mn-1--sn-2"] }),
   },
   flapping: {
-    description: "the same link fails, and heals once the follower has campaigned",
+    description:
+      "the link between the leader and one follower fails until the follower has campaigned",
     target: "link",
     duration: "untilCampaign",
     recovery: "heals",

@@ -65,7 +65,8 @@ export async function reproduceAndCheckRejoinIncident(
   // The default scenario uses the timer settings that the members logged at startup (etcd#9464).
   const original = buildModelSetup("etcd-3.1.4", { searchConfig });
   const [episode] = splitIntoEpisodes(history);
-  if (episode === undefined) throw new Error("the incident's log contains no rejoin");
+  if (episode === undefined)
+    throw new Error("the logs of etcd#9464 do not show a member rejoining the cluster");
 
   // Run the safety search, which is the largest, on a worker thread while this thread runs the
   // others.

@@ -53,8 +53,8 @@ export const knownBugs: readonly KnownBug[] = [
     title: "A rejoining member deposes every new leader",
     description:
       "A member rejoins one term ahead, and its response deposes the healthy leader. The " +
-      "deposed leader mistakes it for the new leader, so leases block its vote requests. It " +
-      "stays ahead of the other members and deposes the next leader too.",
+      "deposed leader mistakes that member for the new leader, and leases block the member's vote requests. The member " +
+      "keeps a higher term than the others and deposes the next leader too.",
     source: "etcd 3.1.4 (etcd#9464, 2018)",
     extends: "etcd-3.1.4",
     bug: {},
@@ -563,8 +563,8 @@ export const knownBugs: readonly KnownBug[] = [
     name: "hashicorp-661-torn-vote",
     title: "A crash between two writes corrupts the persisted vote",
     description:
-      "A vote is persisted in two writes, starting with its term. After a crash between them, a " +
-      "member appears to have voted in the new term for the candidate of an earlier one. That " +
+      "A vote is persisted in two writes: first the term, then the candidate. After a crash between them, a " +
+      "member appears to have voted in the new term for the candidate that it chose in an earlier term. That " +
       "candidate is granted the vote without a log comparison, and becomes leader although it " +
       "lacks a committed entry.",
     source: "hashicorp/raft, which Consul, Nomad and Vault use (hashicorp/raft#661, 2025)",

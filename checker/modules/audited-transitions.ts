@@ -148,7 +148,7 @@ export function createCheckedVariantTransitions(
         return branch.step.node;
       throw new UsageError(
         `${file}: the scenario begins just after a restart, so a restart must lead to one state with ` +
-          "one range of timeouts, preserve the member's term, vote, commit index and log, and send no messages. Use --scenario partition, in which the restart is a step.",
+          "one range of timeouts, preserve the member's term, vote, commit index and log, and send no messages. Use --scenario partition, which begins before the restart.",
       );
     },
   };

@@ -229,7 +229,7 @@ function registerModule(
   }
   if (rules.followerTimer === "freeRunning") {
     throw new UsageError(
-      `${file}: variant.extends: ${module.extends} does not draw concrete timeouts; expected an etcd variant.`,
+      `${file}: variant.extends: ${module.extends} uses followerTimer "freeRunning", which variant modules do not support; expected an etcd variant.`,
     );
   }
   registerEvaluated(file, hash, evaluated);

@@ -36,7 +36,8 @@ const counterFamilies: readonly CounterFamily[] = [
   {
     name: "ElectionRounds",
     description: "The number of election rounds (campaigns by any member) is at most k.",
-    source: "the etcd 3.1.4 incident, whose cluster campaigned nine times in 13 seconds",
+    source:
+      "etcd#9464, in which the members of an etcd 3.1.4 cluster campaigned nine times in 13 seconds",
     counter: "campaigns",
     reason: (count) =>
       count === 1 ? "1 election round was started" : `${count} election rounds were started`,
@@ -44,7 +45,8 @@ const counterFamilies: readonly CounterFamily[] = [
   {
     name: "StepDowns",
     description: "The number of step-downs is at most k.",
-    source: "the etcd 3.1.4 incident, in which the rejoining member deposed three leaders",
+    source:
+      "etcd#9464, in which a member that rejoined an etcd 3.1.4 cluster deposed three leaders",
     counter: "stepDowns",
     reason: (count) => `leaders stepped down ${count} time${count === 1 ? "" : "s"}`,
   },
@@ -212,7 +214,12 @@ const timeLimitDescription = "A stable leader is elected within t ticks in every
 export function findProgressProperty(name: string): ProgressProperty | null {
   const { family, max = 0 } = parseParameterizedName(name) ?? {};
   if (family === "TimeToStableLeader")
-    return { name, description: timeLimitDescription, analysis: "TimeToStableLeader", max };
+    return {
+      name,
+      description: timeLimitDescription.replace(" t ", ` ${max} `),
+      analysis: "TimeToStableLeader",
+      max,
+    };
   return progressProperties.find((property) => property.name === name) ?? null;
 }
 

@@ -95,7 +95,7 @@ function describeExcludedRuns(row: DrillConfigurationResult): readonly string[] 
   if (runs.length === 0) lines.push(`${label}: no run could be compared with the model.`);
   else if (row.model.odds !== null && runs.length + busy >= minRunsForKsTest) {
     lines.push(
-      `${label}: times were not compared with the model's distribution, because the machine was busy in ${busy} runs.`,
+      `${label}: times were not compared with the model's distribution, because the machine was busy in ${formatCountWithNoun(busy, "run")}.`,
     );
   }
   return lines;
@@ -137,7 +137,7 @@ function formatDistributionComparison(row: DrillConfigurationResult): readonly s
   const excluded =
     others === 0
       ? ""
-      : `; ${others} more were excluded, because their initial state differed or the machine was busy`;
+      : `; ${others} more excluded, because the initial state differed or the machine was busy`;
   const conclusion = passesKsTest(agreement)
     ? "so the difference is not significant"
     : "so the difference is significant";

@@ -166,7 +166,7 @@ function leaderCell({
   if (eventuallyStableLeader === "violated") return "may be lost until the new member is up";
   if (eventuallyStableLeader === "vacuous") return "vacuous";
   if (eventuallyStableLeader === "unknown" || typeof ticks !== "number") return "unknown";
-  return ticks === 0 ? "unchanged" : `is replaced within ${((ticks * tickMs) / 1000).toFixed(1)} s`;
+  return ticks === 0 ? "unchanged" : `restored within ${((ticks * tickMs) / 1000).toFixed(1)} s`;
 }
 
 export interface ComparisonRowGroup {

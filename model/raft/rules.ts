@@ -155,7 +155,7 @@ const readRuleDefinitions = {
     "leaseBased",
   ),
   earlyRead: rule(
-    "How a leader handles a read before its first commit. It is answered up to 3.1.1 (etcd#7331), dropped up to 3.4.19, and postponed in later releases.",
+    "How a leader handles a read before it has committed an entry of its own term. The read is answered in releases up to 3.1.1 (etcd#7331), dropped in releases up to 3.4.19, and postponed in later releases.",
     "postponed",
     "dropped",
     "answered",
@@ -200,7 +200,7 @@ export const nonEtcdRuleDefinitions = {
     "present",
   ),
   candidateOnPreVote: rule(
-    "Whether a candidate answers a pre-vote request with its own term.",
+    "Whether a candidate answers or ignores a pre-vote request whose term equals the candidate's own term.",
     "answers",
     "ignores",
   ),
@@ -252,7 +252,7 @@ export const nonEtcdRuleDefinitions = {
     "once",
   ),
   idleFollower: rule(
-    "Whether an idle follower's timer runs, or hibernates until a leader's message or a vote request.",
+    "Whether an idle follower's election timer keeps running, or is suspended until the follower receives a leader's message or a vote request.",
     "ticks",
     "hibernatesUntilLeaderMessage",
     "hibernatesUntilVoteRequest",

@@ -358,11 +358,12 @@ function relabelForBothGaps(
   isSafety: boolean,
 ): CanonicalStateRelabeling | null {
   const numbering = numberingIf(false);
-  const far = relabelingBy(numbering);
-  const near = isSafety && numbering?.mayBeSmall === true ? relabelingBy(numberingIf(true)) : null;
-  return far === null || near === null
-    ? far
-    : { ...far, boundHit: null, alternative: { ...near, boundHit: null } };
+  const withLargeGap = relabelingBy(numbering);
+  const withSmallGap =
+    isSafety && numbering?.mayBeSmall === true ? relabelingBy(numberingIf(true)) : null;
+  return withLargeGap === null || withSmallGap === null
+    ? withLargeGap
+    : { ...withLargeGap, boundHit: null, alternative: { ...withSmallGap, boundHit: null } };
 }
 
 /**

@@ -246,15 +246,15 @@ const indexNumbers = (positions: readonly number[], isSmall: boolean): Compresse
   compressGaps(0, [1, ...positions.filter((index) => index > 0)], smallGap, isSmall);
 
 /**
- * Renumbers the values above `first`. A gap shorter than `near` keeps its length, and any other gap
- * gets the length `largeGap`. If `isSmall` is true, a large gap that has shrunk gets the length
- * `near
+ * Renumbers the values above `first`. A gap shorter than `minLargeGap` keeps its length, and any
+ * other gap gets the length `largeGap`. If `isSmall` is true, a large gap that has shrunk gets the
+ * length `minLargeGap
  * - 1` instead.
  */
 function compressGaps(
   first: number,
   values: readonly number[],
-  near: number,
+  minLargeGap: number,
   isSmall = false,
 ): CompressedNumbering {
   const numbers = new Map<number, number>([[first, first]]);
@@ -265,8 +265,8 @@ function compressGaps(
     const gap = index - before;
     const isShrunk = gap < largeGap && gap >= largeGap - maxShrink;
     if (isShrunk) shrunk.push(largeGap - gap);
-    if (gap < near) number += gap;
-    else number += isShrunk && isSmall ? near - 1 : largeGap;
+    if (gap < minLargeGap) number += gap;
+    else number += isShrunk && isSmall ? minLargeGap - 1 : largeGap;
     numbers.set(index, number);
     before = index;
   }

@@ -68,7 +68,7 @@ slowTest(
     const exit = await runCompareReadsCommand(["etcd-3.1.1"], options, (text) => lines.push(text));
     assert.equal(exit, 1);
     const [table = "", ...footer] = lines.join("\n").split("\n\n");
-    assert.match(footer.join("\n"), /^Bounds .*8 messages per channel/m);
+    assert.match(footer.join("\n"), /^Bounds .*8 messages per\s+channel/m);
     const rows = table.split("\n").slice(2);
     assert.deepEqual(rows, [
       "| etcd-3.1.1 | quorum | vacuous | vacuous | stale (15 steps) | stale (8 steps) |",

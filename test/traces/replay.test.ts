@@ -151,7 +151,7 @@ test("reports how a disabled action differs from the closest enabled one", () =>
     findReplayError(JSON.stringify(old)),
     `steps[${position}].action: mn-1 cannot deliver this MsgVote as recorded; ` +
       "the closest enabled action differs in message.term: recorded 150, enabled 152; " +
-      "bounds that disable steps here: delay.",
+      "bounds that disable steps in this state: delay.",
   );
   const early = editPath(
     original,
@@ -161,7 +161,7 @@ test("reports how a disabled action differs from the closest enabled one", () =>
   assert.equal(
     findReplayError(JSON.stringify(early)),
     "steps[1].action: mn-0 cannot tick in this state; mn-0 has no enabled actions; " +
-      "bounds that disable steps here: skew.",
+      "bounds that disable steps in this state: skew.",
   );
 });
 

@@ -32,6 +32,10 @@ const logAnalysis = Type.Object({
   /** The number of Raft lines that could not be parsed. */
   unparsed: countSchema,
   episodes: countSchema,
+  /**
+   * The number of reasons why the diagnosis is incomplete. Besides episodes without a cause, these
+   * include missing logs and unparsed lines.
+   */
   episodesWithoutCause: countSchema,
   /** The safety invariants that the logs violate. */
   violatedInvariants: Type.Array(nameSchema),

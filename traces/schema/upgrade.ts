@@ -1,7 +1,6 @@
 /** Converts hand-written variant and scenario files from format version 1 to version 2. */
 
-import { mapValues } from "es-toolkit";
-import { isPlainObject } from "es-toolkit";
+import { isPlainObject, mapValues } from "es-toolkit";
 
 type JsonObject = Record<string, unknown>;
 

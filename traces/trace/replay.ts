@@ -218,7 +218,7 @@ function describeDisabledAction(
       : `${member} cannot ${action.kind} in this state`;
   const closest = describeClosestAction(action, ofSameKind);
   const bounds = [...new Set(limitingBounds)].join(", ");
-  const boundsNote = bounds === "" ? "" : `; bounds that disable steps here: ${bounds}`;
+  const boundsNote = bounds === "" ? "" : `; bounds that disable steps in this state: ${bounds}`;
   return `${error}${closest ?? describeEnabledActions(member, memberActions)}${boundsNote}.`;
 }
 

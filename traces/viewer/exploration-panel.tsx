@@ -173,6 +173,7 @@ export function useInteractiveExploration(): InteractiveExploration {
     setFailure(`The model failed: ${message}`);
   };
   const send = (request: EnabledStepsRequest): void => {
+    setFailure("");
     engine.current ??= startEmbeddedWorker("engine");
     engine.current
       .then((worker) => {

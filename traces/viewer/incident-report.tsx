@@ -259,7 +259,7 @@ function TimelineComparison({ report }: { readonly report: IncidentReport }) {
           {resolutionMs > 0 &&
             `The log's timestamps have a resolution of ${resolutionMs / 1000} s. `}
           {report.preVote !== null &&
-            "The PreVote trace starts from the same state, in which the member's term is already higher, so it shows recovery rather than prevention."}
+            "The PreVote trace starts from the same state, in which the restarted member already has a higher term than the leader. It therefore shows how the cluster recovers, not how PreVote prevents the disruption."}
         </p>
       </figcaption>
     </figure>

@@ -40,7 +40,7 @@ export function findUnsupportedEtcdRaftPatch(library: GoFiles, packaged: GoFiles
     if (problem === null) continue;
     return (
       `${path}: ${problem}. The only supported source of nondeterminism is ${supportedDraw}; ` +
-      "for other distributions, write a variant module that combines input.draws"
+      "for other timeout distributions, write a variant module that computes timeouts from input.draws"
     );
   }
   return null;

@@ -166,7 +166,7 @@ test("reports which check failed for nonconforming logs", () => {
     ["every Raft line conforms to the model", { verdict: "unknown" }],
     ["every line is parsed, and no invariant is violated", { unparsed: 1 }],
     ["every line is parsed, and no invariant is violated", { violatedInvariants: ["x"] }],
-    ["every election episode has an identified cause", { episodesWithoutCause: 1 }],
+    ["explain gives a complete diagnosis", { episodesWithoutCause: 1 }],
     ["the logs identify the variant", { inferredVariant: "etcd-3.4+prevote" }],
   ];
   for (const [text, change] of cases) {
@@ -220,7 +220,7 @@ test("rejects recovery times with the wrong distribution even if each one is pos
   assert.deepEqual(listFailedChecks(runsOf({ 8: 140, 10: 260 }), model), distributionFailure);
   assert.deepEqual(listFailedChecks(runsOf({ 11: 400 }), model), distributionFailure);
   assert.deepEqual(
-    listFailedChecks(runsOf({ 8: 7, 10: 13 }), model),
+    listFailedChecks(runsOf({ 10: 20 }), model),
     [],
     "the distribution check should be skipped with only 20 runs",
   );

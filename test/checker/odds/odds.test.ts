@@ -213,7 +213,7 @@ slowTest(
     const exact = computeOddsFor("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
     assert.match(
       scaled.approximations?.[0] ?? "",
-      /^Scaled up from an election timeout of 12 ticks: .* 2\.7 % and 3 ticks\./,
+      /^Scaled up from an election timeout of 12 ticks: .* 2\.7 % plus 3 ticks\./,
     );
     assert.deepEqual(exact.approximations, []);
     for (const name of ["meanTicks", "p99Ticks"] as const) {

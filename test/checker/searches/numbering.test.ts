@@ -39,22 +39,22 @@ function computeGaps(positions: readonly number[]): readonly number[] {
   return numbers.map((number, i) => number - (numbers[i - 1] ?? 0));
 }
 
-const far = 2 ** 20;
+const largeGap = 2 ** 20;
 
 test("adjacent indexes stay adjacent, and every larger gap gets the same fixed length", () => {
   assert.deepEqual(computeGaps([1, 2, 3]), [1, 1, 1]);
-  assert.deepEqual(computeGaps([1, 3, 4]), [1, far, 1]);
-  assert.deepEqual(computeGaps([2_602_517, 2_602_518, 2_603_551]), [1 + far, 1, far]);
-  for (const gap of [2, 3, 100, far, 2 * far])
-    assert.deepEqual(computeGaps([1, 1 + gap]), [1, far]);
+  assert.deepEqual(computeGaps([1, 3, 4]), [1, largeGap, 1]);
+  assert.deepEqual(computeGaps([2_602_517, 2_602_518, 2_603_551]), [1 + largeGap, 1, largeGap]);
+  for (const gap of [2, 3, 100, largeGap, 2 * largeGap])
+    assert.deepEqual(computeGaps([1, 1 + gap]), [1, largeGap]);
 });
 
 test("isWithinLargeGap is set if a gap is slightly shorter than largeGap, but not if it equals largeGap or is much shorter", () => {
   const isHit = (positions: readonly number[]): boolean | undefined =>
     computeTermIndexRenumbering([buildSignature(5, positions)])?.isWithinLargeGap;
-  assert.equal(isHit([1, far]), true);
-  assert.equal(isHit([1, far - 200]), true);
-  assert.equal(isHit([1, 1 + far, 2 + 2 * far]), false);
+  assert.equal(isHit([1, largeGap]), true);
+  assert.equal(isHit([1, largeGap - 200]), true);
+  assert.equal(isHit([1, 1 + largeGap, 2 + 2 * largeGap]), false);
   assert.equal(isHit([1, 400]), false);
 });
 
@@ -66,17 +66,20 @@ test("mayBeSmall is set only if exactly one gap of length largeGap has shrunk, a
       false,
       isNear,
     );
-    return [numbering?.mayBeSmall, (numbering?.indexOf(far) ?? 0) - (numbering?.indexOf(1) ?? 0)];
+    return [
+      numbering?.mayBeSmall,
+      (numbering?.indexOf(largeGap) ?? 0) - (numbering?.indexOf(1) ?? 0),
+    ];
   };
   assert.deepEqual(
-    [renumber([1, far], false), renumber([1, far], true)],
+    [renumber([1, largeGap], false), renumber([1, largeGap], true)],
     [
-      [true, far],
+      [true, largeGap],
       [true, 1],
     ],
   );
-  assert.equal(renumber([1, far - 1, far], false)[0], false);
-  assert.equal(renumber([1, far, 2 * far - 1], false)[0], false);
+  assert.equal(renumber([1, largeGap - 1, largeGap], false)[0], false);
+  assert.equal(renumber([1, largeGap, 2 * largeGap - 1], false)[0], false);
 });
 
 const createAsyncCluster = (): ClusterTransitionSystem =>

@@ -193,7 +193,7 @@ const unsupportedPatches: readonly (readonly [name: string, message: RegExp, ...
     ],
     [
       "a scaled electionTimeout",
-      /electionTimeout is 15 instead of Config\.ElectionTick/,
+      /electionTimeout is 15, but must equal Config\.ElectionTick/,
       [/electionTimeout: +c\.ElectionTick/, "$& * 3"],
     ],
     [

@@ -25,7 +25,7 @@ import type { MemberFixtureOverrides } from "../../support/builders.ts";
  * The fixed length that the canonicalizer gives to every large gap between two log indexes. The
  * true length of such a gap is discarded.
  */
-const far = 2 ** 20;
+const largeGap = 2 ** 20;
 const leader = buildLeader();
 const safety = { abstraction: "safety", symmetry: true } as const;
 const progress = { abstraction: "progress" } as const;
@@ -103,9 +103,9 @@ test("states that differ only in the numbering of terms and log indexes have the
     ],
   });
   const canonicalize = createCanonicalize();
-  assert.deepEqual(canonicalize(build(9, 40)).members, buildMembers([build(2, far + 1)]));
-  assert.equal(canonicalize(build(2, far + 1)).relabeling, null);
-  assert.equal(canonicalize(build(2, far)).relabeling?.boundHit, "largeGap");
+  assert.deepEqual(canonicalize(build(9, 40)).members, buildMembers([build(2, largeGap + 1)]));
+  assert.equal(canonicalize(build(2, largeGap + 1)).relabeling, null);
+  assert.equal(canonicalize(build(2, largeGap)).relabeling?.boundHit, "largeGap");
 });
 
 test("re-sorts an inbox after renumbering only if the network is unordered", () => {
@@ -129,9 +129,9 @@ test("rounds the minimum index of a pending read up to the next index that occur
   assert.deepEqual(relabeling!.applyShared!({ ...environment, clients: clients as never }), {
     ...environment,
     clients: {
-      committed: far + 1,
-      floors: [0, far + 1, far + 1],
-      stale: { processIndex: 1, index: 0, floor: far + 1 },
+      committed: largeGap + 1,
+      floors: [0, largeGap + 1, largeGap + 1],
+      stale: { processIndex: 1, index: 0, floor: largeGap + 1 },
     },
   });
 });
@@ -295,10 +295,14 @@ test("caches relabelings, and gives different relabelings different keys", () =>
 });
 
 test("when an index gap of unknown length shrinks by one, a safety search explores both a small and a large gap, and other searches report the largeGap bound", () => {
-  const member = { lead: 0, commit: far, log: { base: { term: 4, last: far }, runs: [] } };
+  const member = {
+    lead: 0,
+    commit: largeGap,
+    log: { base: { term: 4, last: largeGap }, runs: [] },
+  };
   const { relabeling, nodes } = createCanonicalize(safety)(member, member, member);
   assertFieldsEqual(relabeling, { boundHit: null, alternative: { boundHit: null } });
-  assert.equal(nodes[0]!.commit, far + 1);
+  assert.equal(nodes[0]!.commit, largeGap + 1);
   assert.equal(relabeling!.alternative!.apply(0, buildMember(member)).node.commit, 2);
   assertFieldsEqual(createCanonicalize({ symmetry: true })(member, member, member).relabeling, {
     boundHit: "largeGap",
@@ -308,7 +312,7 @@ test("when an index gap of unknown length shrinks by one, a safety search explor
 });
 
 test("reports the largeGap bound even when other reductions also apply", () => {
-  const last = far - 5;
+  const last = largeGap - 5;
   const short = { commit: last, log: { base: { term: 4, last }, runs: [] } };
   const long = { ...short, log: { ...short.log, runs: [{ term: 5, last: last + 1 }] } };
   const canonicalize = createCanonicalize(safety, withPreVote);

@@ -27,7 +27,7 @@ import type { MemberFixtureOverrides } from "../../support/builders.ts";
  * The fixed distance that renumbering puts between two successive indexes that were not adjacent
  * (`largeGap` in renumbering.ts).
  */
-const far = 2 ** 20;
+const largeGap = 2 ** 20;
 const serialize = (fields: Partial<TermIndexSignature>, termsMayDiverge = false) =>
   serializeTermIndexSignature(
     {
@@ -44,13 +44,13 @@ const serialize = (fields: Partial<TermIndexSignature>, termsMayDiverge = false)
   );
 const renumber = (
   fields: Partial<TermIndexSignature>,
-  { abstractsTerms = false, termsMayDiverge = false, isNear = false } = {},
+  { abstractsTerms = false, termsMayDiverge = false, isSmall = false } = {},
 ) =>
   computeTermIndexRenumbering(
     [serialize(fields, termsMayDiverge), emptyTermIndexSignature],
     abstractsTerms,
     termsMayDiverge,
-    isNear,
+    isSmall,
   )!;
 const extent = (term: number, first: number, last: number) => ({ term, first, last });
 
@@ -66,7 +66,7 @@ function readSignature(
 }
 
 test("a canonical state needs no renumbering, unless the scenario has client reads", () => {
-  assert.equal(renumber({ positions: [0, 1, 2, far + 2], commits: [0] }), null);
+  assert.equal(renumber({ positions: [0, 1, 2, largeGap + 2], commits: [0] }), null);
   assert.equal(renumber({ liveTerms: [0, 7] }, { termsMayDiverge: true }), null);
   assert.equal(renumber({ liveTerms: [1, 3] }, { termsMayDiverge: true }), null);
   assert.equal(computeTermIndexRenumbering([serialize({ liveTerms: [1, 9] }, true)]), null);
@@ -103,9 +103,12 @@ test("abstracts gaps of three or more terms if terms may diverge", () => {
     { liveTerms: [5, 7, 11], extents: [extent(2, 1, 1), extent(10, 2, 2)] },
     { termsMayDiverge: true },
   );
-  assert.deepEqual([5, 7, 10, 11].map(numbering.termOf), [2, 4, far + 4, far + 5]);
+  assert.deepEqual([5, 7, 10, 11].map(numbering.termOf), [2, 4, largeGap + 4, largeGap + 5]);
   assert.equal(numbering.isWithinLargeGap, false);
-  assert.equal(renumber({ liveTerms: [1, far] }, { termsMayDiverge: true }).isWithinLargeGap, true);
+  assert.equal(
+    renumber({ liveTerms: [1, largeGap] }, { termsMayDiverge: true }).isWithinLargeGap,
+    true,
+  );
 });
 
 test("keeps adjacent indexes adjacent and abstracts longer gaps", () => {
@@ -114,9 +117,9 @@ test("keeps adjacent indexes adjacent and abstracts longer gaps", () => {
     0,
     1,
     2,
-    far + 2,
-    far + 3,
-    2 * far + 3,
+    largeGap + 2,
+    largeGap + 3,
+    2 * largeGap + 3,
   ]);
   assert.deepEqual([3, 4, 6].map(numbering.ceilingOf), [4, 4, 10].map(numbering.indexOf));
   assert.throws(() => numbering.indexOf(3), /index 3/);
@@ -131,34 +134,39 @@ test("keeps the boundary between two runs of entries only if their terms stay di
       { index: 7, before: 3, after: 5 },
     ],
   });
-  assert.deepEqual([7, 8].map(numbering.indexOf), [far + 1, far + 2]);
+  assert.deepEqual([7, 8].map(numbering.indexOf), [largeGap + 1, largeGap + 2]);
 });
 
 test("sets isWithinLargeGap if an index falls just inside an abstracted gap", () => {
-  assertFieldsEqual(renumber({ positions: [far] }), { isWithinLargeGap: true, mayBeSmall: true });
-  for (const positions of [[far - 1], [far - 1023], [far, 2 * far - 1]])
+  assertFieldsEqual(renumber({ positions: [largeGap] }), {
+    isWithinLargeGap: true,
+    mayBeSmall: true,
+  });
+  for (const positions of [[largeGap - 1], [largeGap - 1023], [largeGap, 2 * largeGap - 1]])
     assertFieldsEqual(renumber({ positions }), { isWithinLargeGap: true, mayBeSmall: false });
-  for (const positions of [[far + 2], [far - 1024]])
+  for (const positions of [[largeGap + 2], [largeGap - 1024]])
     assertFieldsEqual(renumber({ positions }), { isWithinLargeGap: false, mayBeSmall: false });
-  assert.equal(renumber({ positions: [far] }, { termsMayDiverge: true }).mayBeSmall, false);
+  assert.equal(renumber({ positions: [largeGap] }, { termsMayDiverge: true }).mayBeSmall, false);
   assert.equal(
-    computeTermIndexRenumbering([serialize({ positions: [far] })])!.indexOf(far),
-    far + 1,
+    computeTermIndexRenumbering([serialize({ positions: [largeGap] })])!.indexOf(largeGap),
+    largeGap + 1,
   );
   assert.deepEqual(
-    [far, far + 5].map(renumber({ positions: [far, far + 5] }, { isNear: true }).indexOf),
-    [2, far + 2],
+    [largeGap, largeGap + 5].map(
+      renumber({ positions: [largeGap, largeGap + 5] }, { isSmall: true }).indexOf,
+    ),
+    [2, largeGap + 2],
   );
 });
 
 test("discards commit indexes unless an append starts below one of them", () => {
   assert.equal(renumber({ commits: [0, 4], appends: [4] }).commitOf(4), 0);
-  assert.equal(renumber({ positions: [4] }).commitOf(4), far + 1);
+  assert.equal(renumber({ positions: [4] }).commitOf(4), largeGap + 1);
   const numbering = computeTermIndexRenumbering([
     serialize({ commits: [0, 4], appends: [9] }),
     serialize({ appends: [3, 8] }),
   ])!;
-  assert.deepEqual([4, 5].map(numbering.commitOf), [far + 1, far + 2]);
+  assert.deepEqual([4, 5].map(numbering.commitOf), [largeGap + 1, largeGap + 2]);
 });
 
 test("different renumberings have different keys", () => {

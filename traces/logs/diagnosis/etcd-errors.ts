@@ -32,7 +32,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: `etcd on ${who} exited; k3s did not log the reason.`,
       advice: [
         "seeOtherLogs",
-        `Check on another server whether ${who} is still a member, and read the lines before this one.`,
+        `Check on another server whether ${who} is still a member, and read the log lines that precede the exit.`,
       ],
     }),
   ],
@@ -93,7 +93,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: "This is a proxy, and it cannot reach any member.",
       advice: [
         "startPeers",
-        "Start the members, and check that the client URLs they advertise can be reached from here.",
+        "Start the members, and check that the client URLs they advertise can be reached from the proxy.",
       ],
     }),
   ],
@@ -172,7 +172,10 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
     /out of memory/,
     (who) => ({
       message: `etcd on ${who} exited because it ran out of memory.`,
-      advice: ["lessLoad", `Give etcd on ${who} more memory, or fewer and smaller requests.`],
+      advice: [
+        "lessLoad",
+        `Give etcd on ${who} more memory, or send it fewer and smaller requests.`,
+      ],
     }),
   ],
   [

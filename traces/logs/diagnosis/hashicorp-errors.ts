@@ -183,7 +183,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: `${who} is not a voter in its own configuration: it was removed, is new, or its address has changed.`,
       advice: [
         "seeOtherLogs",
-        "If the others have a leader, let it join them (retry_join). If not, run quorate explain on the logs of all servers.",
+        "If the other servers have a leader, join this server to them (retry_join). If not, run quorate explain on the logs of all servers.",
       ],
     }),
   ],

@@ -1,7 +1,7 @@
 /** Reads logs from local files, directory trees, archives and standard input. */
 
 import { createReadStream, readdirSync, realpathSync, statSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
@@ -64,7 +64,7 @@ export function listFilesRecursively(path: string): readonly string[] {
     if (!entry.isFile() && !entry.isSymbolicLink()) continue;
     // Fall back to `entry.path`, because `parentPath` was only added in Node 20.12.
     const file = join(entry.parentPath ?? entry.path, entry.name);
-    const real = entry.isFile() ? resolve(file) : resolveFileLink(file);
+    const real = entry.isFile() ? realpathSync(file) : resolveFileLink(file);
     if (real !== null && !filesByRealPath.has(real)) filesByRealPath.set(real, file);
   }
   return [...filesByRealPath.values()].toSorted();

@@ -32,7 +32,7 @@ function adviseRejoin(_: CauseDetection, { who, profile }: CauseTextContext): Op
   return [
     {
       kind: "removeAndAddMember",
-      message: `Copy the data directory of ${who} before you restore it; if the removal was intended, leave it stopped. If the others have a leader and all your data (etcdctl endpoint status --cluster), add it again (etcdctl member add) with an empty directory.`,
+      message: `Copy the data directory of ${who} before you restore the member. If the removal was intended, leave the member stopped. Otherwise, if the others have a leader and all your data (etcdctl endpoint status --cluster), add the member again (etcdctl member add) with an empty directory.`,
     },
   ];
 }
@@ -184,7 +184,7 @@ const clusterIdMismatch = defineCauseDetector({
   advise: () => [
     createSafeAdvice(
       "fixInitialCluster",
-      "Copy each data directory first. Compare both sides (etcdctl endpoint status: index, size). Keep the side with your data, and let the others join it with an empty directory and --initial-cluster-state existing.",
+      "Copy each data directory first. Compare the Raft index and database size of the two clusters (etcdctl endpoint status). Keep the cluster that has your data, and let the other members join it with an empty directory and --initial-cluster-state existing.",
     ),
   ],
 });
@@ -272,7 +272,7 @@ const neverBootstrapped = defineCauseDetector({
     ),
     createSafeAdvice(
       "fixInitialCluster",
-      "If all are running, check retry_join, and that all have the same bootstrap_expect.",
+      "If all servers are running, check retry_join, and check that every server has the same bootstrap_expect.",
     ),
   ],
 });

@@ -49,7 +49,7 @@ const processPaused = defineCauseDetector({
   describe({ members, periods: [first] }, { who }) {
     const duration =
       first?.durationMs == null ? "" : ` for about ${formatDuration(first.durationMs)}`;
-    return `${who} ${chooseSingularOrPlural(members, "was", "were")} paused${duration}: unresponsive and, unlike a partitioned member, not logging election timeouts.`;
+    return `${who} ${chooseSingularOrPlural(members, "was", "were")} paused${duration}: ${chooseSingularOrPlural(members, "it", "they")} did not respond and, unlike a partitioned member, logged no election timeouts.`;
   },
   advise: (_, { who }) => [
     createSafeAdvice(

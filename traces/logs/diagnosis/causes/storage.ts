@@ -109,7 +109,7 @@ const quotaExceeded = defineCauseDetector({
   advise: () => [
     createSafeAdvice(
       "compactAndDefragment",
-      "Compact, defragment one member at a time, and run etcdctl alarm disarm; or raise --quota-backend-bytes.",
+      "Compact the keyspace and defragment one member at a time, or raise --quota-backend-bytes. Then run etcdctl alarm disarm.",
     ),
   ],
 });

@@ -196,8 +196,8 @@ func ProbeSave(rn *RawNode) (ProbeState, error) {
 		Log:                       []ProbeEntry{},
 	}
 	if r.electionTimeout != currentDraws.ElectionTick {
-		return saved, fmt.Errorf("electionTimeout is %d instead of Config.ElectionTick, which is the only range "+
-			"of draws that a search explores; for other distributions, write a variant module", r.electionTimeout)
+		return saved, fmt.Errorf("electionTimeout is %d, but must equal Config.ElectionTick, because a search explores only "+
+			"timeouts in [ElectionTick, 2*ElectionTick); for other distributions, write a variant module", r.electionTimeout)
 	}
 	saved.Own = map[string]json.RawMessage{}
 	for _, field := range addedFields {
