@@ -13,7 +13,7 @@ export function addIncidentCaseStudyCommand(
   { out, setExitCode }: CommandContext,
 ): void {
   addQuietOption(program.command("incident"))
-    .description("reproduce the etcd 3.1.4 incident (etcd#9464) and verify the fix")
+    .description("reproduce incident etcd#9464 and verify the fix")
     .option("--out <dir>", "directory for traces and HTML reports", join("traces-out", "incident"))
     .action(async (options: IncidentCaseStudyCommandOptions) => {
       const { runIncidentCaseStudyCommand } = await import("./incident.ts");

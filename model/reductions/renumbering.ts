@@ -248,8 +248,7 @@ const indexNumbers = (positions: readonly number[], isSmall: boolean): Compresse
 /**
  * Renumbers the values above `first`. A gap shorter than `minLargeGap` keeps its length, and any
  * other gap gets the length `largeGap`. If `isSmall` is true, a large gap that has shrunk gets the
- * length `minLargeGap
- * - 1` instead.
+ * length `minLargeGap - 1` instead.
  */
 function compressGaps(
   first: number,

@@ -65,7 +65,7 @@ test("every property in the catalog has a description and can be looked up by na
     assert.ok((invariant === null) !== (progress === null), name);
     assertFieldsEqual(invariant ?? progress, {
       name,
-      description: listed.description.replace(" k.", " 12."),
+      description: listed.description.replace(/ [kt]\b/, " 12"),
     });
     assert.notEqual(invariant?.source, "");
   }
