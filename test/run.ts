@@ -2,7 +2,8 @@
  * Runs a test suite: `run.ts fast|slow|integration [--verbose] [PATH_SUBSTRING…]`.
  *
  * Loading the sources takes longer than running most test files, so the fast suite starts one
- * process per core and runs several files in each. The other suites use one process per file.
+ * process per core (at most 8) and runs several files in each. The other suites use one process per
+ * file.
  */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -255,8 +255,8 @@ export function findAssumptionBrokenByNode(
 }
 
 /**
- * Lists append, heartbeat, vote and pre-vote requests and responses. Their contents would change
- * the node if it accepted them.
+ * Lists append, heartbeat, vote and pre-vote requests and responses. Each message is built so that
+ * accepting it would change the node's state.
  */
 function listProbes(node: NodeState, from: NodeId, term: Term): Message[] {
   const last = lastIndex(node.log);

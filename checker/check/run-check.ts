@@ -1,9 +1,8 @@
 /**
- * Plans and runs a check. Where they apply, two searches that over-approximate the protocol run
- * first: the term-by-term search for safety on any network (evaluate-async-safety.ts) and the proof
- * that an absent member cannot disrupt the leader (evaluate-absent-member.ts). The remaining
- * properties are checked by the exact search, an explicit-state search of the scenario
- * (evaluate.ts).
+ * Plans and runs a check. Two over-approximating searches run first, if they apply: the
+ * term-by-term search for safety on any network (evaluate-async-safety.ts) and the proof that an
+ * absent member cannot disrupt the leader (evaluate-absent-member.ts). The remaining properties are
+ * checked by the exact search, an explicit-state search of the scenario (evaluate.ts).
  */
 
 import type { Trace } from "../../traces/schema/documents.ts";

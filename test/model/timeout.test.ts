@@ -113,7 +113,7 @@ test("a lazily drawn timeout produces the same steps as an eagerly drawn one", (
   fc.assert(property, createSeededFastCheckOptions(context, 2000));
 });
 
-test("a lazily drawn timeout becomes fixed when the longest timeout is the only one still possible", () => {
+test("a lazily drawn timeout is fixed once only the maximum value remains", () => {
   const rules: RaftRules = { ...etcd314Rules, ...settings };
   const tick = (node: NodeState): NodeState =>
     stepNode(node, { kind: "tick", fires: false, draws: "open" }, rules).node;

@@ -119,7 +119,7 @@ test("parseLogs returns the same history from a file and from a string", async (
   }
 });
 
-test("validate accepts an excerpt of the log of the etcd 3.1.4 incident and infers its variant", async () => {
+test("validate accepts an etcd 3.1.4 log excerpt and infers the variant", async () => {
   const text = readFileSync(incident, "utf8").split("\n").slice(0, 60).join("\n");
   const history = await quorate.parseLogs([{ name: "excerpt.txt", text }]);
   const { validation } = quorate.validate(history);

@@ -513,7 +513,7 @@ test("closes only the connections of a broken link", async (context) => {
   assert.deepEqual([await cut("1"), await other("3")], [null, "two"]);
 });
 
-test("closes a connection from an unidentified caller once a request shows that it belongs to a broken link", async (context) => {
+test("closes an open connection when a request identifies its sender as partitioned", async (context) => {
   const { proxies, ports } = await startFakeMembers(context, ["two"]);
   proxies.breakLinks((from) => from === "1");
   const send = openConnection(ports["two"]);

@@ -14,7 +14,10 @@ import type {
 } from "./recording.ts";
 import type { ScheduledFault } from "./schedule.ts";
 
-/** The grade of one part of a diagnosis. `unknown` means that the part is true but incomplete. */
+/**
+ * The grade of one part of a diagnosis. `unknown` means that the part is incomplete or
+ * inconclusive, but not wrong.
+ */
 export type DiagnosisGrade = "right" | "unknown" | "false";
 
 /**

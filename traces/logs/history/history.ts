@@ -175,7 +175,7 @@ export type ServerLogEvent =
   | { readonly kind: "applySlow"; readonly durationMs: number | null; readonly isOwn: boolean }
   | { readonly kind: "heartbeatLate"; readonly lateMs: number | null; readonly to: string | null }
   | { readonly kind: "overloaded" }
-  /** The member did something that only a leader does. */
+  /** The line implies that the member was the leader. */
   | { readonly kind: "leading" }
   /** The line shows only that the member was running. */
   | { readonly kind: "running" }

@@ -268,8 +268,8 @@ function beginsTenure(
     )
   )
     return leader !== current.leader || current.first.member.id === leader;
-  // A claim that ends a member's campaign begins a new tenure if the named leader's own log ends
-  // before that campaign, because that log cannot show the election.
+  // The member campaigned and then followed a leader. If that leader's log stops before the
+  // campaign, it cannot show the election, so start a new tenure here.
   const campaign = observations.leaderless.find(({ next }) => next?.event === event);
   if (
     campaign?.isStart === false &&
@@ -327,7 +327,7 @@ function findTenureEnd(
   const timeout = losses.find((loss) => {
     if (loss.member === leader || loss.isStart || loss.startMs < lastSignMs - 2 * electionMs)
       return false;
-    // With slightly different clocks, the end of the previous term may appear to follow the
+    // Because of clock skew, the loss of the previous leader may be timestamped after this
     // election.
     if (loss.startMs < tenure.startMs + electionMs / 2 && loss.lostLeader !== leader) return false;
     if (loss.endMs === loss.startMs && loss.next !== null) return false;
@@ -391,7 +391,10 @@ export function findLeaderOutages(
   return outages;
 }
 
-/** Healthy members elect a leader within this many election timeouts, even after a split vote. */
+/**
+ * Healthy members are assumed to elect a leader within this many election timeouts, even after a
+ * split vote.
+ */
 const maxElectionTimeouts = 5;
 
 function describeOutage(
@@ -639,7 +642,8 @@ export function findFinalLeader(
   }
   const unnamed = { member: null, term: null };
   if (last !== undefined && isIntervalOngoing(last) && !hasJustLostQuorum) {
-    // A leader that was unreachable or stalled when the logs end may have been replaced unnoticed.
+    // If the leader is unreachable or stalled at the end of the logs, it may already have been
+    // replaced.
     const isInDoubt = faults.some(
       (fault) =>
         fault.member === last.leader &&
