@@ -90,7 +90,7 @@ const formatArgument = (argument: Argument): string => {
 const examples = `
 Examples:
   quorate check etcd-3.1.4            find the election livelock
-  quorate check etcd-3.1.4+prevote    verify that PreVote removes it
+  quorate check etcd-3.1.4+prevote    verify that PreVote prevents the livelock
   quorate validate mn-0.log mn-1.log sn-2.log
 
 Exit codes: 0 success; 1 a property is violated; 2 invalid usage or input;
@@ -132,7 +132,7 @@ export async function runCli(
         .helpGroup("Utilities:"),
     )
     .addHelpText("after", examples)
-    .showHelpAfterError("(see: quorate --help)");
+    .showHelpAfterError('Run "quorate --help" for usage.');
   let exitCode = 0;
   const context = { out, setExitCode: (code: number) => void (exitCode = code) };
   for (const [heading, commands] of Object.entries(commandGroups)) {
@@ -141,7 +141,7 @@ export async function runCli(
   }
   quorate.commands.forEach(addJsonAlias);
   for (const command of quorate.commands)
-    command.showHelpAfterError(`(see: quorate ${command.name()} --help)`);
+    command.showHelpAfterError(`Run "quorate ${command.name()} --help" for usage.`);
   try {
     const renamed = describeRenamedArgument(args);
     if (renamed !== null) throw new UsageError(renamed);
@@ -164,7 +164,7 @@ const internalErrorExitCode = 70;
 function exitWithInternalError(error: unknown): void {
   const details = error instanceof Error ? (error.stack ?? error.message) : String(error);
   process.stderr.write(
-    `quorate: internal error; please report it, with the command and its input:\n${escapeControlCharacters(details)}\n`,
+    `quorate: internal error. Please report this error, and include the command and its input.\n${escapeControlCharacters(details)}\n`,
   );
   process.exit(internalErrorExitCode);
 }
@@ -180,7 +180,7 @@ function guardOutput(): void {
     if (error.code === "EPIPE" || isReported) return;
     isReported = true;
     process.stderr.write(
-      `quorate: standard output: cannot be written (${describeSystemError(error)}). Check the free disk space.\n`,
+      `quorate: cannot write to standard output (${describeSystemError(error)}). Check the free disk space.\n`,
     );
     process.on("exit", () => (process.exitCode = 2));
   });

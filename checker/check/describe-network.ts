@@ -22,9 +22,9 @@ export function describeNetworkModel({
   network: { delay, order, loss, dup, skew },
 }: SearchConfig): string {
   const parts = [typeof delay === "number" ? `bounded delay ${delay}` : networkNames[delay]];
-  if (order === "any") parts.push("any order");
-  if (loss > 0) parts.push(`up to ${loss} lost`);
-  if (dup > 0) parts.push(`up to ${dup} duplicated`);
+  if (order === "any") parts.push("delivery in any order");
+  if (loss > 0) parts.push(`up to ${loss} lost message${loss === 1 ? "" : "s"}`);
+  if (dup > 0) parts.push(`up to ${dup} duplicated message${dup === 1 ? "" : "s"}`);
   if (skew !== 1)
     parts.push(skew === "async" ? "unbounded clock skew" : `clock skew up to ${skew} ticks`);
   return parts.join(", ");

@@ -99,7 +99,7 @@ export async function evaluateAsyncSafety(
         obstacle === null
           ? []
           : [
-              `Not verified: safety of ${subject.variant} on any network. ${obstacle} To check a scenario only, add --scenario.`,
+              `Not verified: safety of ${subject.variant} on any network. ${obstacle} To skip this check and check only a scenario, add --scenario.`,
             ],
     },
     results,

@@ -217,7 +217,7 @@ const createClusterForProperties = (
     : createTransitionSystemForSetup(setup);
 
 const notShortestNote =
-  "the counterexample may not be the shortest; --no-por finds the shortest, but takes longer";
+  "a shorter counterexample may exist. Use --no-por to find the shortest one, at the cost of a longer search.";
 
 /** A violation, and the search that found it. */
 interface Counterexample extends FinishedSearch {
@@ -354,18 +354,18 @@ function describeLimitingBound(
   switch (bound) {
     case "campaigns":
       return (
-        `no violation within ${campaigns} campaign${campaigns === 1 ? "" : "s"}; the limit was ` +
-        `reached ${times}: raise --max-campaigns to search further`
+        `no violation was found within ${campaigns} campaign${campaigns === 1 ? "" : "s"}. This limit was ` +
+        `reached ${times}. Increase --max-campaigns to search further.`
       );
     case "capacity":
       return (
-        `the channel capacity of ${capacity} messages was reached ${times}: ` +
-        "raise --capacity to search further"
+        `the channel capacity of ${capacity} messages was reached ${times}. ` +
+        "Increase --capacity to search further."
       );
     case "largeGap":
       return (
-        `term normalization may have merged distinct states with widely diverging logs (${times}): ` +
-        "use --no-term-normalization with --max-campaigns to distinguish them"
+        `term normalization may have merged distinct states with widely diverging logs (${times}). ` +
+        "Use --no-term-normalization with --max-campaigns to keep these states separate."
       );
   }
 }

@@ -127,7 +127,10 @@ export function findUnusableBudgets({
   }
   if (!canAnyMemberKnowLeader({ variant, scenario, searchConfig }, members, mayStart)) {
     for (const name of ["proposals", "transfers", "reads"] as const)
-      unusable.set(name, "no member knows a leader, and none can reach a quorum to become one");
+      unusable.set(
+        name,
+        "no member knows who the leader is, and no member can reach a quorum to be elected",
+      );
   }
   if ((budgets.reads ?? 0) === 0)
     unusable.set("readRetries", "the scenario has no client reads; add --reads");

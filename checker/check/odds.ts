@@ -96,7 +96,7 @@ export function resolveOddsModel(
   )) {
     if (count !== 0) {
       throw new UsageError(
-        `--${toFlagName(name)} has no effect: odds models only random timeouts, not faults or client requests; expected 0.`,
+        `--${toFlagName(name)} has no effect: quorate odds models only random timeouts, not faults or client requests. Remove the option or set it to 0.`,
       );
     }
   }
@@ -108,9 +108,9 @@ function assertOddsApply({ scenario }: ModelSetup): void {
   const faults = listFaultsWithoutProbability(scenario);
   if (faults.length === 0) return;
   throw new UsageError(
-    `odds: scenario ${scenario.name} allows ${faults.join(", ")} at arbitrary times, but odds has no probability model for faults. ` +
-      'Use a scenario without fault budgets that starts after the fault, such as rejoin or a file with "condition": "down"; ' +
-      "or get the worst case with check --property TimeToStableLeader.",
+    `scenario ${scenario.name} allows ${faults.join(", ")} at arbitrary times, but quorate odds does not have a probability model for faults. ` +
+      'Use a scenario that starts after the fault and has no fault budgets, such as rejoin or a scenario file with "condition": "down". ' +
+      'To compute the worst case instead, run "quorate check --property TimeToStableLeader".',
   );
 }
 
@@ -185,7 +185,7 @@ function listSimplifications(setup: ModelSetup): string[] {
   }
   if (omitsRealExecutions(setup)) {
     simplifications.push(
-      "hashicorp/raft has no ticks, and its recovery depends on which response arrives first. With a slow member, recovery can take much longer.",
+      "hashicorp/raft does not use ticks, and its recovery time depends on which response arrives first. With a slow member, recovery can take much longer.",
     );
   }
   return simplifications;
@@ -255,9 +255,9 @@ function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
     base.found,
   );
   const approximation =
-    `Scaled up from an election timeout of ${scalingBaseTicks} ticks: times may be off by about ` +
+    `The results were extrapolated from an election timeout of ${scalingBaseTicks} ticks, so times may be off by about ` +
     `${(100 * error).toFixed(1)} % plus ${Math.ceil(electionTick / scalingBaseTicks)} ticks. ` +
-    "Small probabilities are unreliable. --max-states 1000000 disables the scaling.";
+    "Small probabilities are unreliable. Use --max-states 1000000 to disable the extrapolation.";
   return {
     ...base,
     found: extrapolateToElectionTimeout(base.found, scalingBaseTicks, electionTick),
@@ -276,7 +276,7 @@ function solveAllOrders(
     panic === null
       ? []
       : [
-          `A member can panic (${JSON.stringify(panic)}) and then stays down; run check --property NoPanic for a counterexample.`,
+          `A member can panic (${JSON.stringify(panic)}) and then stays down. Run "quorate check --property NoPanic" to get a counterexample.`,
         ];
   return {
     found: mixDistributions(chains.map(computeLastElectionDistribution)),
@@ -303,9 +303,9 @@ export function listPermutations(items: readonly number[]): readonly (readonly n
 }
 
 const listOddsAssumptions = (orders: number): readonly string[] => [
-  "Every reset draws a timeout uniformly from electionTick to 2 x electionTick - 1 ticks.",
+  "Each timer reset draws a timeout uniformly between electionTick and 2 x electionTick - 1 ticks.",
   `The members tick in a fixed order, which is chosen uniformly from ${orders} orders.`,
-  "All messages arrive in FIFO order before the next member ticks; no further faults occur.",
+  "All messages arrive in FIFO order before the next member ticks. No further faults occur.",
   "The peers of a member that has just restarted connect immediately.",
 ];
 

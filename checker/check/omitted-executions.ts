@@ -10,7 +10,10 @@ import type { ModelSetup } from "./setup.ts";
 export const modelOmitsExecutionsMessage =
   "the model omits some executions of hashicorp/raft, so it cannot verify properties or upper bounds for that library";
 
-const withheldVerdict = { verdict: "unknown", reason: "no violation in the model" } as const;
+const withheldVerdict = {
+  verdict: "unknown",
+  reason: "no violation was found in the model",
+} as const;
 
 /**
  * Tests whether any member uses hashicorp/raft's timers. They run in continuous time, which the

@@ -55,7 +55,9 @@ export function evaluateProgressProperty(
   const limitingBounds = Object.keys(progress.limitingBounds);
   const notes = [
     ...(verdict === "unknown" && limitingBounds.length > 0
-      ? [`not verified, because these bounds excluded some steps: ${limitingBounds.join(", ")}`]
+      ? [
+          `the property was not verified, because these bounds excluded some steps: ${limitingBounds.join(", ")}`,
+        ]
       : []),
   ];
   if (verdict !== "violated" && omitsRealExecutions(search.setup))

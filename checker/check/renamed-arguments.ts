@@ -36,12 +36,12 @@ export function upgradeLegacyPropertyName(name: string): string {
 
 /** Describes the first renamed command or flag in `args`, or returns null if there is none. */
 export function describeRenamedArgument(args: readonly string[]): string | null {
-  if (args[0] === "museum") return 'the command "museum" was renamed: use "bugs"';
+  if (args[0] === "museum") return 'the command "museum" was renamed. Use "quorate bugs" instead.';
   for (const arg of args) {
     if (arg === "--") break;
     const flag = arg.replace(/=.*/s, "");
     const replacement = renamedFlags.get(flag);
-    if (replacement !== undefined) return `${flag} was renamed: use ${replacement}`;
+    if (replacement !== undefined) return `${flag} was renamed. Use ${replacement} instead.`;
   }
   return null;
 }

@@ -80,7 +80,7 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
     return {
       ok: false,
       step: -1,
-      error: `unknown property "${name}". See: quorate list properties`,
+      error: `unknown property "${name}". Run "quorate list properties" to see the built-in properties.`,
     };
   }
   const { states } = replayed;
@@ -103,7 +103,7 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
   const reason = substituteMemberNames(reasons[first] ?? "", trace.members);
   return reason === trace.reason
     ? replayed
-    : reject(`the recorded reason differs from the model's: ${reason}.`);
+    : reject(`the recorded reason differs from the reason that the model reports: ${reason}.`);
 }
 
 /* Verification of lassos and worst-case witnesses. */
@@ -121,7 +121,8 @@ function findResultMismatch(
   const property = findProgressProperty(name);
   if (property === null) return `"${name}" is not a known progress property`;
   const stepLabels = computeEdgeLabels(trace, cluster, states);
-  if (trace.violatedAt !== undefined) return `a ${kind} has no single violating step (violatedAt)`;
+  if (trace.violatedAt !== undefined)
+    return `a ${kind} must not have a "violatedAt" field, because it does not have a single violating step`;
   const { analysis } = property;
   const violationText = isLiveness(analysis)
     ? livenessViolationTexts[analysis]
@@ -357,11 +358,13 @@ function findCountMismatch(
 export function assertTraceUsesVariantModule(trace: Trace, { name, rules }: RaftVariant): void {
   const expected = trace.rules.module;
   if (expected === undefined) {
-    throw new UsageError(`--variant ${name}: the trace contains its rules and needs no module.`);
+    throw new UsageError(
+      `--variant ${name}: the trace contains its rules and does not need a module. Remove --variant.`,
+    );
   }
   if (rules.module === expected) return;
   const actual = rules.module === undefined ? "is not a module" : `has hash ${rules.module}`;
   throw new UsageError(
-    `--variant: ${name} ${actual}; expected the module that recorded the trace, ${trace.variant} with hash ${expected}.`,
+    `--variant: ${name} ${actual}. Specify the module that recorded the trace (${trace.variant}, hash ${expected}).`,
   );
 }

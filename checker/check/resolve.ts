@@ -59,7 +59,7 @@ export function resolveModelOptions(
   const given = validateModelOptions(options);
   if (given.network !== undefined && given.delay !== undefined && given.network !== given.delay) {
     throw new UsageError(
-      `--network ${given.network} conflicts with --delay ${given.delay}: expected one of the two`,
+      `--network ${given.network} conflicts with --delay ${given.delay}. Specify only one of them.`,
     );
   }
   const merged = { ...defaults, ...given };

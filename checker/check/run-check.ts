@@ -134,7 +134,7 @@ export async function runCheck(
       const { name } = setup.scenario;
       const subject = asyncSafety.stopsOnViolation ? "scenario" : "the safety checks of scenario";
       const notes = [
-        `Skipped ${subject} ${name} because a violation was found. To run it, add --scenario ${name}.`,
+        `Skipped ${subject} ${name} because a violation was found. To check that scenario, add --scenario ${name}.`,
       ];
       sections.push({ ...section, summary: { ...section.summary, notes } });
     } else {

@@ -196,8 +196,8 @@ export function formatSearchProgress({
 }: SearchProgress): string {
   const formatRounded = (value: number): string => Math.round(value).toLocaleString("en");
   return (
-    `${formatRounded(states)} states, ${formatRounded(statesPerSecond)}/s, depth ${depth}, ` +
-    `queue ${formatRounded(frontier)}, ${Math.round(bytes / 2 ** 20)} MiB`
+    `${formatRounded(states)} states, ${formatRounded(statesPerSecond)} states/s, depth ${depth}, ` +
+    `${formatRounded(frontier)} queued, ${Math.round(bytes / 2 ** 20)} MiB`
   );
 }
 

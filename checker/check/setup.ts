@@ -112,7 +112,7 @@ export function buildModelSetup(
   if (electionTimeout !== undefined && electionTick !== ticks) {
     throw new UsageError(
       `--election-tick ${electionTick} conflicts with --election-timeout ${electionTimeout}ms ` +
-        `(${ticks} ticks of ${tickMs} ms): specify only one of them`,
+        `(${ticks} ticks of ${tickMs} ms). Specify only one of them.`,
     );
   }
   const budgets = { ...scenario.budgets, ...options.budgets };
@@ -124,7 +124,7 @@ export function buildModelSetup(
     scenario.targets;
   if (variant.rules.module !== undefined && searchConfig.network.timers === "free") {
     throw new UsageError(
-      `${variant.name}: reads on the async network use a timer abstraction that is not verified for variant modules; use --network sync or --delay N.`,
+      `${variant.name}: reads on the asynchronous network use a timer abstraction that is not verified for variant modules. Use --network sync or --delay N.`,
     );
   }
   // Reject client reads for hashicorp/raft, because they are not modeled. The library is identified
@@ -134,13 +134,15 @@ export function buildModelSetup(
     allRules.some(({ followerTimer }) => followerTimer === "freeRunning") &&
     (budgets.reads ?? 0) > 0
   )
-    throw new UsageError(`${variant.name}: client reads are modeled only for etcd.`);
+    throw new UsageError(
+      `${variant.name}: client reads are modeled only for etcd. Use an etcd variant or a scenario without client reads.`,
+    );
   if (
     variant.rules.module !== undefined &&
     allRules.some(({ followerTimer }) => followerTimer === "freeRunning")
   )
     throw new UsageError(
-      `${scenario.name}: memberOverrides: a variant module cannot use followerTimer "freeRunning", which draws no concrete timeouts.`,
+      `${scenario.name}: memberOverrides: a variant module cannot use followerTimer "freeRunning", because that timer does not draw concrete timeouts. Remove this override.`,
     );
   return {
     variant,
@@ -210,12 +212,12 @@ export function resolveVariant(name: string): RaftVariant {
   if (isJsonFile(name)) return readVariantFile(name);
   if (isModuleOrLibraryVariantName(name.replace(/\+[\w-]+$/, "")))
     throw new UsageError(
-      `${name}: unknown suffix for a module; use --pre-vote, --no-pre-vote or variant.extends.`,
+      `${name}: unknown suffix for a variant module. Use --pre-vote or --no-pre-vote, or set variant.extends in the module.`,
     );
   const current = upgradeLegacyVariantName(name);
   if (current !== name) {
     throw new UsageError(
-      `variant "${name}" was renamed: use "${current}" (both names mean that the feature is disabled)`,
+      `variant "${name}" was renamed. Use "${current}" instead. Both names mean that the feature is disabled.`,
     );
   }
   const unknown = formatUnknownNameError(
@@ -224,7 +226,7 @@ export function resolveVariant(name: string): RaftVariant {
     variantsAndMutants.map((variant) => variant.name),
   );
   throw new UsageError(
-    `${unknown} See: quorate list variants. A custom variant is a .json file or a .ts or .mjs module.`,
+    `${unknown} Run "quorate list variants" to see the built-in variants. To use a custom variant, specify a .json file or a .ts or .mjs module.`,
   );
 }
 
@@ -234,7 +236,7 @@ function findScenario(name: string): Scenario {
   if (isJsonFile(name)) return readScenarioFile(name);
   const unknown = formatUnknownNameError("scenario", name, scenarioNames);
   throw new UsageError(
-    `${unknown} See: quorate list scenarios. A custom scenario is a .json file.`,
+    `${unknown} Run "quorate list scenarios" to see the built-in scenarios. To use a custom scenario, specify a .json file.`,
   );
 }
 
@@ -269,11 +271,11 @@ function validateScenarioOptions(
     }
   } else if (!sizes.includes(members)) {
     reject(
-      `--members ${members}: ${scenario.name} has ${sizes.slice(0, -1).join(", ")} or ${sizes.at(-1)} members.`,
+      `--members ${members}: scenario ${scenario.name} requires ${sizes.slice(0, -1).join(", ")} or ${sizes.at(-1)} members.`,
     );
   } else if (minTerm === null ? term !== scenario.term : term < minTerm) {
     reject(
-      `--term ${term}: the initial term of ${scenario.name} is ${minTerm === null ? "fixed" : `${minTerm} or more`}.`,
+      `--term ${term}: the initial term of scenario ${scenario.name} ${minTerm === null ? "cannot be changed" : `must be at least ${minTerm}`}.`,
     );
   }
   const { broken = [], flappingLinks = [], memberOverrides = {} } = scenario;
@@ -282,10 +284,14 @@ function validateScenarioOptions(
     (id) => id > members,
   );
   if (missing !== undefined)
-    reject(`--members ${members}: ${scenario.name} refers to member ${missing}.`);
+    reject(
+      `--members ${members}: scenario ${scenario.name} refers to member ${missing}, so it requires at least ${missing} members.`,
+    );
   const replacesMember = scenario.steps !== undefined;
   if (given.changes !== undefined && !replacesMember) {
-    reject(`--changes: ${scenario.name} has no membership changes. Add --scenario replace-member.`);
+    reject(
+      `--changes: scenario ${scenario.name} has no membership changes. Add --scenario replace-member.`,
+    );
   }
   if (electionTick < 2) {
     const { electionTimeout, tickMs = scenario.tickMs } = given;

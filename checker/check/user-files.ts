@@ -100,7 +100,7 @@ export function findBuiltInVariant(name: string): RaftVariant | null {
   if (latest === undefined) return null;
   if (Number(patch) > latest) {
     throw new UsageError(
-      `${name}: the latest known release of etcd ${minor} is ${minor}.${latest}; use etcd-${minor} for its rules.`,
+      `${name}: the latest known release of etcd ${minor} is ${minor}.${latest}. Specify etcd-${minor} to use the rules of that release.`,
     );
   }
   return findReleaseVariant(
@@ -136,7 +136,7 @@ function buildScenario(text: string, where: string): Scenario {
     file.cluster === undefined ? null : parseInitialMembers(file.cluster, names, where);
   if (cluster !== null && file.term !== undefined) {
     throw new UsageError(
-      `${where}: term: each member in "cluster" has its own term; remove this field.`,
+      `${where}: remove the top-level "term" field, because each member in "cluster" has its own term.`,
     );
   }
   if (
@@ -144,12 +144,12 @@ function buildScenario(text: string, where: string): Scenario {
     (file.term ?? base.term) !== base.term
   ) {
     throw new UsageError(
-      `${where}: term: the initial term of ${base.name} is fixed; remove this field.`,
+      `${where}: remove the "term" field, because the initial term of scenario ${base.name} cannot be changed.`,
     );
   }
   if (cluster === null && (file.voters !== undefined || (file.changes && !base.steps))) {
     throw new UsageError(
-      `${where}: ${file.voters ? "voters" : "changes"}: can only be used together with "cluster".`,
+      `${where}: the "${file.voters ? "voters" : "changes"}" field can only be used together with "cluster".`,
     );
   }
   for (const field of ["voters", "targets", "broken", "flappingLinks", "changes"] as const) {
@@ -231,7 +231,7 @@ export function parseNetworkLink(
   const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
   if (arrow === "") {
     throw new UsageError(
-      `${where}: "${text}" is not a link; expected a form such as ${example}, or -> for one direction.`,
+      `${where}: "${text}" is not a link; expected a form such as ${example}, or ${names[0] ?? "1"}->${names[1] ?? "2"} for a one-way link.`,
     );
   }
   const [fromNumber, toNumber] = [from, to].map((name) =>
@@ -336,7 +336,7 @@ function rejectBuiltInName(
   where: string,
 ): void {
   if (!known.some((item) => item.name === name)) return;
-  throw new UsageError(`${where}: name: "${name}" is a built-in ${noun}; choose another name.`);
+  throw new UsageError(`${where}: name: "${name}" is a built-in ${noun}. Choose another name.`);
 }
 
 /* Properties. */
@@ -389,14 +389,14 @@ export function resolveProperties(
   if (unknown !== undefined) {
     const current = upgradeLegacyPropertyName(unknown);
     if (current !== unknown)
-      throw new UsageError(`property "${unknown}" was renamed: use "${current}"`);
+      throw new UsageError(`property "${unknown}" was renamed. Use "${current}" instead.`);
     const text = formatUnknownNameError("property", unknown, [
       "safety",
       "liveness",
       ...propertyCatalog.map((property) => property.name),
     ]);
     throw new UsageError(
-      `${text} See: quorate list properties. A custom property is a .ts or .js file.`,
+      `${text} Run "quorate list properties" to see the built-in properties. To use a custom property, specify a .ts or .js file.`,
     );
   }
   const builtIn = names.flatMap((name): readonly (ClusterInvariant | null)[] =>
@@ -421,7 +421,7 @@ export async function importUserProperties(path: string): Promise<readonly UserP
   const found = [property, properties].flat().filter((value) => value !== undefined);
   if (found.length > 0) return found.map((value) => validateUserProperty(value, path));
   throw new UsageError(
-    `${path}: no property is exported; expected: export const property = { name, description, checkState }`,
+    `${path}: the module does not export a property. Add "export const property = { name, description, checkState }".`,
   );
 }
 
@@ -481,6 +481,6 @@ function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknow
     name === "liveness" ||
     (findInvariant(name) ?? findProgressProperty(name)) !== null;
   return isTaken || propertyCatalog.some((property) => property.name === name)
-    ? `name: "${name}" is a built-in property`
+    ? `name: "${name}" is a built-in property. Choose another name`
     : null;
 }

@@ -78,7 +78,8 @@ function findWithheldVerdict(
   ) {
     return {
       verdict: "unknown",
-      reason: "all members can be down at once, and no time passes while they are",
+      reason:
+        "all members can be down at once, and time does not advance in the model while they are down",
     };
   }
   // A partitioned member cannot tick once it reaches `soloCampaigns`, the limit on its campaigns.
@@ -93,7 +94,7 @@ function findWithheldVerdict(
     return {
       verdict: "unknown",
       reason:
-        "time cannot advance once --solo-campaigns is exhausted and the partition cannot heal; raise --heals",
+        "time cannot advance if the --solo-campaigns limit is reached and the partition cannot heal. Increase --heals.",
     };
   }
   if (setup.variant.rules.module !== undefined && hasTimelock(explored)) {
@@ -125,7 +126,7 @@ export function listTimeoutBudgetCaveats({
 }: ModelSetup): string[] {
   if (searchConfig.network.timers !== "free") return [];
   return [
-    `covers only executions within --expiries ${budgets.expiries} and --heartbeats ${budgets.heartbeats ?? 0}; ` +
-      "--network sync and --delay N do not limit timeouts or heartbeats, so they may find violations that exceed these limits",
+    `this result covers only executions within the limits --expiries ${budgets.expiries} and --heartbeats ${budgets.heartbeats ?? 0}. ` +
+      "A search with --network sync or --delay N does not limit timeouts or heartbeats, so it may find violations beyond these limits.",
   ];
 }

@@ -436,7 +436,7 @@ function summarizeResult({ result, ticks }: KnownBugResult): string {
     return holds ? "no step-down" : "a healthy leader steps down";
   if (progress === undefined) return holds ? "holds" : `${property} violated in ${depth} steps`;
   if (holds && ticks !== null && progress.analysis !== "EventuallyCaughtUp")
-    return `a leader within ${ticks} ticks`;
+    return `recovers within ${ticks} ticks`;
   if (progress.analysis in livenessOutcomes)
     return livenessOutcomes[progress.analysis as LivenessPropertyName][verdict];
   const unit = metricUnitNames[progress.analysis as WorstCaseMetric];

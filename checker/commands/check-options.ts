@@ -18,12 +18,14 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
   const check = program
     .command("check")
     .description("check safety, liveness and election rounds")
-    .argument("[variant...]", "names (quorate list variants), .json files or .ts/.mjs modules", [
-      "etcd-3.1.4",
-    ])
+    .argument(
+      "[variant...]",
+      'variant names (see "quorate list variants"), .json files or .ts/.mjs modules',
+      ["etcd-3.1.4"],
+    )
     .option(
       "--property <names>",
-      "comma-separated names (quorate list properties) or a .ts or .js file; default: safety, EventuallyStableLeader, ElectionRounds",
+      'comma-separated property names (see "quorate list properties") or a .ts or .js file; default: safety, EventuallyStableLeader, ElectionRounds',
       collectRepeatedOption,
       [],
     )
@@ -41,7 +43,7 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
   addQuietOption(addSearchLimitOptions(addModelOptions(check)).optionsGroup("Output:"))
     .option(
       "--out <dir>",
-      "directory for counterexamples and worst-case traces; default: counterexamples only, in traces-out",
+      "directory for counterexamples and worst-case traces; by default, only counterexamples are saved, in traces-out",
     )
     .option("--no-out", "do not save traces")
     .addOption(createFormatOption("text", "json", "junit", "github"))

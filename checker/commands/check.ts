@@ -48,7 +48,7 @@ export async function runCheckCommand(
 ): Promise<number> {
   if (options.verbose && options.format !== "text") {
     throw new UsageError(
-      `--verbose has no effect with --format ${options.format}: it applies to the text report.`,
+      `--verbose has no effect with --format ${options.format}. It applies only to the text report.`,
     );
   }
   const properties = await loadProperties(options.property);
@@ -161,7 +161,7 @@ function createViolationReporter(
   return (property) => {
     if (properties.length > 1)
       progress.print(
-        `${name}: ${property} is violated. Still searching; press Ctrl-C to stop and print the report.`,
+        `${name}: ${property} is violated. The search continues. Press Ctrl-C to stop and print the report.`,
       );
   };
 }

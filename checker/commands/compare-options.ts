@@ -25,7 +25,7 @@ export function addCompareCommand(program: Command, { out, setExitCode }: Comman
     .description("compare variants side by side")
     .argument(
       "[variant...]",
-      "names, .json files or modules; default: etcd-3.1.4 without and with PreVote, etcd-3.4, etcd-3.5",
+      "variant names, .json files or modules (default: etcd-3.1.4 with and without PreVote, etcd-3.4 and etcd-3.5)",
     )
     .addOption(
       new Option(
@@ -36,7 +36,8 @@ export function addCompareCommand(program: Command, { out, setExitCode }: Comman
     .addHelpText(
       "after",
       "\n--scenario also takes a comma-separated list, and prints one table per scenario.\n" +
-        "Exit codes: 1 if safety is violated; 3 if a cell is unknown or vacuous; otherwise 0, even for a livelock.",
+        "The exit code is 1 if safety is violated, and 3 if a result is unknown or\n" +
+        "vacuous. Otherwise it is 0, even if a livelock is found.",
     )
     .action(async (names: string[], options: CompareCommandOptions) => {
       const { runCompareCommand } = await import("./compare.ts");

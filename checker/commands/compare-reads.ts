@@ -134,7 +134,8 @@ export async function runCompareReadsCommand(
 }
 
 const legend = [
-  "fresh: no stale read within the bounds below. stale: a client may read stale data.",
+  "fresh: no stale read is possible within the bounds below.",
+  "stale: a client may read stale data.",
   "vacuous: the leader cannot change, so any read protocol would pass.",
   "quorum: the leader confirms its leadership before each read, as in etcd's server.",
   "lease: the leader skips that confirmation and relies on CheckQuorum.",
@@ -147,13 +148,13 @@ function rejectOtherOptions(
 ): void {
   if (progress.length > 0 || properties.some(({ kind }) => kind !== "reads")) {
     throw new UsageError(
-      `compare --property ${options.property}: expected LinearizableReads; use check for other properties.`,
+      `compare --property ${options.property}: expected LinearizableReads. Use "quorate check" for other properties.`,
     );
   }
   const [name] = Object.keys(pickModelOptions(options));
   if (name !== undefined) {
     throw new UsageError(
-      `--${toFlagName(name)} has no effect: compare --property uses fixed models; use check to configure the model.`,
+      `--${toFlagName(name)} has no effect, because "quorate compare --property" uses fixed models. Use "quorate check" to configure the model.`,
     );
   }
 }

@@ -33,7 +33,7 @@ import {
   buildComparisonTable,
   formatTerminalTable,
 } from "../report/table.ts";
-import { formatMarkdownTable, wrapText } from "../../traces/util/format.ts";
+import { formatCountWithNoun, formatMarkdownTable, wrapText } from "../../traces/util/format.ts";
 import type { ComparisonRowGroup } from "../report/table.ts";
 import { terminalColors, getTerminalWidth } from "../report/terminal.ts";
 
@@ -198,7 +198,7 @@ async function runRowJobs(
     const job = searches.get(search);
     if (job === undefined || result === null)
       throw new UsageError(
-        `${search.command}: ${error?.replaceAll(/\n */g, "; ") ?? "produced no result"}`,
+        `${search.command}: ${error?.replaceAll(/\n */g, "; ") ?? "the search did not produce a result"}`,
       );
     if (isIncomplete(result)) incomplete.push({ search, result });
     const received = [...(resultsByJob.get(job) ?? []), { result, elapsedMs }];
@@ -311,7 +311,7 @@ function assembleRow(job: AnalysisJob, parts: readonly TimedResult[]): FinishedR
     result.format === "quorate-comparison" ? result.rows : [],
   );
   if (row === undefined)
-    throw new UsageError(`${job.command}: interrupted before it produced a result`);
+    throw new UsageError(`${job.command}: the search was interrupted before it produced a result`);
   const elapsedMs = Math.round(sumBy(parts, (part) => part.elapsedMs));
   return { job, row: safety === undefined ? row : addSafetyVerdictToRow(row, safety), elapsedMs };
 }
@@ -390,10 +390,10 @@ function formatFooter(
     ...undecided
       .slice(0, 1)
       .flatMap(({ job, row }) => [
-        `Safety is unknown in ${undecided.length} of ${found.length} rows. To search ${row.variant} without limits:`,
+        `Safety is unknown in ${undecided.length} of ${found.length} rows. To check ${row.variant} without search limits, run:`,
         `    ${formatCommandHint(toSafetyCommand(job))}`,
       ]),
-    "Counts are worst cases. A disruption is a step-down caused by a stale member.",
+    "Counts are worst-case values. A disruption is a step-down caused by a stale member.",
     ...found.flatMap(({ job, row }) =>
       job.setup.searchConfig.reductions.termNormalization && !row.reductions.termNormalization
         ? [`${row.variant}: term normalization is unsound for this module and was not used.`]
@@ -403,9 +403,10 @@ function formatFooter(
     ...(directory === null
       ? []
       : [
-          `${traces} traces in ${directory}: view one with ${formatCommandHint("export TRACE.json --to md")}`,
+          `Saved ${formatCountWithNoun(traces, "trace")} in ${directory}. To view a trace, run:`,
+          `    ${formatCommandHint("export TRACE.json --to md")}`,
         ]),
-    `${seconds(elapsedMs)} s`,
+    `Finished in ${seconds(elapsedMs)} s.`,
   ];
 }
 

@@ -87,7 +87,7 @@ async function conformFile(file: string, out: (line: string) => void): Promise<C
       reportMismatch(trace.header, describeAction(parsed.line), trace.replay.replay(parsed.line));
   }
   if (trace === null) {
-    throw new UsageError(`${file}: no trace header found; expected a recording of Raft steps.`);
+    throw new UsageError(`${file}: no trace header found. Expected a recording of Raft steps.`);
   }
   return { traces, actions, differences };
 }
@@ -102,7 +102,7 @@ function describeAction({ step, action }: RecordedAction): string {
 }
 
 const describeMismatch = ({ field, recorded, computed }: RecordingMismatch): string =>
-  `${field} recorded ${formatValue(recorded)}, computed ${formatValue(computed)}`;
+  `${field} differs (recorded ${formatValue(recorded)}, computed ${formatValue(computed)})`;
 
 function formatValue(value: JsonValue | undefined): string {
   if (value === undefined) return "nothing";

@@ -73,7 +73,7 @@ export function summarizeStaleReadDrill(
     (history) => countClientOperationOutcomes(history).writes === 0,
   ).length;
   const lines = [
-    `In ${stale.length} of ${histories.length} runs a linearizable read of etcd ${version} returned stale data ` +
+    `In ${stale.length} of ${histories.length} runs, a linearizable read from etcd ${version} returned stale data ` +
       `(PreVote ${preVote ? "on" : "off"}).`,
     describeModel(version),
   ];
@@ -90,8 +90,8 @@ export function summarizeStaleReadDrill(
 function describeModel(version: string): string {
   try {
     return resolveVariant(version).rules.repeatedRead === "sameId"
-      ? `This release retries a read with the same ID (etcd#20418): quorate check etcd-${version} --property LinearizableReads`
-      : "This release is not known to have the bug (etcd#20418).";
+      ? `This release retries a read with the same ID (etcd#20418). To check it in the model, run:\n    quorate check etcd-${version} --property LinearizableReads`
+      : "This release is not known to have the stale read bug (etcd#20418).";
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     return `There is no model of etcd ${version} to compare with.`;

@@ -130,10 +130,12 @@ async function runReadDrill(
 ): Promise<number> {
   const { runs, out: directory, format } = options;
   if (format !== "text")
-    throw new UsageError(`--format ${format}: late-acknowledgements supports only text output.`);
+    throw new UsageError(
+      `--format ${format}: the late-acknowledgements fault supports only text output.`,
+    );
   if (isOlderThanEtcd34(program)) {
     throw new UsageError(
-      `--fault late-acknowledgements: needs etcd 3.4 or later, not ${program.version}`,
+      `--fault late-acknowledgements requires etcd 3.4 or later, but found version ${program.version}.`,
     );
   }
   const progress = createProgressReporter(options.quiet);
@@ -183,7 +185,7 @@ export function listDrillServerSettings(
   const isOld = isOlderThanEtcd34(program);
   const reject = (flag: string): never => {
     throw new UsageError(
-      `${flag}: etcd ${program.version} does not support this option; it requires 3.4 or later.`,
+      `${flag}: etcd ${program.version} does not support this option, which requires 3.4 or later.`,
     );
   };
   if (isOld && options.clients) reject("--clients");
@@ -324,7 +326,7 @@ function withWriteErrors(write: () => void): void {
     write();
   } catch (error) {
     throw new UsageError(
-      `--out: cannot be written (${describeSystemError(error)}). Choose a writable directory.`,
+      `--out: the directory cannot be written (${describeSystemError(error)}). Choose a writable directory.`,
     );
   }
 }
@@ -338,11 +340,13 @@ export function validateDrillTiming(heartbeatMs: number, electionMs: number): vo
     throw new UsageError(`--election-timeout ${electionMs}ms: ${problem}`);
   };
   if (electionMs < 5 * heartbeatMs)
-    reject(`etcd requires at least 5 times --heartbeat-interval (${heartbeatMs}ms).`);
-  if (electionMs > 50_000) reject("etcd accepts at most 50000ms.");
+    reject(
+      `etcd requires the timeout to be at least 5 times --heartbeat-interval (${heartbeatMs}ms).`,
+    );
+  if (electionMs > 50_000) reject("etcd accepts a timeout of at most 50000ms.");
   if (electionMs > 20 * heartbeatMs) {
     reject(
-      `expected at most 20 heartbeat intervals of ${heartbeatMs}ms, or model checking takes too long. ` +
+      `expected at most 20 heartbeat intervals of ${heartbeatMs}ms, because model checking takes too long with a longer timeout. ` +
         "Increase --heartbeat-interval.",
     );
   }
@@ -369,7 +373,7 @@ export function inspectEtcdBinary(path: string): EtcdBinary {
   const version = /^etcd Version: (\d+\.\d+\.\d+\S*)/m.exec(stdout)?.[1];
   if (status !== 0 || version === undefined) {
     throw new UsageError(
-      `--etcd ${path}: not an etcd executable: --version printed no etcd version.`,
+      `--etcd ${path}: not an etcd executable. Running it with --version did not print an etcd version.`,
     );
   }
   // Make a relative path absolute, because each server runs in its own directory. Leave a bare name

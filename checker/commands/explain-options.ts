@@ -11,7 +11,7 @@ export function addExplainCommand(program: Command, { out, setExitCode }: Comman
     .description("diagnose etcd, Consul, Nomad or Vault logs")
     .argument(
       "[log...]",
-      "files (also gzip) or directories; default: standard input if it is a pipe, otherwise this machine's logs",
+      "log files (plain or gzip) or directories (default: standard input if it is a pipe, otherwise this machine's logs)",
     )
     .option(
       "--member <name=id>",

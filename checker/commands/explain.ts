@@ -147,19 +147,19 @@ async function readLocalHistory(
   for (const { place, sources } of discoverLocalLogs()) {
     const read = await readHistoryFromFiles(sources, readOptions);
     if (read.ok) {
-      progress.print(`Read ${place}.`);
+      progress.print(`Read logs from ${place}.`);
       return read.value;
     }
     errors.push(read.error);
   }
   const [firstError] = errors;
-  const sudoHint = process.getuid?.() === 0 ? "" : " Run it as root (sudo), or";
+  const sudoHint = process.getuid?.() === 0 ? "" : " Run the command as root (sudo), or";
   throw new UsageError(
     (firstError === undefined
       ? "no etcd logs were found on this machine."
       : `cannot read etcd logs on this machine: ${firstError}`) +
-      `${sudoHint === "" ? " Pass" : `${sudoHint} pass`} a file or directory, or pipe the logs to standard input: ` +
-      "kubectl logs -n kube-system etcd-NODE | quorate explain",
+      `${sudoHint === "" ? " Pass" : `${sudoHint} pass`} a file or directory, or pipe the logs to standard input, as in ` +
+      '"kubectl logs -n kube-system etcd-NODE | quorate explain".',
   );
 }
 

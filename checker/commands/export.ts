@@ -72,13 +72,15 @@ export async function runReplayCommand(
     `${path}: ${steps.length} steps replayed${cycleNote}; every state, message and log line matches.`,
   );
   if (trace.history !== undefined)
-    out("Not checked: whether the trace matches the original logs (use quorate validate).");
+    out('The trace was not compared with the original logs. Use "quorate validate" to check them.');
   if (kind === "witness")
-    out(`Not checked: the verdict on ${name}, which needs a search (use quorate check).`);
+    out(
+      `The verdict on ${name} was not checked, because that requires a search. Use "quorate check" to run one.`,
+    );
   if (kind === "walk") out("No property was checked, because the trace is not a counterexample.");
   if (kind !== "counterexample") return 0;
   const violatingStep = (trace.violatedAt ?? steps.length - 1) + 1;
-  const uncheckedNote = `${name} is defined in ${propertyFile} and was not checked: add --property ${propertyFile}.`;
+  const uncheckedNote = `${name} is defined in ${propertyFile} and was not checked. To check the property, add --property ${propertyFile}.`;
   out(
     property === null ? uncheckedNote : `${name} is violated at step ${violatingStep}: ${reason}`,
   );
@@ -94,7 +96,7 @@ async function loadUserProperty(
   if (found !== undefined) return adaptUserProperty(found, file);
   const names = properties.map((property) => property.name).join(", ");
   throw new UsageError(
-    `--property ${file}: exports ${names}; expected the file that defines ${name}.`,
+    `--property ${file}: this file exports ${names}. Pass the file that defines ${name}.`,
   );
 }
 

@@ -48,7 +48,7 @@ export function followStdinLogs(print: (line: string) => void, signal: AbortSign
 
   async function* readPieces(): AsyncGenerator<Uint8Array> {
     timer = setTimeout(() => {
-      print("Following standard input; press Ctrl-C for the full report.");
+      print("Following standard input. Press Ctrl-C to stop and print the full report.");
       update();
     }, firstUpdateMs);
     try {

@@ -17,10 +17,13 @@ export function addBrokenLinksCommand(
 ): void {
   addQuietOption(program.command("links"))
     .description("analyze every pattern of broken links")
-    .argument("[variant...]", "names or .json files; default: etcd-3.5 with and without PreVote")
+    .argument(
+      "[variant...]",
+      "variant names or .json files (default: etcd-3.5 with and without PreVote)",
+    )
     .option(
       "--nodes, --members <n>",
-      "cluster size: 3 or 5 (5 takes about a minute)",
+      "cluster size: 3 or 5 (analyzing 5 members takes about a minute)",
       createIntegerParser(1),
       3,
     )
@@ -41,7 +44,7 @@ export function addBrokenLinksCommand(
     )
     .option(
       "--max-states <n>",
-      "stop after this many states for each pattern (verdict unknown)",
+      "stop after this many states for each pattern and report the verdict as unknown",
       createIntegerParser(1),
       200_000,
     )

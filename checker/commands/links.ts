@@ -79,7 +79,7 @@ export async function runBrokenLinksCommand(
   const electionTick = options.electionTick ?? defaultElectionTick[members] ?? 0;
   validateSizes(members, electionTick, oneWay);
   if (oneWay && options.broken !== undefined) {
-    throw new UsageError("--one-way has no effect with --broken: write a one-way link as '1->2'.");
+    throw new UsageError("--one-way has no effect with --broken. Write a one-way link as '1->2'.");
   }
   const exampleLinks = options.broken?.join() ?? "mn-0--sn-2";
   const variantNames = names.length === 0 ? ["etcd-3.5", "etcd-3.5+no-prevote"] : names;
@@ -133,7 +133,7 @@ function resolveSupportedVariant(name: string, broken: string, electionTick: num
   if (unknown === null) return variant;
   const checkCommand = `check ${name} --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --network sync`;
   throw new UsageError(
-    `${variant.name}: quorate links supports only etcd's value of the rule "${unknown}". Check a single pattern instead: ` +
+    `${variant.name}: quorate links supports only etcd's value of the rule "${unknown}". To check a single pattern instead, run: ` +
       formatCommandHint(
         `${checkCommand} --election-tick ${electionTick} --property "StableLeaderReachable,TimeToStableLeader" --broken ${broken}`,
       ),
@@ -288,20 +288,23 @@ function formatLinksTable(table: BrokenLinksReport, isMarkdown: boolean): readon
     ...(shown.length === patterns.length
       ? []
       : [
-          `In ${patterns.length - shown.length} of ${patterns.length} patterns the leader is not disrupted. Remaining patterns:`,
+          `In ${patterns.length - shown.length} of ${patterns.length} patterns, the leader is not disrupted. The table shows the remaining patterns.`,
         ]),
     "",
     isMarkdown ? formatMarkdownTable(cells) : formatTerminalTable(cells),
     "",
     ...(skippedRows > 0
-      ? [`Incomplete: interrupted after ${rows.length} of ${rows.length + skippedRows} searches.`]
+      ? [
+          `The results are incomplete, because the analysis was interrupted after ${rows.length} of ${rows.length + skippedRows} searches.`,
+        ]
       : []),
     `Links never heal. Numbers give the time to a stable leader in ticks of ${tickMs} ms, over all executions.`,
-    "∞: elections can fail repeatedly, with decreasing probability; ?: the search reached --max-states.",
+    '"∞" means that elections can fail repeatedly, with decreasing probability.',
+    '"?" means that the search reached the --max-states limit.',
     ...(rows.some(({ isAnalytic }) => isAnalytic === true)
       ? [
-          "eventually: elections may fail repeatedly. Eventual success is argued analytically, not established by a search;",
-          'see "Broken links" in checker/README.md.',
+          '"recovers eventually" means that elections may fail repeatedly. Eventual success follows from an',
+          'analytical argument and was not established by a search. See "Broken links" in checker/README.md.',
         ]
       : []),
   ];

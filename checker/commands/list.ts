@@ -22,7 +22,8 @@ const topics = {
     ...nonEtcdVariants,
     {
       name: "etcd-library",
-      description: "etcd's real raft library 3.4 (needs Go). etcd-library:DIR runs a patched copy.",
+      description:
+        "etcd's real raft library, version 3.4 (requires Go). Use etcd-library:DIR to run a patched copy.",
     },
   ],
   combinations,
@@ -60,13 +61,13 @@ const topics = {
   ],
   reductions: Object.entries(reductionRegistry).map(([name, { description, option }]) => ({
     name,
-    description: `${description} Disable: ${option === "timeouts" ? "--timeouts eager" : `--no-${toFlagName(option)}`}.`,
+    description: `${description} Disable it with ${option === "timeouts" ? "--timeouts eager" : `--no-${toFlagName(option)}`}.`,
   })),
   exports: traceExporters,
 } as const;
 
 const combinationsHint =
-  "Variant names accept suffixes, as in etcd-3.1.4+prevote. See: quorate list combinations";
+  'Variant names accept suffixes, as in etcd-3.1.4+prevote.\nRun "quorate list combinations" to see the combinations.';
 
 /**
  * Describes the entries of one topic, or lists the names of the variants, scenarios and properties
@@ -82,7 +83,7 @@ export function runListCommand(topic: string | undefined, out: (line: string) =>
       printRow(title, 12, topics[title].map(({ name }) => name).join(", "));
     }
     out(`\n${combinationsHint}`);
-    printRow("", 0, `For descriptions, run quorate list TOPIC. Topics: ${known}.`);
+    printRow("", 0, `For descriptions, run "quorate list TOPIC", where TOPIC is one of ${known}.`);
     return;
   }
   if (!Object.hasOwn(topics, topic))

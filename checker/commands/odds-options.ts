@@ -19,10 +19,10 @@ export function addOddsCommand(program: Command, { out, setExitCode }: CommandCo
   const odds = program
     .command("odds")
     .description("compute the distribution of recovery times")
-    .argument("<variant>", "a name (quorate list variants), a .json file or a .ts/.mjs module")
+    .argument("<variant>", 'a name from "quorate list variants", a .json file or a .ts/.mjs module')
     .option(
       "--at-least <time>",
-      "print the probability that recovery takes at least this long; default: 13s; may be repeated",
+      "print the probability that recovery takes at least this long; may be repeated (default: 13s)",
       collectSeconds,
       [],
     )

@@ -81,16 +81,18 @@ function formatOdds(odds: RecoveryTimeOdds, setup: ModelSetup): readonly string[
           ? ` (${approximationMark}1 in ${formatRounded(1 / probability)})`
           : "";
       const chance = `${isUpperBound ? "at most " : ""}${approximationMark}${formatPercent(probability)}${rarity}`;
-      return `  ${seconds} s or more has ${approximationMark && "approximate "}probability ${chance}.`;
+      return `  The ${approximationMark && "approximate "}probability that recovery takes at least ${seconds} s is ${chance}.`;
     }),
-    ...approximations.map((reason) => `  Not exact: ${reason}`),
+    ...approximations.map((reason) => `  The result is not exact. ${reason}`),
     "",
     ...formatHistogram(odds, approximationMark),
     "",
     ...formatStatistics(odds, approximationMark),
     "",
-    `never stable: ${approximationMark}${never}; truncated: ${truncated}; solved as a Markov chain with ${states} states`,
-    "Assumed:",
+    `The probability that the cluster never becomes stable is ${approximationMark}${never}.`,
+    `Executions that were not analyzed to the end have a total probability of ${truncated}.`,
+    `The model was solved as a Markov chain with ${states} states.`,
+    "Assumptions:",
     `  ${describeModelAndLinks(setup)}.`,
     ...assumptions.map((assumption) => `  ${assumption}`),
   ];
@@ -175,7 +177,7 @@ function formatStatistics(
   const texts = (textOf: (ticks: number) => string): readonly string[] =>
     statistics.map(([, ticks]) => (ticks === null ? "-" : approximationMark + textOf(ticks)));
   const formatExpected = (expected: number | null): string =>
-    expected === null ? "an unknown number of" : approximationMark + expected.toFixed(2);
+    expected === null ? "unknown" : approximationMark + expected.toFixed(2);
   return [
     row(
       "",
@@ -186,7 +188,8 @@ function formatStatistics(
       texts((ticks) => formatSeconds(ticks, tickMs)),
     ),
     row("ticks", texts(formatRounded)),
-    `expected until stable: ${formatExpected(expectedCampaigns)} election rounds, ${formatExpected(expectedStepDowns)} step-downs`,
+    `The expected number of election rounds until the leader is stable is ${formatExpected(expectedCampaigns)}.`,
+    `The expected number of step-downs in that time is ${formatExpected(expectedStepDowns)}.`,
   ];
 }
 

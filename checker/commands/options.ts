@@ -73,16 +73,16 @@ export const createMillisecondsParser =
 
 function parseDelay(text: string): number {
   if (!["prompt", "sync", "async"].includes(text)) return parseCount(text);
-  throw new InvalidArgumentError(`Use --network ${text === "async" ? "async" : "sync"}.`);
+  throw new InvalidArgumentError(`Use --network ${text === "async" ? "async" : "sync"} instead.`);
 }
 
 function parseNetworkKind(text: string): "sync" | "async" {
   if (text === "sync" || text === "async") return text;
-  throw new InvalidArgumentError("Expected sync or async; for a bounded delay, use --delay N.");
+  throw new InvalidArgumentError("Expected sync or async. For a bounded delay, use --delay N.");
 }
 
 const networkHelp =
-  "sync: every message arrives before the next tick of any member; async: unbounded delay";
+  "sync (every message arrives before the next tick of any member) or async (unbounded delay)";
 const delayHelp = "bounded delay: the receiver may tick this many times before a message arrives";
 
 const createTicksOrAsyncParser =
@@ -198,14 +198,17 @@ const networkGroup = "Network and clocks:";
 export const addInitialStateOptions = (command: Command): Command =>
   command
     .optionsGroup("Initial state and timing:")
-    .option("--scenario <name>", "a name (quorate list scenarios) or a .json file; default: rejoin")
+    .option(
+      "--scenario <name>",
+      'a name from "quorate list scenarios" or a .json file (default: rejoin)',
+    )
     .option(
       "--nodes, --members <n>",
-      "cluster size: 3 or 5; 2 to 7 when a member is replaced",
+      "cluster size: 3 or 5, or 2 to 7 when a member is replaced",
       parseCount,
     )
     .option("--term <n>", "initial term", parseCount)
-    .option("--pre-vote", "enable PreVote; default: as in the variant")
+    .option("--pre-vote", "enable PreVote (default: the variant's setting)")
     .option("--no-pre-vote", "disable PreVote")
     .option(
       "--heartbeat-interval, --tick-ms <time>",
@@ -269,7 +272,7 @@ function addReductionOptions(command: Command): Command {
   }
   return command.addHelpText(
     "after",
-    "\nTo disable state-space reductions, see: quorate list reductions",
+    '\nRun "quorate list reductions" to see how to disable state-space reductions.',
   );
 }
 
@@ -280,6 +283,6 @@ export const addSearchLimitOptions = (command: Command): Command =>
     .option("--max-states <n>", "stop each search after this many states", createIntegerParser(1))
     .option(
       "--max-seconds <time>",
-      "stop after this time, such as 90s or 10m (per row for compare)",
+      'stop after this time, such as 90s or 10m ("quorate compare" applies the limit to each row)',
       parseDurationSeconds,
     );

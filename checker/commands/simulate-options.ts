@@ -24,7 +24,7 @@ export function addSimulateCommand(program: Command, { out, setExitCode }: Comma
   const simulate = program
     .command("simulate")
     .description("test safety on random executions")
-    .argument("<variant>", "a name (quorate list variants), a .json file or a .ts/.mjs module")
+    .argument("<variant>", 'a name from "quorate list variants", a .json file or a .ts/.mjs module')
     .option(
       "--seed <n>",
       "seed of the first random walk; incremented for each subsequent walk",

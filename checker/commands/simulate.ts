@@ -75,7 +75,7 @@ export async function runSimulateCommand(
   for (const [property, verdict] of expectations) {
     if (verdict === "holds" || verdict === "vacuous") {
       throw new UsageError(
-        `--expect ${property}=${verdict}: a simulation cannot verify a property; expected violated or unknown.`,
+        `--expect ${property}=${verdict}: a simulation cannot verify a property. Use the verdict "violated" or "unknown".`,
       );
     }
   }
@@ -220,7 +220,7 @@ function resolveSimulatedProperties(
   ];
   if (unsupported !== undefined) {
     throw new UsageError(
-      `--property ${unsupported.name}: progress is not guaranteed under unlimited faults; expected a safety invariant or ${linearizableReadsInvariant.name}.`,
+      `--property ${unsupported.name}: progress is not guaranteed under unlimited faults. Choose a safety invariant or ${linearizableReadsInvariant.name}.`,
     );
   }
   rejectUndecidableProperties(setup, requested);
@@ -267,7 +267,8 @@ function formatSimulation(
     ];
   return [
     ...lines,
-    `No violation ${extent}.`,
-    `Checked ${formatCountWithNoun(results.length, "invariant")} on a random sample; use check for an exhaustive search.`,
+    `No violation was found ${extent}.`,
+    `Checked ${formatCountWithNoun(results.length, "invariant")} on a random sample of executions.`,
+    'Use "quorate check" for an exhaustive search.',
   ];
 }

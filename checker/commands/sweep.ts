@@ -21,7 +21,7 @@ import {
   formatProbability,
   formatTerminalTable,
 } from "../report/table.ts";
-import { formatMarkdownTable } from "../../traces/util/format.ts";
+import { formatCountWithNoun, formatMarkdownTable } from "../../traces/util/format.ts";
 import type { TextTable } from "../report/table.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { UsageError } from "../usage-error.ts";
@@ -53,7 +53,7 @@ export async function runSweepQueueWorkerCommand({
   for (const name of variant) {
     if (resolveVariant(name).rules.module === undefined) {
       throw new UsageError(
-        `--variant ${name}: expected a variant module; other variants do not need this option.`,
+        `--variant ${name}: expected a variant module. Other variants do not need this option.`,
       );
     }
   }
@@ -164,8 +164,8 @@ function formatFooter({ cells, run = {} }: SweepReport): readonly string[] {
   const failures = new Set(cells.flatMap(({ error = [] }) => error));
   const seconds = (Number(run["elapsedMs"]) / 1000).toFixed(1);
   return [
-    ...[...failures].map((message) => `failed: ${message}`),
-    `${cells.length} jobs, ${run["uncachedJobs"]} not cached, ${seconds} s`,
+    ...[...failures].map((message) => `A job failed: ${message}`),
+    `The sweep of ${formatCountWithNoun(cells.length, "job")} (${run["uncachedJobs"]} not cached) took ${seconds} s.`,
   ];
 }
 

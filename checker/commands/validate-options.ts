@@ -19,7 +19,7 @@ export function addValidateLogsCommand(
 ): void {
   addQuietOption(program.command("validate"))
     .description("check that logs conform to the model")
-    .argument("<log...>", "files or directories; - is standard input")
+    .argument("<log...>", 'log files or directories, or "-" for standard input')
     .option(
       "--variant <name>",
       "a variant name, a .json file, or auto to use the version in the logs",
@@ -52,7 +52,7 @@ export function addValidateLogsCommand(
     )
     .option(
       "--max-seconds <time>",
-      "stop after this time (verdict unknown), such as 90s",
+      "stop after this time, such as 90s, and report the verdict as unknown",
       parseDurationSeconds,
       60,
     )

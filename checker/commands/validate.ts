@@ -64,7 +64,7 @@ export async function runValidateLogsCommand(
 ): Promise<number> {
   if (options.out === undefined && (options.heartbeatInterval ?? options.maxStates) !== undefined) {
     throw new UsageError(
-      "--heartbeat-interval and --max-states apply to the search for a trace: add --out DIR",
+      "--heartbeat-interval and --max-states apply only to the search for a trace. Add --out DIR to run that search.",
     );
   }
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
@@ -122,12 +122,14 @@ async function writeMatchingTraces(
 ): Promise<EpisodeMatchSummary[]> {
   const size = episodes[0]?.members.length;
   if (size === undefined) {
-    print("\nNo trace: the logs contain no election or rejoin after the cluster's bootstrap.");
+    print(
+      "\nNo trace was written because the logs do not contain an election or a rejoin\nafter the cluster's bootstrap.",
+    );
     return [];
   }
   if (size < 3 || size > maxClusterSize) {
     print(
-      `\nNo trace: the search needs 3 to ${maxClusterSize} members, and the logs name ${size}.`,
+      `\nNo trace was written because the search requires 3 to ${maxClusterSize} members, but the logs\nmention ${size}.`,
     );
     return [];
   }
@@ -167,8 +169,8 @@ function describeSkippedLines(history: LogHistory, episodes: readonly LogEpisode
   const place = skipped.at(-1)?.line.location;
   if (place === undefined) return null;
   return (
-    `no trace covers ${skipped.length} of the election lines, such as ${place.file}:${place.line}; ` +
-    "the search skips the bootstrap and periods in which no leader changes"
+    `the traces do not cover ${skipped.length} of the election lines, such as ${place.file}:${place.line}. ` +
+    "The search skips the bootstrap and periods in which the leader does not change"
   );
 }
 
@@ -213,11 +215,11 @@ function resolveTimers(
     };
   }
   const guess =
-    estimated?.heartbeatMs == null ? "etcd's defaults assumed" : "estimated from the logs";
+    estimated?.heartbeatMs == null ? "assumed to be etcd's defaults" : "estimated from the logs";
   return {
     tickMs: tickMs ?? estimated?.heartbeatMs ?? 100,
     electionTick: ticks ?? estimated?.electionTick ?? inferElectionTick(history),
-    source: `${guess}; set with --heartbeat-interval and --election-tick`,
+    source: `${guess}; use --heartbeat-interval and --election-tick to set them`,
   };
 }
 
@@ -233,7 +235,7 @@ export function validateLogsAgainstVariants(
 ): LogValidationReport {
   if (history.product !== "etcd") {
     throw new UsageError(
-      `these are logs of ${history.product}, but validate supports only etcd. Use quorate explain.`,
+      `these logs are from ${history.product}, but quorate validate supports only etcd. Run "quorate explain" to diagnose them.`,
     );
   }
   const ticks = electionTick ?? inferElectionTick(history);
@@ -250,8 +252,8 @@ export function validateLogsAgainstVariants(
   if (found === undefined) throw new Error("there is no variant to validate against");
   if (found.lines.raft === 0) {
     throw new UsageError(
-      "the logs contain no Raft line about terms, votes or leaders, so there is nothing to validate: " +
-        "provide info-level logs that include a restart or an election",
+      "the logs do not contain any Raft lines about terms, votes or leaders, so there is nothing to validate. " +
+        "Provide info-level logs that include a restart or an election.",
     );
   }
   const others = etcdVariants.filter(({ name }) => name !== found.variant && !isTimeUp());

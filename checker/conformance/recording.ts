@@ -329,7 +329,7 @@ function validateHeader(
   const isAscending = config.ids.toSorted((a, b) => a - b).join() === ids;
   if (!isAscending || members.map(({ id }) => id).join() !== ids) {
     throw createError(
-      `config.ids (${ids}): expected ascending IDs, and one state for each in "initial", in the same order.`,
+      `config.ids (${ids}): the IDs must be in ascending order, and "initial" must contain one state for each ID, in the same order.`,
     );
   }
   for (const { id, base, log } of members) {
@@ -366,14 +366,14 @@ function listRecordings(path: string): readonly string[] {
 
 const createNoRecordingError = (where: string): UsageError =>
   new UsageError(
-    `${where}: no recording found; expected ${recordingExtensions.join(" or ")} files, or a directory that contains some.`,
+    `${where}: no recording found; expected ${recordingExtensions.join(" or ")} files, or a directory that contains such files.`,
   );
 
 function listFiles(path: string): readonly string[] {
   try {
     return listFilesRecursively(path);
   } catch (error) {
-    throw createReadError(path, error, "Expected a readable file or directory.");
+    throw createReadError(path, error, "Check the path and its permissions.");
   }
 }
 

@@ -126,7 +126,7 @@ const minProbability = 1e-5;
  * The assumptions under which measurements are compared with the model. The report prints them.
  */
 export const drillComparisonAssumptions = [
-  "Bounds assume that a message arrives before its receiver's next tick. Probabilities assume that it " +
+  "The bounds assume that each message arrives before its receiver's next tick. The probabilities assume that each message " +
     "arrives before any member's next tick.",
   `A measured time may differ from the model's by ${toleranceTicks} tick, because real members do not tick in phase. ` +
     `Within that tolerance, each time must have a probability above ${minProbability}.`,
@@ -160,7 +160,7 @@ export function compareDrillWithModel(
     valueOf: (run: DrillRunMeasurements) => number,
   ): readonly DrillCheckResult[] =>
     typeof max === "number"
-      ? [checkRuns(`${metric}: at most ${max}`, (run) => valueOf(run) <= max)]
+      ? [checkRuns(`the number of ${metric} is at most ${max}`, (run) => valueOf(run) <= max)]
       : [];
   const { odds, maxTicks, maxCampaigns, maxStepDowns, minElections, maxElections } = model;
   const latestMs = maxTicks === 0 ? 0 : (Number(maxTicks) + toleranceTicks) * tickMs;
@@ -171,7 +171,7 @@ export function compareDrillWithModel(
       ({ unparsed, violatedInvariants }) => unparsed === 0 && violatedInvariants.length === 0,
     ),
     checkLogs(
-      "explain gives a complete diagnosis",
+      "quorate explain gives a complete diagnosis",
       ({ episodesWithoutCause }) => episodesWithoutCause === 0,
     ),
     checkLogs(
@@ -187,7 +187,7 @@ export function compareDrillWithModel(
     ...(typeof maxTicks === "number"
       ? [
           checkRuns(
-            `stable within ${maxTicks} ticks`,
+            `the leader is stable within ${maxTicks} ticks`,
             ({ timeToStableMs }) => timeToStableMs <= latestMs,
           ),
         ]

@@ -258,7 +258,7 @@ export async function waitForClusterCondition(
   while (!condition()) {
     const failure = cluster.failure();
     if (failure !== null)
-      throw new DrillClusterError(`while the drill waited for ${description}, ${failure}`);
+      throw new DrillClusterError(`while the drill was waiting for ${description}, ${failure}`);
     const waitedMs = performance.now() - startMs;
     if (waitedMs > maxWaitTimeouts * electionMs) {
       throw new DrillClusterError(

@@ -61,7 +61,7 @@ export function summarizeEtcd314Incident(
       },
       {
         label: "Not checked",
-        text: "delayed or lost messages, more faults, writes.",
+        text: "message delay or loss, further faults and writes.",
         command: formatCommandHint(`check ${withPreVote.setup.variant.name} --delay 0`),
       },
     ],
@@ -130,7 +130,7 @@ function describeCause(
       },
       {
         time: timeOf(rejections[0]),
-        text: `${name} lost ${lostElections} elections; each reset its peers' election timers.`,
+        text: `${name} lost ${lostElections} elections, each of which reset its peers' timers.`,
       },
       {
         time: timeOf(election),

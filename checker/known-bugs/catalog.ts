@@ -96,7 +96,7 @@ export const knownBugs: readonly KnownBug[] = [
     title: "A pre-candidate keeps the lease of a dead leader",
     description:
       "A pre-candidate still records the crashed leader as its leader, so its lease makes it " +
-      "ignore the other member's pre-vote request. Neither draws a new timeout, so this repeats " +
+      "ignore the other member's pre-vote request. Neither member draws a new timeout, so this repeats " +
       "forever.",
     source:
       "etcd's library up to 3.3.12 with PreVote, as used by TiDB's PD (etcd#10355, etcd#9586, " +
@@ -145,7 +145,7 @@ export const knownBugs: readonly KnownBug[] = [
     title: "An entry of an earlier term is committed by counting replicas",
     description:
       "A leader commits an entry of an older term as soon as a majority has replicated it. " +
-      "Another member with a newer entry is then elected and overwrites it.",
+      "Another member with a newer entry is then elected and overwrites the committed entry.",
     source: "Raft §5.4.2; canonical/raft before its PR 336 (2022)",
     extends: "etcd-3.4",
     bug: { bug: "commitsOlderTermByCounting" },
@@ -202,7 +202,7 @@ export const knownBugs: readonly KnownBug[] = [
     title: "A pre-candidate clears its vote and votes twice",
     description:
       "A pre-candidate clears its own vote, so that it can grant pre-votes to others. It may " +
-      "then vote again in the same term, which allows two leaders.",
+      "then vote again in the same term, which allows two leaders to be elected.",
     source:
       "canonical/raft 0.9.23, the first fix of canonical-142 (canonical/raft#196, PR 247, 2021)",
     extends: "etcd-3.4",
@@ -227,7 +227,7 @@ export const knownBugs: readonly KnownBug[] = [
     bug: { timeoutDrawn: "once" },
     fix: {},
     fixDescription:
-      "Each campaign draws a new timeout (openraft 0.10), so a split vote need not repeat.",
+      "Each campaign draws a new timeout (openraft 0.10), so a split vote does not necessarily repeat.",
     start: leaderCrashed,
     searchConfig: { delay: "lockstep" },
     property: "StableLeaderReachable",
@@ -243,7 +243,7 @@ export const knownBugs: readonly KnownBug[] = [
     rules: preVoteOnly,
     bug: { preVoteNeeds: "noLeader" },
     fix: {},
-    fixDescription: "A pre-vote requires an up-to-date log, as a vote does.",
+    fixDescription: "Like a vote, a pre-vote requires an up-to-date log.",
     start: {
       cluster: [
         { name: a, term: 5, log: entries(10), commit: 10 },
@@ -275,7 +275,7 @@ export const knownBugs: readonly KnownBug[] = [
     name: "raft-constrained-election",
     title: "The only member that reaches a quorum has a stale log",
     description:
-      "One member is connected to all others, which have no other working links. It lacks the " +
+      "One member is connected to all the others, which cannot reach each other. That member lacks the " +
       "last entry, so it cannot collect a quorum of votes. Four of five members are running, " +
       "but no leader is ever elected.",
     source:
@@ -346,9 +346,9 @@ export const knownBugs: readonly KnownBug[] = [
     title: "The leader lease locks out a follower",
     description:
       "The link between the leader and one follower breaks. The third member's lease protects " +
-      "the leader, so the follower's campaigns fail, and it receives no entries until the link " +
+      "the leader, so the follower's campaigns fail, and the follower does not receive any entries until the link " +
       "is restored.",
-    source: "etcd from 3.0 on (etcd#8129, 2017)",
+    source: "etcd 3.0 and later (etcd#8129, 2017)",
     extends: "etcd-3.6",
     bug: {},
     fix: null,
@@ -361,7 +361,7 @@ export const knownBugs: readonly KnownBug[] = [
     title: "Granting a pre-vote resets the election timer",
     description:
       "A member with a short timeout requests pre-votes before the timers of the others expire, " +
-      "and each grant resets those timers. Their responses do not reach it, and they never " +
+      "and each grant resets those timers. Their responses do not reach that member, and they never " +
       "campaign themselves.",
     source:
       "hashicorp/raft 1.7.0 (PR 609, 2024); Redpanda before its PR 11726 (redpanda#11657, 2023)",
@@ -429,7 +429,7 @@ export const knownBugs: readonly KnownBug[] = [
     title: "A lagging follower deposes a healthy leader",
     description:
       "Only accepted appends reset a follower's election timer. A follower that is behind times " +
-      "out before they arrive, and deposes the healthy leader.",
+      "out before it receives an append that it can accept, and deposes the healthy leader.",
     source: "Redpanda 26.1.9 and 26.1.10 (redpanda#30815, 2026), with pre-votes",
     extends: "raft-basic",
     bug: { rejectedAppend: "changesNothing" },
@@ -510,7 +510,7 @@ export const knownBugs: readonly KnownBug[] = [
     title: "A promoted learner refuses to vote",
     description:
       "A learner has been promoted, but has not received the promotion when the leader crashes. " +
-      "The only other voter needs its vote, but it still considers itself a learner and does " +
+      "The only other voter needs its vote, but the promoted member still considers itself a learner and does " +
       "not vote.",
     source:
       "etcd's library before 3.4.0 (etcd PR 10998, 2019); TiKV's raft-rs (raft-rs#57, 2018). Joint " +
@@ -573,7 +573,7 @@ export const knownBugs: readonly KnownBug[] = [
     fix: { repeatedVote: "comparesLogs" },
     fixDescription:
       "A repeated vote also requires the log comparison, as in etcd. An atomic write of term " +
-      "and vote also fixes it.",
+      "and vote also fixes the bug.",
     start: {
       cluster: [
         { name: a, term: 5, vote: c, log: entries(9, 4), commit: 9 },

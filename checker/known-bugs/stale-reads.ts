@@ -34,7 +34,7 @@ export const staleReadBugs: readonly KnownBug[] = [
     title: "A new leader serves reads before its first commit",
     description:
       "A new leader has every committed entry, but its commit index does not cover the latest " +
-      "ones yet. A quorum confirms its leadership, and it serves a read that misses those " +
+      "ones yet. After a quorum confirms its leadership, the leader serves a read that misses those " +
       "entries.",
     source: "etcd 3.1.0 and 3.1.1 (etcd#7331, 2017)",
     extends: "etcd-3.1.4",

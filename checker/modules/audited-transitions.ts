@@ -73,7 +73,7 @@ export function createCheckedVariantTransitions(
     if (event !== undefined) {
       throw new VariantModuleContractError(
         file,
-        `step() returned a malformed result: its ${event.kind} event lacks a field`,
+        `step() returned a malformed result: the ${event.kind} event is missing a required field`,
         call,
       );
     }
@@ -147,8 +147,8 @@ export function createCheckedVariantTransitions(
       )
         return branch.step.node;
       throw new UsageError(
-        `${file}: the scenario begins just after a restart, so a restart must lead to one state with ` +
-          "one range of timeouts, preserve the member's term, vote, commit index and log, and send no messages. Use --scenario partition, which begins before the restart.",
+        `${file}: the scenario begins just after a restart, so the module's restart step must produce a single state with ` +
+          "a single range of timeouts. The step must also preserve the member's term, vote, commit index and log, and must not send messages. To check this module, use --scenario partition, which begins before the restart.",
       );
     },
   };

@@ -68,7 +68,7 @@ export function compileVariantModule(file: string): {
     const { location, text } = first;
     const where =
       location === null ? "" : `${location.file}:${location.line}:${location.column + 1}: `;
-    throw new UsageError(`${file}: does not compile: ${where}${text}`);
+    throw new UsageError(`${file}: the module does not compile: ${where}${text}`);
   }
 }
 
@@ -137,7 +137,7 @@ export function evaluateVariantModule(file: string, script: string): EvaluatedVa
     return { exported: module.exports.variant, code, readVariables, locateError };
   } catch (error) {
     throw new UsageError(
-      `${file}: threw while loading${locateError(error)}: ${formatThrownValue(error)}`,
+      `${file}: the module threw an exception while loading${locateError(error)}: ${formatThrownValue(error)}`,
     );
   }
 }

@@ -90,7 +90,7 @@ export function createContractCheckedStep(
     }
     const variable = findChangedVariable();
     if (variable !== null) {
-      const problem = `step() changes the top-level variable "${variable}"; keep state in node.own instead`;
+      const problem = `step() changes the top-level variable "${variable}". Store the module's state in node.own instead.`;
       throw new VariantModuleContractError(file, problem, call);
     }
     // An unhandled rejection would terminate the process before the error below is reported.
@@ -113,7 +113,7 @@ export function createContractCheckedStep(
 
 function describeStepFailure(error: unknown, location: string): string {
   if (error instanceof TypeError && frozenWrite.test(error.message))
-    return `step() mutates its input or a result of base()${location}; change a copy instead (${error.message})`;
+    return `step() mutates its input or a result of base()${location} (${error.message}). Modify a copy instead.`;
   if (error instanceof Error && error.name === "DataCloneError")
     return `step() clones input.draws${location}; copy the input with { ...input } instead`;
   return `step() threw ${formatThrownValue(error)}${location}`;

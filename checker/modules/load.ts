@@ -126,7 +126,7 @@ export function ensureVariantModuleLoaded({
   const source = getEnvironmentData(sourceKey(hash)) as ModuleSource | undefined;
   if (source === undefined) {
     throw new UsageError(
-      `${name} is a variant module (hash ${hash}) that is not loaded; pass it with --variant.`,
+      `the variant module ${name} (hash ${hash}) is not loaded. Specify the module with --variant.`,
     );
   }
   const { file } = source;

@@ -16,7 +16,9 @@ let replacements: readonly Replacement[] | undefined;
 function listReplacements(): Replacement[] {
   const forbid = (name: string) =>
     function (): never {
-      throw new Error(`${name} is nondeterministic; use input.draws and count ticks instead`);
+      throw new Error(
+        `${name} is nondeterministic. Use input.draws for random values, and count ticks to measure time.`,
+      );
     };
   const forbidAll = (owner: object, ownerName: string, ...keys: string[]) =>
     keys.map((key): Replacement => [owner, key, forbid(`${ownerName}.${key}()`)]);

@@ -38,7 +38,8 @@ const budgetNouns: Readonly<
   heartbeats: ["periodic heartbeat", "periodic heartbeats"],
 };
 
-const fairness = "every running member ticks; every message that is not lost arrives";
+const fairness =
+  "the clock of every running member keeps ticking, and every message that is not lost is eventually delivered";
 
 /**
  * Summarizes the model that was checked, and whether its searches visited every state within the
@@ -64,7 +65,9 @@ export function buildCheckConfigurationSummary(
     assumptions: describeAssumptions(setup, requested.progress.length > 0),
     complete,
     ...(unspent.length > 0 && {
-      notes: [`Allowed by the bounds, but never reached in any execution: ${unspent.join(", ")}.`],
+      notes: [
+        `The bounds allow the following events, but they do not occur in any execution: ${unspent.join(", ")}.`,
+      ],
     }),
   };
 }
@@ -176,7 +179,7 @@ function listBounds({ scenario, searchConfig: { bounds, network } }: ModelSetup)
       formatCountWithNoun(heartbeats, "periodic heartbeat"),
     );
   else if (bounds.maxCampaigns === null) list.push("any number of election rounds");
-  if (soloCampaigns === 0) list.push("no campaign while partitioned");
+  if (soloCampaigns === 0) list.push("no campaigns by partitioned members");
   if (scenario.oneEntryPerAppend) list.push("one entry per append");
   return list;
 }

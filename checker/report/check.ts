@@ -143,7 +143,7 @@ const stopReasons: Readonly<Record<string, string>> = {
   time: "reached --max-seconds",
   memory: "reached the memory limit",
   machine: "reached the memory limit (half of this machine's memory)",
-  heap: "reached the memory limit of the JavaScript heap; raise it with NODE_OPTIONS=--max-old-space-size=MB",
+  heap: "reached the memory limit of the JavaScript heap, which can be raised with NODE_OPTIONS=--max-old-space-size=MB",
   kernel: "reached the memory limit of the search kernel's 32-bit tables",
 };
 
@@ -196,7 +196,7 @@ function formatStatistics(
   const details = {
     "actions taken": listCounts(actions),
     "actions never taken": unused,
-    "steps excluded by": listCounts(boundHits),
+    "steps excluded by each bound": listCounts(boundHits),
   };
   return [
     `  Search ${i + 1}: ${formatWithThousandsSeparators(states)} states, ${formatWithThousandsSeparators(transitions)} transitions, depth ${depth}`,
@@ -224,7 +224,7 @@ function formatNetworkNote({
     results.every(({ verdict }) => verdict === "holds" || verdict === "vacuous")
   ) {
     return wrapText(
-      `Not checked: liveness with delayed messages (add --delay 0 or more). ${adversary}`,
+      `Liveness was not checked with delayed messages. To check it, add --delay with a value of 0 or more. ${adversary}`,
       "",
       "  ",
       pageWidth,
@@ -232,7 +232,7 @@ function formatNetworkNote({
   }
   if (summary.network.delay !== "sync" && counterexamples.some(({ kind }) => kind === "lasso")) {
     return wrapText(
-      `Not checked: whether the cycle needs delayed messages (use --network sync). ${adversary}`,
+      `To check whether the cycle also occurs without delayed messages, run the command again with --network sync. ${adversary}`,
       "",
       "  ",
       pageWidth,
@@ -248,7 +248,14 @@ function formatNetworkNote({
 function formatUnverified(sections: readonly CheckResultsForConfiguration[]): string[] {
   return sections
     .filter(({ summary, results }) => summary.method === "term-by-term" && results.length === 0)
-    .map(({ summary }) => `Not verified: safety of ${summary.variant} on any network (see above).`);
+    .flatMap(({ summary }) =>
+      wrapText(
+        `Safety of ${summary.variant} on an arbitrary network was not verified (see above).`,
+        "",
+        "  ",
+        pageWidth,
+      ),
+    );
 }
 
 function formatConclusion(results: readonly PropertyResult[]): string {

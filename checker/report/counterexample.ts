@@ -17,7 +17,10 @@ const minEventWidth = 32;
 const timeWidth = 6;
 
 const roleLetters = { follower: "F", preCandidate: "P", candidate: "C", leader: "L" } as const;
-const legend = "Role and term: F follower, P pre-candidate, C candidate, L leader; . unchanged";
+const legend = [
+  "Each member's column shows its role and term, or a dot if they are unchanged.",
+  "Roles: F = follower, P = pre-candidate, C = candidate, L = leader.",
+];
 
 interface Row {
   /** The index of the event's first step. */
@@ -49,7 +52,7 @@ export function formatCounterexample(trace: Trace): string[] {
   return [
     `Counterexample for ${trace.property}: ${describeLength(timeline)}`,
     ...formatRows(rows, isTimed ? "time/s" : "step"),
-    `  ${legend}`,
+    ...legend.map((line) => `  ${line}`),
   ];
 }
 
@@ -157,7 +160,8 @@ function describeSilentEffects(timelineStep: TimelineStep, includesLogs: boolean
   if (before.log !== after.log && !events.some((event) => event.kind === "elected")) {
     details.push(`${member}'s log now ends at index ${after.index}, term ${after.logTerm}`);
   }
-  if (before.commit !== after.commit) details.push(`${member} sets commit to ${after.commit}`);
+  if (before.commit !== after.commit)
+    details.push(`${member} sets its commit index to ${after.commit}`);
   return details;
 }
 

@@ -43,10 +43,10 @@ export function formatDrillReport(document: DrillReport): string {
   const network =
     relayReason === null
       ? "Each member ran in its own network namespace."
-      : `Network namespaces are unavailable (${relayReason}): partitions used TCP proxies, and reboots kept TCP state.`;
+      : `Network namespaces are unavailable (${relayReason}), so partitions were simulated with TCP proxies, and reboots did not reset TCP state.`;
   return [
     ...formatVerdict(rows),
-    `etcd ${etcd}, heartbeat ${heartbeatMs} ms, election timeout ${electionMs} ms.`,
+    `The servers ran etcd ${etcd} with a ${heartbeatMs} ms heartbeat interval and a ${electionMs} ms election timeout.`,
     network,
     ...sampledRows.flatMap(formatDistributionComparison),
     ...(otherRows.length === 0
@@ -66,15 +66,17 @@ function formatVerdict(rows: readonly DrillConfigurationResult[]): readonly stri
   const failed = listFailedDrillChecks({ rows });
   if (failed.length > 0) return ["The servers differ from the model:", ...failed];
   if (rows.some(isStaleReadCheckInconclusive))
-    return ["Inconclusive: reads were not checked, because no write or no read succeeded."];
+    return [
+      "The drill is inconclusive. Reads could not be checked, because that requires at least one successful write and one successful read.",
+    ];
   const fewest = Math.min(...rows.map((row) => selectComparableDrillRuns(row).runs.length));
   if (rows.every((row) => selectComparableDrillRuns(row).runs.length === 0))
-    return ["No run could be compared with the model (see below)."];
+    return ["None of the runs could be compared with the model (see below)."];
   if (fewest === 0)
     return [
-      "Some runs could not be compared with the model (see below); the others agree with it.",
+      "Some runs could not be compared with the model (see below). The other runs agree with the model.",
     ];
-  const runs = `${formatCountWithNoun(fewest, "run")}${rows.length === 1 ? "" : " of each kind"}`;
+  const runs = `${formatCountWithNoun(fewest, "run")}${rows.length === 1 ? "" : " of each configuration"}`;
   return [`The servers agree with the model in ${runs}.`];
 }
 
@@ -85,23 +87,23 @@ function describeExcludedRuns(row: DrillConfigurationResult): readonly string[] 
   const lines: string[] = [];
   if (busy > 0)
     lines.push(
-      `${label}: ${formatCountWithNoun(busy, "run")} not compared, because the machine was busy. ${idleAdvice}`,
+      `${label}: ${formatCountWithNoun(busy, "run")} could not be compared with the model, because the machine was busy. ${idleAdvice}`,
     );
   if (different > 0) {
     lines.push(
-      `${label}: ${formatCountWithNoun(different, "run")} not compared, because the member returned with a different term or log than in the model.`,
+      `${label}: ${formatCountWithNoun(different, "run")} could not be compared, because the member rejoined with a different term or log than the model assumes.`,
     );
   }
-  if (runs.length === 0) lines.push(`${label}: no run could be compared with the model.`);
+  if (runs.length === 0) lines.push(`${label}: none of the runs could be compared with the model.`);
   else if (row.model.odds !== null && runs.length + busy >= minRunsForKsTest) {
     lines.push(
-      `${label}: times were not compared with the model's distribution, because the machine was busy in ${formatCountWithNoun(busy, "run")}.`,
+      `${label}: recovery times were not compared with the model's distribution, because the machine was busy in ${formatCountWithNoun(busy, "run")}.`,
     );
   }
   return lines;
 }
 
-const idleAdvice = "Run it again while the machine is idle.";
+const idleAdvice = "Run the drill again when the machine is idle.";
 
 /**
  * Summarizes the client operations, including the number of stale linearizable and serializable
@@ -120,7 +122,8 @@ function formatClientResults({
   for (const kind of ["linearizable", "serializable"] as const) {
     const { reads, stale, maxStalenessMs } = clients[kind];
     if (stale === 0 && (writes === 0 || reads === 0)) continue;
-    const by = stale === 0 ? "" : `, by up to ${(maxStalenessMs / 1000).toFixed(1)} s`;
+    const by =
+      stale === 0 ? "" : `, which was up to ${(maxStalenessMs / 1000).toFixed(1)} s out of date`;
     lines.push(`${stale} of ${reads} ${kind} reads returned stale data${by}`);
   }
   return lines.map((line) => `${fault}, ${variant}: ${line}.`);
@@ -137,7 +140,7 @@ function formatDistributionComparison(row: DrillConfigurationResult): readonly s
   const excluded =
     others === 0
       ? ""
-      : `; ${others} more excluded, because the initial state differed or the machine was busy`;
+      : ` (excluding ${formatCountWithNoun(others, "run")} in which the initial state differed from the model's or the machine was busy)`;
   const conclusion = passesKsTest(agreement)
     ? "so the difference is not significant"
     : "so the difference is significant";
@@ -147,9 +150,9 @@ function formatDistributionComparison(row: DrillConfigurationResult): readonly s
     "",
     formatTerminalTable(buildMeasurementTable(runs, agreement, model.odds)),
     "",
-    `The cumulative distributions differ by up to ${points(agreement.difference)} percentage points. ` +
-      `Sampling error can explain up to ${points(agreement.criticalValue)},`,
-    `${conclusion} (Kolmogorov-Smirnov test, level ${100 * ksTestSignificanceLevel} %).`,
+    `The cumulative distributions differ by up to ${points(agreement.difference)} percentage points.`,
+    `Sampling error can account for up to ${points(agreement.criticalValue)} percentage points,`,
+    `${conclusion} (Kolmogorov-Smirnov test, significance level ${100 * ksTestSignificanceLevel} %).`,
   ];
 }
 
@@ -186,12 +189,12 @@ function buildMeasurementTable(
       ["mean time", seconds(average(ticks)), meanTicks === null ? "-" : seconds(meanTicks)],
       ["longest time", seconds(ticks.at(-1) ?? 0), describeLongestRun(odds, ticks)],
       [
-        "election rounds, mean",
+        "mean election rounds",
         expected(average(runs.map((run) => run.campaigns))),
         expected(expectedCampaigns),
       ],
       [
-        "step-downs, mean",
+        "mean step-downs",
         expected(average(runs.map((run) => run.stepDowns))),
         expected(expectedStepDowns),
       ],
@@ -210,7 +213,7 @@ function describeLongestRun({ distribution }: RecoveryTimeOdds, ticks: readonly 
     (sum, [tickCount, probability]) => (tickCount >= (ticks.at(-1) ?? 0) ? sum + probability : sum),
     0,
   );
-  return tail === 0 ? "never" : `1 in ${Math.round(1 / tail)} takes at least as long`;
+  return tail === 0 ? "never" : `1 run in ${Math.round(1 / tail)} takes at least as long`;
 }
 
 function formatBound(limit: number | "unbounded" | null): string {

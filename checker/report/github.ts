@@ -10,7 +10,7 @@ import { hasExpectedVerdict, summarizeVerdicts, isInconclusiveVerdict } from "./
  */
 export function formatGithubAnnotations({ results, checks = [] }: CheckReport): string {
   const unexpected = results.filter((result) => !hasExpectedVerdict(result));
-  const totals = `${summarizeVerdicts(results)}; ${unexpected.length} not as expected`;
+  const totals = `Properties: ${summarizeVerdicts(results)}. Unexpected verdicts: ${unexpected.length}.`;
   const notice = [totals, ...checks.map(formatCheckConfigurationSummary)].join("\n\n");
   return [
     ...unexpected.map(formatAnnotation),
@@ -29,7 +29,7 @@ function formatAnnotation({
 }: PropertyResult): string {
   const lines = [`${property}: ${verdict}`];
   if (reason !== undefined) lines.push(reason);
-  if (expected !== undefined) lines.push(`expected: ${expected}`);
+  if (expected !== undefined) lines.push(`expected verdict: ${expected}`);
   if (trace !== undefined) lines.push(`trace: ${trace}`);
   // Escape commas and colons too, because either would end the title.
   const title = escapeData(`quorate: ${property} ${verdict} (${variant}, ${scenario})`)

@@ -181,7 +181,7 @@ export function groupRowsByNetwork(
   const variesTimeout = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
   const titleOf = ({ scenario, ...timing }: VariantComparisonRow): string =>
     [
-      `From ${scenario}`,
+      `Scenario ${scenario}`,
       describeNetworkModel(timing),
       ...(variesTimeout ? [] : [describeTimerSettings(timing)]),
     ].join(", ");
@@ -229,13 +229,16 @@ export function describeRowCaveats({
 }: VariantComparisonRow): readonly string[] {
   const caveats = [...notes];
   const hits = Object.entries(limitingBounds).map(
-    ([name, count]) => `${name} ${count.toLocaleString("en")}`,
+    ([name, count]) =>
+      `${name} (reached ${count === 1 ? "once" : `${count.toLocaleString("en")} times`})`,
   );
   if (hits.length > 0)
-    caveats.push(`not verified, because bounds excluded some steps: ${hits.join(", ")}`);
+    caveats.push(
+      `verification is incomplete, because these bounds excluded some steps: ${hits.join(", ")}`,
+    );
   if (stopReason !== null)
     caveats.push(
-      `search incomplete (stop reason: ${stopReason}); any reported violations are real`,
+      `the search is incomplete (stop reason: ${stopReason}), but any reported violations are real`,
     );
   return caveats;
 }

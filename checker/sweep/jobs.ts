@@ -70,7 +70,7 @@ export function createAnalysisJob(
   const models = resolveJobModels(analysis, variant, model);
   if (analysis === "odds" && limits.maxSeconds !== undefined) {
     throw new UsageError(
-      'maxSeconds has no effect on the odds analysis, which supports only maxStates; set separate limits for these cells in "overrides".',
+      'maxSeconds has no effect on the "odds" analysis, which supports only maxStates. Use "overrides" to set separate limits for the cells that run this analysis.',
     );
   }
   const oddsFlags = [...Object.keys(oddsOptionSchemas), "maxStates"];
@@ -104,7 +104,7 @@ function resolveJobModels(
     const setup = resolveOddsModel(variant, initialState);
     if (isJsonEqual(setup, resolveModelOptions(variant, options))) return { setup };
     throw new UsageError(
-      `the odds analysis accepts no network or search options; exclude the cell with ${toCliArguments(options).join(" ")}.`,
+      `the "odds" analysis does not accept network or search options. Exclude the cell that has these options: ${toCliArguments(options).join(" ")}.`,
     );
   }
   const properties = resolveProperties(
@@ -116,7 +116,7 @@ function resolveJobModels(
     return analysis === "compare" || asyncSafety === undefined ? { setup } : { setup, asyncSafety };
   }
   throw new UsageError(
-    `analysis: "${analysis}" mixes properties with different default scenarios; split it, or set "scenario".`,
+    `the analysis "${analysis}" combines properties that have different default scenarios. List the properties as separate analyses, or set "scenario".`,
   );
 }
 
@@ -247,7 +247,10 @@ export function expandSweepPlan(plan: SweepPlan, directory: string): readonly Sw
       parameters,
     };
   });
-  if (cells.length === 0) throw new UsageError("the plan has no cells; check its exclude list.");
+  if (cells.length === 0)
+    throw new UsageError(
+      'the plan has no cells. Check whether "exclude" matches every cell of the matrix.',
+    );
   assertDistinctModuleNames(cells.map(({ setup }) => setup.variant));
   return [...new Map(cells.map((cell) => [cell.id, cell])).values()];
 }
@@ -266,7 +269,7 @@ function expandMatrix({
   if (count > maxCells) {
     const limit = maxCells.toLocaleString("en");
     throw new UsageError(
-      `matrix: ${count.toLocaleString("en")} cells exceed the limit of ${limit}.`,
+      `matrix: ${count.toLocaleString("en")} cells exceed the limit of ${limit}. Use fewer values, or split the plan.`,
     );
   }
   const all: readonly SweepParameters[] = cartesianProduct(Object.fromEntries(axes));
@@ -284,7 +287,9 @@ function expandRange(value: SweepParameterValue): readonly SweepParameterValue[]
   if (to < from)
     throw new UsageError(`"${value}": the end of a range must not be less than its start.`);
   if (to - from >= maxCells)
-    throw new UsageError(`"${value}": the range exceeds the maximum number of cells.`);
+    throw new UsageError(
+      `"${value}": the range exceeds the limit of ${maxCells.toLocaleString("en")} cells. Use a smaller range.`,
+    );
   return Array.from({ length: to - from + 1 }, (_, i) => from + i);
 }
 

@@ -77,7 +77,7 @@ export const createRedisQueueExecutor =
       hasNoWorker = done.length === 0 && (await queue.getWorkersCount()) === 0;
       if (hasNoWorker && !hadNoWorker)
         log(
-          `waiting for a worker: no "quorate worker" of source version ${sourceVersion} is connected`,
+          `waiting for a worker to connect. Run "quorate worker" with the same source version (${sourceVersion}).`,
         );
       return done;
     };
@@ -109,7 +109,10 @@ export function validateJobOutcome(
   if (result === null)
     return {
       result,
-      error: typeof error === "string" ? error : "the worker reported no error message",
+      error:
+        typeof error === "string"
+          ? error
+          : "the job failed, but the worker did not report an error message",
       ...(isUsageError === true ? { isUsageError } : {}),
     };
   const parsed = parseJobResult(JSON.stringify(result));
@@ -203,7 +206,7 @@ async function loadBullMq(url: string): Promise<typeof BullMQ> {
   const bullMq = await import("bullmq").catch(() => null);
   if (bullMq === null) {
     throw new UsageError(
-      "--queue requires BullMQ, which is not installed: npm install bullmq ioredis",
+      '--queue requires BullMQ, which is not installed. Run "npm install bullmq ioredis" to install it.',
     );
   }
   const { protocol, host } = URL.canParse(url) ? new URL(url) : { protocol: "", host: "" };

@@ -51,13 +51,13 @@ function describeGuard(
   context: LogMatchContext,
 ): string {
   const { mismatchedEvent, to } = rejected;
-  if (mismatchedEvent === null) return "the member logs nothing";
+  if (mismatchedEvent === null) return "the member does not log anything in this step";
   const idOf = (node: number): string => context.members[node - 1]?.id ?? "0";
   const printed =
     formatRaftEvent(mismatchedEvent, context.rules.wording, idOf)?.text ?? mismatchedEvent.kind;
   const rule = findBlockingRule(rejected, lines, context);
   const explanation = rule ?? describeFieldDifferences(mismatchedEvent, lines[to], idOf);
-  return `${explanation === null ? "" : `${explanation}; `}the member logs "${printed}" instead`;
+  return `${explanation === null ? "" : `${explanation}, so `}the member logs "${printed}" instead`;
 }
 
 /**
@@ -88,7 +88,7 @@ function findBlockingRule(
       if (value === current) continue;
       const { events } = stepNode(node, input, { ...rules, [rule]: value });
       if (matchEventsToLines(events, lines, from, members).agreementEnd <= to) continue;
-      return `the line requires the rule ${rule} to be ${JSON.stringify(value)}, but it is ${JSON.stringify(current)}`;
+      return `the line requires the rule ${rule} to be ${JSON.stringify(value)}, but the variant has ${JSON.stringify(current)}`;
     }
   }
   return null;
@@ -105,7 +105,7 @@ function describeFieldDifferences(
     const [value, expected] = [getEventFieldAsLogged(event, name, idOf), joinIfArray(logged)];
     return value === expected || unmodelledLogFields.has(name)
       ? []
-      : [`${name} is ${String(value)}, not ${String(expected)}`];
+      : [`the field "${name}" is ${String(value)} in the model but ${String(expected)} in the log`];
   });
   return differences.length === 0 ? null : differences.join(", ");
 }
@@ -189,7 +189,7 @@ export function findCrossLogContradictions(
       (!isMessage && timestampMsOf(conflicting[1]) > timestampMsOf(line))
     )
       return null;
-    return `${nameOf(conflicting[0])} leads term ${leaderTerm} (${formatLocation(conflicting[1])})`;
+    return `${nameOf(conflicting[0])} was the leader in term ${leaderTerm} (${formatLocation(conflicting[1])})`;
   };
   return members.flatMap((member) =>
     (member.lines ?? []).flatMap((line, i) => {

@@ -33,7 +33,7 @@ export function formatValidationReport(validation: LogValidationReport): string 
   const headlines = {
     conforming: `The logs conform to ${variant}`,
     nonconforming: `The logs do not conform to ${variant}`,
-    unknown: `Reached --max-seconds while checking the logs against ${variant}`,
+    unknown: `Validation against ${variant} stopped at the --max-seconds limit`,
   };
   const output = [`${headlines[verdict]}: ${lines.matched} of ${lines.raft} Raft lines match.`];
   if (firstImpossibleLine !== null) {
@@ -41,10 +41,11 @@ export function formatValidationReport(validation: LogValidationReport): string 
     output.push(`First impossible line (${member}, ${file}:${line}):`, `  ${text}`);
     if (nearMisses.length > 0)
       output.push("Closest steps of the model, and why they do not match:");
-    for (const { action, guard } of nearMisses) output.push(`  ${action}: ${guard}.`);
+    for (const { action, guard } of nearMisses)
+      output.push(`  Step      ${action}`, `  Reason    ${guard}`);
     output.push(
       refutedBy === "otherLog"
-        ? `The log of ${member} conforms on its own, but another member's log contradicts it.`
+        ? `The log of ${member} conforms on its own, but another member's log contradicts this line.`
         : `No sequence of messages causes ${member} to log this line.`,
     );
   }
@@ -56,7 +57,7 @@ export function formatValidationReport(validation: LogValidationReport): string 
     }
   }
   if (otherConformingVariants.length > 0) {
-    const label = verdict === "conforming" ? "They also conform to" : "They conform to";
+    const label = `${verdict === "conforming" ? "Other variants" : "Variants"} to which the logs conform`;
     output.push(...wrapText(`${label}: ${otherConformingVariants.join(", ")}.`, "", "  ", 79));
   }
   for (const note of validation.notes ?? []) output.push(formatReportNote(note));
@@ -64,9 +65,9 @@ export function formatValidationReport(validation: LogValidationReport): string 
 }
 
 const stopReasons: Record<NonNullable<EpisodeMatchSummary["stopReason"]>, string> = {
-  states: "reached --max-states",
-  time: "reached --max-seconds",
-  exhausted: "found no matching execution from the inferred initial state",
+  states: "reached the --max-states limit",
+  time: "reached the --max-seconds limit",
+  exhausted: "did not find a matching execution from the inferred initial state",
 };
 
 /**
@@ -97,7 +98,10 @@ export function formatEpisodeReproduction(
       "Result",
       `reproduced ${matched} in ${formatQuantity(trace.steps.length, "step")} (${states})`,
     );
-    const end = leader === null ? "no leader" : `${leader.member} leads term ${leader.term}`;
+    const end =
+      leader === null
+        ? "there is no leader"
+        : `${leader.member} is the leader in term ${leader.term}`;
     const seconds = (match.durationMs / 1000).toFixed(1);
     add(
       "Outcome",
@@ -110,7 +114,7 @@ export function formatEpisodeReproduction(
   }
   if (blockingLine !== null) {
     const { member, file, line, text } = blockingLine;
-    output.push(`  Blocked   ${member}, ${file}:${line}`, `${indent}${text}`);
+    output.push(`  Unmatched ${member}, ${file}:${line}`, `${indent}${text}`);
   }
   add("Network", describeNetworkModel(trace));
   add("Assumed", describeInferredFaults(trace));
@@ -148,5 +152,5 @@ function describeClocks({ history }: Trace): string {
   const clocks = Object.values(history?.clockStartMs ?? {});
   if (history === undefined || clocks.length === 0) return "no timestamps were compared";
   const skewMs = Math.max(...clocks) - Math.min(...clocks);
-  return `timestamps match with ${skewMs} ms skew and up to ${history.toleranceMs} ms jitter`;
+  return `the timestamps match, assuming ${skewMs} ms of clock skew and up to ${history.toleranceMs} ms of jitter`;
 }

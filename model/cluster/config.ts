@@ -136,7 +136,7 @@ export const searchOptionDescriptions = {
   order: "delivery order on each link",
   loss: "number of messages that may be lost",
   dup: "number of messages that may be delivered twice",
-  skew: "maximum clock difference between running members, in ticks, or async",
+  skew: "maximum clock difference between running members, in ticks (async for no limit)",
   capacity: "maximum number of messages in flight on each link",
   maxCampaigns: "maximum number of campaigns (election rounds) per execution",
   timeouts: "when a random timeout is drawn: lazy (when first needed) or eager (at every reset)",
@@ -152,7 +152,7 @@ export const faultBudgetDescriptions = {
   restarts: "restarts of a member that is down",
   partitions: "partitions that isolate one member",
   heals: "healed partitions",
-  soloCampaigns: "campaigns of partitioned members; default: unlimited, or as in the scenario",
+  soloCampaigns: "campaigns of partitioned members; default: the scenario's limit, if it has one",
   proposals: "client writes",
   transfers: "leader transfers",
 };
@@ -161,8 +161,8 @@ export const faultBudgetDescriptions = {
 export const readAndExpiryBudgetDescriptions = {
   reads: "client reads",
   readRetries: "retries of a ReadIndex request",
-  expiries: "with --network async: election timeouts",
-  heartbeats: "with --expiries: periodic heartbeats; default: 0",
+  expiries: "election timeouts (only with --network async)",
+  heartbeats: "periodic heartbeats (only with --expiries); default: 0",
 };
 
 /** The maximum number of each fault and client request in one execution. */

@@ -143,7 +143,7 @@ export const etcdVariants: readonly RaftVariant[] = [
   ),
   variant(
     "etcd-3.1.4+prevote",
-    "With the PreVote implementation of the 3.1.4 library, which its server never enabled.",
+    "With the PreVote implementation of the 3.1.4 Raft library, which the etcd 3.1.4 server never enabled.",
     {
       ...etcd314Rules,
       preVote: true,
@@ -194,7 +194,7 @@ export const etcdVariants: readonly RaftVariant[] = [
 export const nonEtcdVariants: readonly RaftVariant[] = [
   variant(
     "hashicorp-raft-1.3",
-    "The library of Consul, Nomad and Vault, before PreVote was added.",
+    "The Raft library that Consul, Nomad and Vault use, before PreVote was added.",
     hashicorp13Rules,
   ),
   variant("hashicorp-raft-1.7", "hashicorp/raft with PreVote, as in Nomad 1.9 and Vault 1.21.", {

@@ -26,7 +26,7 @@ const rule = <const Value extends string | boolean>(
  */
 export const requiredRuleDefinitions = {
   checkQuorum: rule(
-    "CheckQuorum: a leader steps down without a quorum, and its followers ignore other candidates.",
+    "CheckQuorum: a leader steps down if it does not hear from a quorum, and its followers ignore other candidates.",
     true,
     false,
   ),
@@ -41,7 +41,7 @@ export const requiredRuleDefinitions = {
     "leadersOnly",
   ),
   answersOldLeader: rule(
-    "Which options make a member respond to a stale leader with its higher term.",
+    "Which options make a member send its own, higher term in response to a stale leader.",
     "checkQuorum",
     "checkQuorumOrPreVote",
     "always",
@@ -166,7 +166,7 @@ const readRuleDefinitions = {
     "number",
   ),
   repeatedRead: rule(
-    "The ID of a retried ReadIndex request. There are no retries up to 3.4.19, and the ID is reused up to 3.4.41, 3.5.27 and 3.6.8 (etcd#20418).",
+    "The ID of a retried ReadIndex request. Releases up to 3.4.19 do not retry, and the ID is reused in releases up to 3.4.41, 3.5.27 and 3.6.8 (etcd#20418).",
     "newId",
     "sameId",
     "none",

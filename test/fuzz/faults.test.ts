@@ -87,7 +87,7 @@ test("reports a full disk and leaves no partial file", (context) => {
 if (process.platform === "linux") {
   test("reports an error if standard output is redirected to a full disk", () => {
     const { status, stderr } = bash("$quorate list > /dev/full");
-    assert.match(stderr, /^quorate: standard output: cannot be written \(ENOSPC[^\n]+\n$/);
+    assert.match(stderr, /^quorate: cannot write to standard output \(ENOSPC[^\n]+\n$/);
     assert.equal(status, 2);
   });
 }
@@ -98,7 +98,7 @@ test("reports a partial write to standard output", (context) => {
   const truncated = bash(
     `trap '' XFSZ; ulimit -f 40; $quorate explain ${log} --quiet --format html > ${page}`,
   );
-  assert.match(truncated.stderr, /^quorate: standard output: cannot be written \(EFBIG[^\n]+\n$/);
+  assert.match(truncated.stderr, /^quorate: cannot write to standard output \(EFBIG[^\n]+\n$/);
   assert.equal(truncated.status, 2);
 });
 

@@ -116,7 +116,7 @@ test("the installed CLI finds its bundled assets and reports missing optional pa
   );
   assert.match(
     quorate("worker", "--queue", "redis://127.0.0.1"),
-    /^exit 2\nquorate: .*npm install bullmq ioredis\n$/,
+    /^exit 2\nquorate: .*"npm install bullmq ioredis" to install it\.\n$/,
   );
 });
 

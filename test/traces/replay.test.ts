@@ -149,9 +149,9 @@ test("reports how a disabled action differs from the closest enabled one", () =>
   const old = editPath(original, [...action, "message", "term"], () => 150);
   assert.equal(
     findReplayError(JSON.stringify(old)),
-    `steps[${position}].action: mn-1 cannot deliver this MsgVote as recorded; ` +
-      "the closest enabled action differs in message.term: recorded 150, enabled 152; " +
-      "bounds that disable steps in this state: delay.",
+    `steps[${position}].action: mn-1 cannot deliver this MsgVote as recorded. ` +
+      "The closest enabled action differs in message.term (recorded 150, enabled 152). " +
+      "Some steps in this state are disabled by these bounds: delay.",
   );
   const early = editPath(
     original,
@@ -160,8 +160,9 @@ test("reports how a disabled action differs from the closest enabled one", () =>
   );
   assert.equal(
     findReplayError(JSON.stringify(early)),
-    "steps[1].action: mn-0 cannot tick in this state; mn-0 has no enabled actions; " +
-      "bounds that disable steps in this state: skew.",
+    'steps[1].action: mn-0 cannot take the "tick" action in this state. ' +
+      "mn-0 does not have any enabled actions. " +
+      "Some steps in this state are disabled by these bounds: skew.",
   );
 });
 

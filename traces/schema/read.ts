@@ -117,8 +117,10 @@ function findFormatError(format: Format, value: unknown): string | null {
   }
   if (actualVersion === 1) {
     const advice =
-      format === "quorate-sweep-plan" ? "use the current option names" : "generate the file again";
-    return `version: format version 1 is no longer supported, expected ${version}; ${advice}.`;
+      format === "quorate-sweep-plan"
+        ? "Update the file to use the current option names"
+        : "Generate the file again";
+    return `version: format version 1 is no longer supported (expected ${version}). ${advice}.`;
   }
   return actualVersion === version
     ? null

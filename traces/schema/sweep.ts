@@ -112,7 +112,7 @@ export type SweepPlan = InferReadonly<typeof sweepPlanSchema>;
 export type SweepJobResult = VariantComparison | CheckReport | RecoveryTimeOdds;
 
 const jobResult = Type.Unsafe<SweepJobResult>({
-  description: "the output of compare, check or odds",
+  description: "the output of quorate compare, quorate check or quorate odds",
   anyOf: [variantComparisonSchema, checkReportSchema, recoveryTimeOddsSchema],
 });
 

@@ -239,7 +239,7 @@ function describeEvent(event: TimelineEvent, members: readonly string[]): string
     case "transferRequested":
       return `${subject} is asked to transfer its leadership to ${event.to}`;
     case "reconfigured":
-      return `${subject} applies a membership change: ${describeMembership(event)}`;
+      return `${subject} applies a membership change (${describeMembership(event)})`;
     case "panicked":
       return `${subject} panics: ${event.text}`;
     case "restarted":
@@ -265,7 +265,7 @@ function describeMembership({
   voters,
   learners,
 }: Extract<TimelineEvent, { readonly kind: "reconfigured" }>): string {
-  return `voters ${voters.join(", ")}${learners.length === 0 ? "" : `; learners ${learners.join(", ")}`}`;
+  return `voters: ${voters.join(", ")}${learners.length === 0 ? "" : `; learners: ${learners.join(", ")}`}`;
 }
 
 const campaignPhrases = {
@@ -298,7 +298,7 @@ function describeStepDownCause({
   newTerm,
 }: Extract<TimelineEvent, { readonly kind: "deposed" }>): string {
   if (by !== null) return `, because of ${by.from}'s ${by.type} with term ${newTerm}`;
-  return newTerm === term ? "" : `: the term is now ${newTerm}`;
+  return newTerm === term ? "" : ` and moves to term ${newTerm}`;
 }
 
 type VoteResponse = Extract<TimelineEvent, { readonly candidate: string }>;
@@ -341,7 +341,7 @@ export function describeTraceAction(
   if (!isFromStaleLeader(action.message, state))
     return `${message} reaches ${member}${duplicateClause}`;
   return sent.length > 0
-    ? `${member} responds to ${message} with its own term ${state.term}${duplicateClause}`
+    ? `${member} receives ${message} and responds with its own term ${state.term}${duplicateClause}`
     : `${member} ignores ${message}${duplicateClause}`;
 }
 
@@ -382,7 +382,7 @@ export function summarizeRoutineSteps(
   const commits = [...(routineSteps.at(-1)?.after ?? [])].flatMap(([name, { commit }]) =>
     commit === routineSteps[0]?.before.get(name)?.commit
       ? []
-      : [`${name} has committed up to ${commit}`],
+      : [`${name} has committed up to index ${commit}`],
   );
   const clauses = [
     ...describeTicks(routineSteps, steps),

@@ -136,7 +136,7 @@ function findCycleError(
   if (length <= 0 || !Number.isInteger(length)) {
     return {
       step: -1,
-      error: `loop: expected the remaining steps to form ${loopIterations} iterations of equal length.`,
+      error: `loop: expected the steps from steps[${loop}] onward to form ${loopIterations} iterations of equal length.`,
     };
   }
   const keyAt = (index: number): string => machine.canonicalKey(states[index] ?? machine.initial);
@@ -215,10 +215,11 @@ function describeDisabledAction(
   const error =
     message !== null && !ofSameKind.some((candidate) => isJsonEqual(messageOf(candidate), message))
       ? `${member} cannot ${action.kind} this ${message.type}`
-      : `${member} cannot ${action.kind} in this state`;
+      : `${member} cannot take the "${action.kind}" action in this state`;
   const closest = describeClosestAction(action, ofSameKind);
   const bounds = [...new Set(limitingBounds)].join(", ");
-  const boundsNote = bounds === "" ? "" : `; bounds that disable steps in this state: ${bounds}`;
+  const boundsNote =
+    bounds === "" ? "" : `. Some steps in this state are disabled by these bounds: ${bounds}`;
   return `${error}${closest ?? describeEnabledActions(member, memberActions)}${boundsNote}.`;
 }
 
@@ -236,7 +237,7 @@ function describeClosestAction(
   if (difference === null) return null;
   const { path, left, right } = difference;
   const values = `recorded ${formatJson(left)}, enabled ${formatJson(right)}`;
-  return ` as recorded; the closest enabled action differs in ${path.slice(1)}: ${values}`;
+  return ` as recorded. The closest enabled action differs in ${path.slice(1)} (${values})`;
 }
 
 function countEqualFields(a: ClusterAction, b: ClusterAction): number {
@@ -262,6 +263,6 @@ const messageOf = (action: ClusterAction): Message | null =>
 function describeEnabledActions(member: string, memberActions: readonly ClusterAction[]): string {
   const kinds = [...new Set(memberActions.map(({ kind }) => kind))];
   return kinds.length === 0
-    ? `; ${member} has no enabled actions`
-    : `; enabled actions of ${member}: ${kinds.join(", ")}`;
+    ? `. ${member} does not have any enabled actions`
+    : `. These actions are enabled for ${member}: ${kinds.join(", ")}`;
 }

@@ -31,7 +31,8 @@ export function formatUnknownNameError(
   const similar = suggestSimilarNames(name, known);
   const first = known.slice(0, maxListedNames).join(", ");
   const end = known.length > maxListedNames ? ", …" : ".";
-  const hint = similar.length > 0 ? `Did you mean ${similar.join(", ")}?` : `Known: ${first}${end}`;
+  const hint =
+    similar.length > 0 ? `Did you mean ${similar.join(", ")}?` : `Known values: ${first}${end}`;
   return `unknown ${noun} "${name}". ${hint}`;
 }
 

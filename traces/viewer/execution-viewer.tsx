@@ -224,7 +224,7 @@ function Toolbar({ navigation }: { readonly navigation: Navigation }) {
   const matchNumber = matches.indexOf(selected) + 1;
   const count =
     matches.length === 0
-      ? "no match"
+      ? "no matches"
       : `${matchNumber === 0 ? "" : `${matchNumber} of `}${matches.length}`;
   const search = ({ key, shiftKey, currentTarget }: KeyboardEvent): void => {
     if (key === "Escape" && currentTarget instanceof HTMLElement) currentTarget.blur();
@@ -241,7 +241,11 @@ function Toolbar({ navigation }: { readonly navigation: Navigation }) {
       <ToolbarButton title="Next (j)" aria-label="Next" onClick={selectNext}>
         →
       </ToolbarButton>
-      <ToolbarButton title="Every step (e)" aria-pressed={showsEveryStep} onClick={toggleEveryStep}>
+      <ToolbarButton
+        title="Show every step (e)"
+        aria-pressed={showsEveryStep}
+        onClick={toggleEveryStep}
+      >
         Every step
       </ToolbarButton>
       <input

@@ -67,7 +67,7 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
         </details>
       )}
       <h2>Safety</h2>
-      {violated.length === 0 ? <p>The logs show no safety violation.</p> : null}
+      {violated.length === 0 ? <p>The logs do not show any safety violations.</p> : null}
       {violated.map(({ name, description }) => (
         <p key={name} class="warning">
           {escapeInvisibleCharacters(`${name} is violated: ${description}`)}
@@ -123,7 +123,7 @@ function Episode({ episode, steps }: EpisodeProps) {
         model === null ? null : (
           <p key={remedy}>
             {escapeInvisibleCharacters(
-              `${remedy} Recovery time in the model: ${formatOdds(model.before)} before, ${formatOdds(model.after)} after.`,
+              `${remedy} In the model, the recovery time is ${formatOdds(model.before)} before this change and ${formatOdds(model.after)} after it.`,
             )}
           </p>
         ),
@@ -134,8 +134,8 @@ function Episode({ episode, steps }: EpisodeProps) {
 
 function formatOdds({ meanMs, p99Ms }: RecoveryTimeEstimate): string {
   const seconds = (ms: number | null): string =>
-    ms === null ? "?" : `${(ms / 1000).toFixed(1)} s`;
-  return `mean ${seconds(meanMs)} (p99 ${seconds(p99Ms)})`;
+    ms === null ? "unknown" : `${(ms / 1000).toFixed(1)} s`;
+  return `${seconds(meanMs)}${meanMs === null ? "" : " on average"} (99th percentile: ${seconds(p99Ms)})`;
 }
 
 /**

@@ -27,7 +27,7 @@ const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
   deposed: { label: "step-down", path: down, tone: "bad" },
   lostQuorum: { label: "quorum lost", path: down, tone: "bad" },
   elected: { label: "elected", path: star, tone: "good" },
-  falseLead: { label: "false leader", path: diamond, tone: "bad" },
+  falseLead: { label: "follows a non-leader", path: diamond, tone: "bad" },
   crash: { label: "crash", path: cross, tone: "bad" },
   cut: { label: "partition", path: cross, tone: "bad" },
   heal: { label: "partition healed", path: play, tone: "plain" },

@@ -295,7 +295,9 @@ function TrackView({
     formatCountWithNoun(stepsWith("deposed").length, "step-down"),
   ];
   if (hasRecovered)
-    summary.push(`${election.member} leads term ${winner.term} after ${formatDuration(outageMs)}`);
+    summary.push(
+      `${election.member} becomes leader at term ${winner.term} after ${formatDuration(outageMs)}`,
+    );
   return (
     <section class="track">
       <div class="track-head">

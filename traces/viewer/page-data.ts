@@ -138,7 +138,7 @@ function buildTraceHeader(trace: Trace, options?: ReportPageOptions): PageHeader
     title: options?.title ?? formatTraceTitle(trace),
     paragraphs: texts.map((text) => ({ label: "", text })),
     links: options?.links ?? [],
-    subtitle: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeTraceConfiguration(trace).network}. ${length}.`,
+    subtitle: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeTraceConfiguration(trace).network}. Length: ${length}.`,
   };
 }
 

@@ -170,11 +170,11 @@ const KnownBugsView = ({ bugs, missing }: KnownBugsProps) => (
   <main class="known-bugs">
     <h1>Known Raft bugs</h1>
     <p>
-      Published bugs in Raft and its implementations. Each counterexample links to an interactive
-      trace.
+      This page lists published bugs in Raft and its implementations. Each counterexample links to
+      an interactive trace.
     </p>
     {missing.length === 0 ? null : (
-      <p class="warning">{`Stopped early. Not checked: ${missing.join(", ")}.`}</p>
+      <p class="warning">{`The run stopped early, so these bugs were not checked: ${missing.join(", ")}.`}</p>
     )}
     {bugs.map((bug) => (
       <KnownBugSection key={bug.name} {...bug} />

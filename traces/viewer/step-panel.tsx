@@ -336,7 +336,7 @@ function CycleNote({ timeline: { loop } }: { readonly timeline: ExecutionTimelin
     <p>
       {`The cycle of ${loop.length} steps begins at `}
       <StepLink index={loop.from} />
-      {". It can repeat forever; two iterations are shown."}
+      {". The cycle can repeat forever. Two iterations are shown."}
     </p>
   );
 }
@@ -357,7 +357,7 @@ function EventCounts({ timeline }: { readonly timeline: ExecutionTimeline }) {
         return first === undefined ? null : (
           <li key={kind}>
             <EventIcon kind={kind} />{" "}
-            {`${occurrences.length} × ${getEventIconLabel(kind)}, first in `}
+            {`${getEventIconLabel(kind)}: occurs in ${formatCountWithNoun(occurrences.length, "step")}, first in `}
             <StepLink index={first.index} />
           </li>
         );

@@ -46,7 +46,7 @@ interface BuiltDriver {
  *   if building or verifying fails.
  */
 export function buildEtcdDriver(directory: string = debianEtcdRaftDirectory): BuiltDriver {
-  const install = "On Debian 12: apt-get install golang-go golang-etcd-server-dev";
+  const install = 'On Debian 12, run "apt-get install golang-go golang-etcd-server-dev".';
   const goVersion = spawnSync("go", ["version"], { encoding: "utf8" });
   if (goVersion.status !== 0)
     throw new UsageError(`etcd-library needs Go, but "go" is not on the PATH. ${install}`);
@@ -113,7 +113,7 @@ export function buildEtcdDriver(directory: string = debianEtcdRaftDirectory): Bu
     };
     const built = join(buildDirectory, "driver");
     run(
-      "does not compile with the driver for etcd 3.4",
+      "the library does not compile with the driver for etcd 3.4",
       "go",
       "build",
       "-overlay",

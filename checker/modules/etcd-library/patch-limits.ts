@@ -33,14 +33,14 @@ const nondeterministicCode = /\b(?:globalRand|lockedRand|go|select)\b|\b(?:rand|
 export function findUnsupportedEtcdRaftPatch(library: GoFiles, packaged: GoFiles): string | null {
   const bypassed = bypassedFiles.find((path) => library.get(path) !== packaged.get(path));
   if (bypassed !== undefined)
-    return `${bypassed}: differs from the packaged file, but the driver steps a RawNode and never starts a Node; expected no change to this file`;
+    return `${bypassed}: this file differs from the packaged version. Changes to it cannot be checked, because the driver steps a RawNode and never starts a Node. Revert the changes to this file`;
   for (const [path, text] of library) {
     const original = packaged.get(path) ?? "";
     const problem = text === original ? null : findNondeterminism(text, original);
     if (problem === null) continue;
     return (
-      `${path}: ${problem}. The only supported source of nondeterminism is ${supportedDraw}; ` +
-      "for other timeout distributions, write a variant module that computes timeouts from input.draws"
+      `${path}: ${problem}. The only supported source of nondeterminism is ${supportedDraw}. ` +
+      "To use a different timeout distribution, write a variant module that computes timeouts from input.draws"
     );
   }
   return null;
@@ -61,7 +61,9 @@ function findNondeterminism(text: string, original: string): string | null {
     .replaceAll(supportedDraw, "")
     .split("\n")
     .findIndex((code) => nondeterministicCode.test(code));
-  return line < 0 ? null : `line ${line + 1} is "${text.split("\n")[line]!.trim()}"`;
+  return line < 0
+    ? null
+    : `line ${line + 1} may be nondeterministic: "${text.split("\n")[line]!.trim()}"`;
 }
 
 /** Lists the imports of a Go file. `spec` includes the alias, if there is one. */

@@ -60,6 +60,9 @@ test("annotates unexpected verdicts and escapes workflow commands", () => {
   const [first, , third, summary] = lines;
   assert.equal(first?.properties.get("title"), "quorate: ElectionSafety violated (a:b,c, rejoin)");
   assert.equal(first?.message, `ElectionSafety: violated\n${reason}\ntrace: t.json`);
-  assert.equal(third?.message, "TermMonotonic: holds\nexpected: violated");
-  assert.equal(summary?.message, "2 violated, 1 unknown, 2 hold; 3 not as expected");
+  assert.equal(third?.message, "TermMonotonic: holds\nexpected verdict: violated");
+  assert.equal(
+    summary?.message,
+    "Properties: 2 violated, 1 unknown, 2 hold. Unexpected verdicts: 3.",
+  );
 });

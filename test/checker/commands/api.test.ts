@@ -94,7 +94,10 @@ test("exportTrace renders a trace as Markdown and as log lines", async () => {
   const log = await quorate.exportTrace(trace, "log");
   assert.match(log, /8296553e8d2c027d/);
   assert.ok(quorate.exportFormats.some(({ name }) => name === "md"));
-  await assert.rejects(quorate.exportTrace(trace, "doc"), /unknown format "doc"\. Known: md/);
+  await assert.rejects(
+    quorate.exportTrace(trace, "doc"),
+    /unknown format "doc"\. Known values: md/,
+  );
 });
 
 test("odds() computes the mean recovery time of etcd 3.1.4 after a stale member rejoins", () => {

@@ -21,13 +21,16 @@ function createTempDirectory(context: TestContext): string {
 
 test("an invalid argument prints one error and exits with 2", async () => {
   const cases = [
-    [["check", "prevote3"], /unknown variant "prevote3"\. Known: etcd-3\.1\.4/],
-    [["check", "etcd-3.4", "--scenario", "dawn"], /unknown scenario "dawn"\. Known: rejoin/],
+    [["check", "prevote3"], /unknown variant "prevote3"\. Known values: etcd-3\.1\.4/],
+    [["check", "etcd-3.4", "--scenario", "dawn"], /unknown scenario "dawn"\. Known values: rejoin/],
     [
       ["check", "etcd-3.4", "--property", "Luck"],
-      /unknown property "Luck"\. Known: safety, liveness, ElectionSafety/,
+      /unknown property "Luck"\. Known values: safety, liveness, ElectionSafety/,
     ],
-    [["check", "etcd-3.4", "--members", "4"], /--members 4: rejoin has 3 or 5 members/],
+    [
+      ["check", "etcd-3.4", "--members", "4"],
+      /--members 4: scenario rejoin requires 3 or 5 members/,
+    ],
     [["check", "etcd-3.4", "--expect", "ElectionSafety=maybe"], /expected NAME=VERDICT/],
     [["list", "colors"], /unknown topic "colors"/],
     [["replay", "nowhere.json"], /nowhere\.json: cannot be read/],
@@ -190,7 +193,7 @@ test("a violation exits with 1 and saves a trace that replays only if it is unmo
   assert.deepEqual([exported.code, exported.out], [2, ""]);
   assert.match(
     exported.err,
-    /: the recorded reason differs from the model's: 4 election rounds were started\.\n$/,
+    /: the recorded reason differs from the reason that the model reports: 4 election rounds were started\.\n$/,
   );
 });
 
@@ -325,7 +328,7 @@ test("compare skips a more permissive network if the search on a stricter networ
     "--quiet",
   );
   assert.equal(code, 3);
-  assert.match(out, /stop reason: states\)/);
-  assert.match(out, /stop reason: states on a stricter\s+network/);
+  assert.match(out, /stop\s+reason:\s+states\)/);
+  assert.match(out, /stop\s+reason:\s+states\s+on\s+a\s+stricter\s+network/);
   assert.match(out, /Safety is unknown in 2 of 2 rows/);
 });

@@ -27,7 +27,7 @@ test("reports unknown and exits with 3 for a variant that is modeled only partia
   assert.equal(code, 3);
   assert.match(out, /^safety +holds +unknown$/m);
   assert.match(out, /^StableLeaderReachable +holds +unknown$/m);
-  assert.doesNotMatch(out, /stop reason/);
+  assert.doesNotMatch(out, /stop\s+reason/);
   assert.match(out, /^Reductions etcd-3\.5: [^:]+\n +hashicorp-raft-1\.7: lazy timeouts/m);
 });
 

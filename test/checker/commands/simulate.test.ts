@@ -221,7 +221,7 @@ test("a simulation that finds no violation reports unknown and exits with 0", as
   const expected = { ...options, expect: ["ElectionSafety=unknown", "NoPanic=unknown"] };
   assert.equal((await runSimulate("etcd-3.4", expected)).code, 0);
   const { text } = await runSimulate("etcd-3.4", { ...options, format: "text" });
-  assert.match(text, /No violation in 3 walks \(seed 1, 180 steps\)/);
+  assert.match(text, /No violation was found in 3 walks \(seed 1, 180 steps\)/);
 });
 
 test("rejects unsupported properties and lists the supported ones", async () => {

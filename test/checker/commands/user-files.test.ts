@@ -137,7 +137,7 @@ test("reports unknown with a note when the campaign bound is hit", async () => {
   assert.equal(results[0]?.verdict, "unknown");
   assert.match(
     results[0].notes?.join() ?? "",
-    /^no violation within 1 campaign; the limit was reached [\d,]+ times/,
+    /^no violation was found within 1 campaign\. This limit was reached [\d,]+ times/,
   );
 });
 
@@ -208,7 +208,11 @@ test("imports TypeScript and JavaScript property modules, and rejects invalid on
       "module.exports = { property: { name: 'C', description: 's', checkState: () => null } };",
       "C",
     ],
-    ["e.ts", "export const propertty = 1;", /e\.ts: no property is exported; expected: export/],
+    [
+      "e.ts",
+      "export const propertty = 1;",
+      /e\.ts: the module does not export a property\. Add "export/,
+    ],
     ["f.ts", "export const property = (;", /f\.ts: cannot be imported \(.+\)\./],
     ["g.ts", "throw new Error('load failed');", /g\.ts: cannot be imported \(Error: load failed\)/],
     ["h.ts", "export const property = () => null;", /h\.ts: expected an object with name/],

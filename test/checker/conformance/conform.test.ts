@@ -182,29 +182,53 @@ test("finds recordings in nested directories and ignores .txt files", async (con
  * (step 6 of the first trace), in which node 2 receives the vote request of node 1.
  */
 const edits: readonly (readonly [string, number, string, string, string])[] = [
-  ["a node's state", 7, '"vote":1', '"vote":3', "after.vote recorded 3, computed 1"],
-  ["a message", 7, '"MsgVoteResp"', '"MsgAppResp"', "sent[0].type recorded MsgAppResp, computed"],
-  ["a message ID", 7, '"sent":[{"id":3', '"sent":[{"id":8', "sent[0].id recorded 8"],
-  ["the delivered message", 7, '"commit":0', '"commit":1', "action.msg.commit recorded 1"],
-  ["a log level", 7, '["I","2 became', '["W","2 became', "log[1][0] recorded W, computed I"],
+  ["a node's state", 7, '"vote":1', '"vote":3', "after.vote differs (recorded 3, computed 1"],
+  [
+    "a message",
+    7,
+    '"MsgVoteResp"',
+    '"MsgAppResp"',
+    "sent[0].type differs (recorded MsgAppResp, computed",
+  ],
+  ["a message ID", 7, '"sent":[{"id":3', '"sent":[{"id":8', "sent[0].id differs (recorded 8"],
+  ["the delivered message", 7, '"commit":0', '"commit":1', "action.msg.commit differs (recorded 1"],
+  [
+    "a log level",
+    7,
+    '["I","2 became',
+    '["W","2 became',
+    "log[1][0] differs (recorded W, computed I",
+  ],
   [
     "a randomized timeout",
     7,
     '"draws":[',
     '"draws":[5,',
-    "after.randomizedElectionTimeout recorded 9",
+    "after.randomizedElectionTimeout differs (recorded 9",
   ],
   [
     "the number of randomized timeouts",
     2,
     '"node":1}',
     '"node":1,"draws":[5]}',
-    "draws recorded 1, computed 0",
+    "draws differs (recorded 1, computed 0",
   ],
-  ["an error", 2, '"after"', '"err":"no","after"', "err recorded no, computed null"],
-  ["a panic", 2, '"after"', '"panic":"no","after"', "panic recorded no, computed null"],
-  ["a log line of node.go", 9, "raft.node: 1 elected", "raft.node: 1 lost", "nodeLog[0] recorded"],
-  ["a peer's progress", 9, '"next":2', '"next":9', 'after.prs["2"].next recorded 9, computed 2'],
+  ["an error", 2, '"after"', '"err":"no","after"', "err differs (recorded no, computed null"],
+  ["a panic", 2, '"after"', '"panic":"no","after"', "panic differs (recorded no, computed null"],
+  [
+    "a log line of node.go",
+    9,
+    "raft.node: 1 elected",
+    "raft.node: 1 lost",
+    "nodeLog[0] differs (recorded",
+  ],
+  [
+    "a peer's progress",
+    9,
+    '"next":2',
+    '"next":9',
+    'after.prs["2"].next differs (recorded 9, computed 2',
+  ],
 ];
 
 for (const [description, line, from, to, expected] of edits) {
@@ -224,7 +248,7 @@ test("reports a missing line as a difference", async (context) => {
   const shortened = sample.split("\n").toSpliced(2, 1).join("\n");
   const { exit, out } = await conform(writeTempFile(context, "short.jsonl", shortened));
   assert.equal(exit, 1);
-  assert.match(out[0] ?? "", /step 3 tick at 1: step recorded 3, computed 2$/);
+  assert.match(out[0] ?? "", /step 3 tick at 1: step differs \(recorded 3, computed 2\)$/);
   assert.equal(out[1], "2 traces, 25 actions, 1 difference");
 });
 

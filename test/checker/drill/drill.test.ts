@@ -147,7 +147,7 @@ test("accepts runs that the model allows", () => {
 test("reports which check failed for a run that the model does not allow", () => {
   const cases: readonly (readonly [string, Partial<DrillRunMeasurements>])[] = [
     ["the leader is replaced", { elections: 0 }],
-    ["step-downs: at most 1", { stepDowns: 2 }],
+    ["the number of step-downs is at most 1", { stepDowns: 2 }],
     ["each measured recovery time is possible in the model", { timeToStableMs: 650 }],
     ["each measured recovery time is possible in the model", { timeToStableMs: 1250 }],
   ];
@@ -166,7 +166,7 @@ test("reports which check failed for nonconforming logs", () => {
     ["every Raft line conforms to the model", { verdict: "unknown" }],
     ["every line is parsed, and no invariant is violated", { unparsed: 1 }],
     ["every line is parsed, and no invariant is violated", { violatedInvariants: ["x"] }],
-    ["explain gives a complete diagnosis", { episodesWithoutCause: 1 }],
+    ["quorate explain gives a complete diagnosis", { episodesWithoutCause: 1 }],
     ["the logs identify the variant", { inferredVariant: "etcd-3.4+prevote" }],
   ];
   for (const [text, change] of cases) {
@@ -182,7 +182,10 @@ test("rejects any campaign when the model predicts none", () => {
     ...settings,
     preVote: true,
   });
-  assert.deepEqual(result, ["election rounds: at most 0", "stable within 0 ticks"]);
+  assert.deepEqual(result, [
+    "the number of election rounds is at most 0",
+    "the leader is stable within 0 ticks",
+  ]);
 });
 
 test("excludes a run if the isolated member campaigned twice or the host was overloaded", () => {
@@ -347,7 +350,7 @@ test("prints the distribution of recovery times and whether it differs significa
   const other = textOf([{ ...run, soloCampaigns: 2 }]);
   assert.match(
     other,
-    /^No run could be compared[^]*1 run not compared, because the member returned/,
+    /^None of the runs could be compared[^]*1 run could not be compared, because the member rejoined/,
   );
 });
 

@@ -107,7 +107,7 @@ const contractViolations: readonly (readonly [string, string, RegExp])[] = [
   [
     "logs an incomplete event",
     "return { ...r, events: [{ kind: 'tally' }] }",
-    /tally event lacks a field/,
+    /tally event is missing a required field/,
   ],
 ];
 
@@ -137,8 +137,11 @@ for (const [name, body, message] of contractViolations) {
 test("rejects a file that is not a valid variant module", () => {
   for (const [text, message] of [
     ["export const variant = {", /does not compile: .*:1:\d+/],
-    ["throw new Error('boom')", /threw while loading at m\d+\.variant\.mjs:1: Error: boom/],
-    ["export const variant = Math.random()", /threw while loading.*nondeterministic/],
+    [
+      "throw new Error('boom')",
+      /threw an exception while loading at m\d+\.variant\.mjs:1: Error: boom/,
+    ],
+    ["export const variant = Math.random()", /threw an exception while loading.*nondeterministic/],
     ["export default {}", /expected "export const variant/],
     ["export const variant = { extends: 'etcd-3.4' }", /variant\.step: expected a function/],
     ["export const variant = { extends: 'etcd-9', step() {} }", /variant\.extends: .*etcd-9/],
@@ -313,10 +316,7 @@ test("replay requires the module that recorded a trace, and never loads it impli
   const copy = writeFile(readFileSync(file, "utf8"));
   assert.equal((await runQuorate("replay", path, "--variant", copy)).code, 0);
   assert.equal((await runQuorate("export", path, "--to", "md", "--variant", copy)).code, 0);
-  assert.throws(
-    () => replay(trace, null, unchanged),
-    /expected the module that recorded the trace/,
-  );
+  assert.throws(() => replay(trace, null, unchanged), /Specify the module that recorded the trace/);
 
   const detector = writeLoadDetectingModule();
   const forged = {
@@ -328,7 +328,7 @@ test("replay requires the module that recorded a trace, and never loads it impli
     "replay",
     writeFile(JSON.stringify(forged), "forged.json"),
   );
-  assert.match(err, /not loaded; pass it with --variant/);
+  assert.match(err, /not loaded\. Specify the module with --variant/);
   assert.deepEqual([code, detector.wasLoaded()], [2, false]);
 });
 

@@ -55,7 +55,7 @@ test("after the leader's crash, the next election takes at least one timeout", (
 test("the odds command marks an inexact result as approximate and exits with code 3", async () => {
   const { code, out } = await runQuorate("odds", "etcd-3.5", "--scenario", "figure-8");
   assert.equal(code, 3);
-  assert.match(out, /approximate probability ~0 %\.\n {2}Not exact: /);
+  assert.match(out, /approximate probability that .* is ~0 %\.\n {2}The result is not exact\. /);
   assert.match(out, /^seconds +~0\.00/m);
 });
 

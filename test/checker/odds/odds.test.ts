@@ -144,8 +144,11 @@ test("the text report starts with the requested probabilities and fits on a scre
     lines[0],
     "etcd-3.1.4, rejoin, synchronous network, heartbeat 300 ms, timeout 900 ms",
   );
-  assert.match(lines[1] ?? "", /^ {2}3 s or more has probability \d+\.\d+ % \(1 in \d+/);
-  assert.match(lines[2] ?? "", /^ {2}13 s or more has probability /);
+  assert.match(
+    lines[1] ?? "",
+    /^ {2}The probability that recovery takes at least 3 s is \d+\.\d+ % \(1 in \d+/,
+  );
+  assert.match(lines[2] ?? "", /^ {2}The probability that recovery takes at least 13 s is /);
   assert.ok(lines.length <= 36, `${lines.length} lines`);
   for (const line of lines) assert.ok(line.length <= 100, line);
 });
@@ -153,8 +156,8 @@ test("the text report starts with the requested probabilities and fits on a scre
 test("odds reports truncation and exits with 3 when it reaches the state limit", () => {
   const { text, exitCode } = runOdds({ maxStates: 5 });
   assert.equal(exitCode, 3);
-  assert.match(text, /has probability at most /);
-  assert.match(text, /truncated: \d/);
+  assert.match(text, /takes at least 13 s is at most /);
+  assert.match(text, /not analyzed to the end have a total probability of \d/);
 });
 
 test("the JSON report is deterministic and matches its schema", () => {
@@ -213,7 +216,7 @@ slowTest(
     const exact = computeOddsFor("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
     assert.match(
       scaled.approximations?.[0] ?? "",
-      /^Scaled up from an election timeout of 12 ticks: .* 2\.7 % plus 3 ticks\./,
+      /^The results were extrapolated from an election timeout of 12 ticks, .* 2\.7 % plus 3 ticks\./,
     );
     assert.deepEqual(exact.approximations, []);
     for (const name of ["meanTicks", "p99Ticks"] as const) {

@@ -21,7 +21,7 @@ test("the check, compare and odds commands use the same default network and repo
   const odds = await runQuorate("odds", variant);
   const firstLineOf = ({ out }: typeof odds): string => out.split("\n")[0] ?? "";
   assert.match(checked.out, /^Network +synchronous /m);
-  assert.equal(firstLineOf(compared), `From rejoin, ${shared}`);
+  assert.equal(firstLineOf(compared), `Scenario rejoin, ${shared}`);
   assert.equal(firstLineOf(odds), `${variant}, rejoin, ${shared}`);
   assert.match(checked.out, /EventuallyStableLeader +holds\n/);
   assert.match(checked.out, /TimeToStableLeader +holds +at most 10 ticks\n/);

@@ -277,7 +277,10 @@ test("gives two cells the same ID only if they are equivalent", () => {
     ids({ electionTick: [5], tickMs: [300] }),
     "explicit defaults should not change the ID",
   );
-  assert.throws(() => ids({ analysis: ["odds"], delay: [0] }), /odds analysis accepts no network/);
+  assert.throws(
+    () => ids({ analysis: ["odds"], delay: [0] }),
+    /"odds" analysis does not accept network/,
+  );
 });
 
 test("includes the contents of a variant file in the cell ID", (context) => {
@@ -318,7 +321,7 @@ test("reports the location of an error in a plan", () => {
     ],
     [
       { ...plan, matrix: { variant: ["etcd-3.4"], members: [4] } },
-      /--members 4: rejoin has 3 or 5 members/,
+      /--members 4: scenario rejoin requires 3 or 5 members/,
     ],
     [{ ...plan, matrix: { variant: ["etcd-3.4"], analysis: ["Luck"] } }, /unknown property "Luck"/],
     [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cells/],

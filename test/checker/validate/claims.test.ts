@@ -40,7 +40,7 @@ test("validate reports skipped lines and traces left over from an earlier run", 
   const { code, out } = await runQuorate("validate", path, "--out", directory, ...timers);
   assert.equal(code, 0);
   const text = out.replaceAll(/\s+/g, " ");
-  assert.match(text, /no trace covers 6 of the election lines/);
+  assert.match(text, /the traces do not cover 6 of the election lines/);
   assert.match(text, /earlier run: episode-2\.trace\.json\./);
 });
 
@@ -61,7 +61,7 @@ test("validate rejects a vote for a request that the candidate did not send", as
   );
   assert.equal(code, 1, out);
   assert.match(out, /mn-0 requested votes with/);
-  assert.match(out, /Blocked .*\n.*index: 2699999/);
+  assert.match(out, /Unmatched .*\n.*index: 2699999/);
 });
 
 test("validate reproduces a step-down without the log of the member that caused it", async (context) => {
@@ -84,8 +84,11 @@ test("replay reports the violating step and lists what it did not check", async 
   const trace = readExample("incident");
   const { out } = await replay(context, trace);
   assert.ok(out.includes(`ElectionRounds:8 is violated at step ${trace.violatedAt! + 1}:`), out);
-  assert.match(out, /Not checked: whether the trace matches the original logs/);
-  assert.match((await replay(context, readExample("prevote"))).out, /Not checked: the verdict/);
+  assert.match(out, /The trace was not compared with the original logs/);
+  assert.match(
+    (await replay(context, readExample("prevote"))).out,
+    /The verdict on .+ was not checked/,
+  );
 });
 
 test("replay rejects a trace whose recorded log lines or times contradict its steps", async (context) => {

@@ -44,8 +44,8 @@ test("reports the first line that the variant cannot produce and the rule that p
   assert.equal(code, 1);
   assert.match(out, /^The logs do not conform to etcd-3\.4:/);
   assert.match(out, /First impossible line \(sn-2, .*incident\.txt:\d+\):/);
-  assert.match(out, /higherTermLead to be "sender", but it is "leadersOnly"/);
-  assert.match(out, /They conform to: etcd-3\.1\.4,/);
+  assert.match(out, /higherTermLead to be "sender", but the variant has "leadersOnly"/);
+  assert.match(out, /Variants to which the logs conform: etcd-3\.1\.4,/);
 });
 
 test("reports unknown and exits 3 at the time limit", async () => {

@@ -52,7 +52,7 @@ test("rejects the line that names the wrong leader when the variant has the high
     assert.equal(nearest?.action, "MsgAppResp with term 152 from mn-1 arrives");
     assert.match(
       nearest.guard,
-      /^the line requires the rule higherTermLead to be "sender", but it is "leadersOnly"/,
+      /^the line requires the rule higherTermLead to be "sender", but the variant has "leadersOnly"/,
     );
     assert.match(nearest.guard, /lost leader 60d080439b99d9ca at term 152" instead$/);
   }
@@ -63,7 +63,7 @@ test("rejects a 'lease is not expired' line when CheckQuorum is disabled", () =>
   assert.match(result.firstImpossibleLine?.text ?? "", /ignored MsgVote .* lease is not expired/);
   assert.ok(
     result.nearMisses.some(({ guard }) =>
-      guard.includes("checkQuorum to be true, but it is false"),
+      guard.includes("checkQuorum to be true, but the variant has false"),
     ),
   );
 });
@@ -130,7 +130,10 @@ test("reports an altered line as the first impossible line", () => {
     miscounted.firstImpossibleLine?.text ?? "",
     /1 MsgVoteResp votes and 0 vote rejections/,
   );
-  assert.match(miscounted.nearMisses[0]?.guard ?? "", /rejected is 1, not 0/);
+  assert.match(
+    miscounted.nearMisses[0]?.guard ?? "",
+    /"rejected" is 1 in the model but 0 in the log/,
+  );
 });
 
 test("allows a crashed leader to lose unpersisted entries but not committed ones", async () => {

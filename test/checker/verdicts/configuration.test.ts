@@ -81,7 +81,7 @@ test("an option that contradicts another, or cannot take effect, exits with code
     "--flapping 1--2 --partitions 1": /--partitions has no effect/,
     "--scenario partition --flapping 1--2": /cannot be combined/,
     "--scenario replace-dead-member --crashes 1 --targets mn-1": /--crashes has no effect/,
-    "--scenario bootstrap --term 5": /is fixed/,
+    "--scenario bootstrap --term 5": /cannot be changed/,
     "--election-tick 4 --election-timeout 9s": /conflicts/,
     "--network sync --delay 1": /conflicts/,
     "--skew async --property TimeToStableLeader:0": /no notion of elapsed time/,
@@ -135,7 +135,7 @@ test("a report lists the fault budgets that no execution used", async () => {
     { variant: "etcd-3.5", scenario, proposals: 1 },
     { properties: ["NoPanic"] },
   );
-  assert.match(checks[0]?.notes?.join() ?? "", /never reached in any execution: client writes/);
+  assert.match(checks[0]?.notes?.join() ?? "", /do not occur in any execution: client writes/);
 });
 
 test("reports unknown instead of holds for hashicorp/raft, whose model omits some executions", async () => {

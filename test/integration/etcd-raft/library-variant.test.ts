@@ -188,7 +188,7 @@ const unsupportedPatches: readonly (readonly [name: string, message: RegExp, ...
     ],
     [
       "a different range of random timeouts",
-      /raft\.go: line \d+ is .*Intn\(3 \* r\.electionTimeout\).*write a variant module/,
+      /raft\.go: line \d+ may be nondeterministic: .*Intn\(3 \* r\.electionTimeout\).*write a variant module/,
       [/Intn\(r\.electionTimeout/, "Intn(3 * r.electionTimeout"],
     ],
     [
@@ -204,7 +204,7 @@ const unsupportedPatches: readonly (readonly [name: string, message: RegExp, ...
     ...["globalRand.Intn(20)", "rand.Int()", "time.Now().Unix()"].map(
       (call): (typeof unsupportedPatches)[number] => [
         `a call to ${call}`,
-        /raft\.go: line \d+ is .*only supported source of nondeterminism/,
+        /raft\.go: line \d+ may be nondeterministic: .*only supported source of nondeterminism/,
         [/r\.Vote = m\.From/, `if ${call} != 19 { $& }`],
       ],
     ),
@@ -215,7 +215,7 @@ const unsupportedPatches: readonly (readonly [name: string, message: RegExp, ...
     ],
     [
       "a change to node.go",
-      /node\.go: differs from the packaged file/,
+      /node\.go: this file differs from the packaged version/,
       [/\(n \*node\) Tick\(\) \{/, '$& panic("tick")', "node.go"],
     ],
     [

@@ -57,7 +57,7 @@ describe("file drop page", () => {
     await page.waitForSelector(".chart");
     assert.equal(await page.textContent("h1"), title);
     await waitForText(page, ".row", /mn-1 restarts/);
-    await waitForText(page, ".panel", /forced the leader to step down when it rejoined/);
+    await waitForText(page, ".panel", /When it rejoined, it forced the leader to step down/);
   });
 
   test("saves a standalone report that opens at the main finding", async () => {

@@ -54,7 +54,7 @@ const destructivePattern = new RegExp(
   "i",
 );
 const safeguardPattern =
-  /^Copy .*(?:the others have a leader and |Compare |A single-member cluster has no replica)/;
+  /^Back up .*(?:the other members have a leader and |Compare |A single-member cluster has no replica)/;
 /** Matches a line that shows the last entry of a member's Raft log. */
 const lastEntryPattern = /(?:\b[0-9a-f]{16} \[logterm: |\[peers: )/;
 

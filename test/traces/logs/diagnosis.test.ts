@@ -559,7 +559,10 @@ test("reports a member as down when it is added to a single-member cluster and n
   });
   assert.deepEqual([cause.kind, cause.members], ["memberDown", [b]]);
   assert.match(summary.cause, new RegExp(`${b} was down`));
-  assert.match(actions[0]?.message ?? "", /--initial-cluster that etcdctl member add/);
+  assert.match(
+    actions[0]?.message ?? "",
+    /--initial-cluster value printed by "etcdctl member add"/,
+  );
 });
 
 async function diagnose(logs: Readonly<Record<string, string>>): Promise<Diagnosis> {

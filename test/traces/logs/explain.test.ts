@@ -273,7 +273,7 @@ test("estimates the effect of PreVote with the cluster's own timing, unless --no
       (await runQuorate("explain", path, "--quiet", ...options)).out.replaceAll(/\s+/g, " "),
     )?.[0];
   const message = (mean: string, worst: string): string =>
-    `recovery takes ${mean} s (mean), ${worst} s (worst case`;
+    `recovery takes ${mean} s on average and ${worst} s in the worst case`;
   try {
     assert.equal(await findEstimate(incident), message("2.4", "3.0"));
     assert.equal(await findEstimate(join(directory, "slower.log")), message("4.0", "5.0"));
@@ -286,7 +286,7 @@ test("estimates the effect of PreVote with the cluster's own timing, unless --no
 test("does not describe a rejected campaign as unanswered", async () => {
   const { out } = await runQuorate("explain", incident, "--quiet", "--full", "--no-model");
   assert.match(out, /rejects mn-1's vote request for term 156/);
-  assert.doesNotMatch(out, /received no response/);
+  assert.doesNotMatch(out, /receive\s+responses\s+from\s+a\s+quorum/);
 });
 
 test("mentions in the summary that Consul lines in an etcd log were ignored", async (context) => {

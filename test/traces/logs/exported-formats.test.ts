@@ -150,7 +150,7 @@ test("analyzes the Raft group with the most lines in a file, and warns about the
   );
   assert.match(
     sources[0]?.warnings.join() ?? "",
-    /group system was analyzed; to analyze another \(sales\)/,
+    /group system was analyzed; to analyze another group \(sales\)/,
   );
 });
 

@@ -37,12 +37,12 @@ for (const [scenario, survivor] of [
       actions.map(({ kind }) => kind),
       ["removeAndAddMember"],
     );
-    assert.match(actions[0]!.message, /^Copy .* Do not start a server with that data/);
+    assert.match(actions[0]!.message, /^Back up .* Do not start a server with that data/);
   });
 }
 
 test("warns of a split brain if the removed members elect a separate leader", async () => {
-  const warning = /n1 won an election of the old cluster/;
+  const warning = /n1 won an election in the old cluster/;
   assert.match((await diagnose("etcd-split-brain")).summary.cause, warning);
   assert.doesNotMatch((await diagnose("etcd-forced-recovery")).summary.cause, warning);
 });
@@ -87,7 +87,7 @@ test("finds no clock offset when an upgrade changes the timestamp format", async
 
 test("reports a time range when several members restart at different times", async () => {
   const { summary } = await diagnose("etcd-staggered-start");
-  assert.match(summary.cause, /came back between 19:29:57 and 19:30:36/);
+  assert.match(summary.cause, /became available again between 19:29:57 and 19:30:36/);
 });
 
 test("recognizes the first start of a server that bootstraps itself", async () => {

@@ -53,7 +53,7 @@ test("warns if a ReadIndex request was retried shortly before a leader change", 
   const risk = await analyzeFollowerLog({});
   assert.equal(
     risk?.message,
-    "A linearizable read may have been stale at 04:00:10 (etcd 3.5.9; fixed in 3.5.28).",
+    "A linearizable read may have been stale at 04:00:10 (etcd 3.5.9 has a bug that is fixed in 3.5.28).",
   );
   assert.deepEqual(
     risk.evidence.map(({ line }) => line),

@@ -1,7 +1,7 @@
 /**
  * Types for the actions that a diagnosis recommends to the operator. Advice to take a destructive
- * action must tell the operator to copy the data first. The types enforce this by requiring the
- * message of such advice to begin with "Copy".
+ * action must tell the operator to back up the data first. The types enforce this by requiring the
+ * message of such advice to begin with "Back up".
  */
 
 import type { AdviceActionKind } from "../../schema/explanation.ts";
@@ -12,7 +12,7 @@ export type NonDestructiveAdviceKind = Exclude<AdviceActionKind, DestructiveActi
 
 export type OperatorAdvice =
   | { readonly kind: NonDestructiveAdviceKind; readonly message: string }
-  | { readonly kind: DestructiveAction; readonly message: `Copy ${string}` };
+  | { readonly kind: DestructiveAction; readonly message: `Back up ${string}` };
 
 /** Creates advice for an action that does not destroy data. */
 export const createSafeAdvice = (

@@ -39,7 +39,7 @@ export function describeDataSafety(
       !kinds.includes("memberRemoved") &&
       positions.size > 1 &&
       positions.size >= quorumSize(history.clusterSize ?? Infinity);
-    return couldShowLoss ? "No sign of lost or conflicting entries." : null;
+    return couldShowLoss ? "These logs show no sign of lost or conflicting entries." : null;
   }
   const clusterIds = findClusterIdsInMismatchErrors(history);
   const statements = [...positions].map(([id, { index, event }]) => {
@@ -48,7 +48,7 @@ export function describeDataSafety(
   });
   return statements.length === 0
     ? null
-    : `${statements.join("; ")}. These are lower bounds: the logs do not show later writes.`;
+    : `${statements.join("; ")}. These indexes are lower bounds, because the logs do not show later writes.`;
 }
 
 /** Returns the most recent value that each member logged for its last Raft log index. */

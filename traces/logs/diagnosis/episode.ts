@@ -245,10 +245,13 @@ function summarizeOutage(
   }: Pick<ExplainedEpisode, "campaigns" | "elections" | "stepDowns" | "stable" | "outageMs">,
   ongoing: boolean,
 ): string {
-  const counts = `${formatCountWithNoun(campaigns.length, "campaign")}, ${formatCountWithNoun(elections.length, "election")}, ${formatCountWithNoun(stepDowns.length, "step-down")}`;
-  if (ongoing) return `${counts}; no stable leader by the end of the logs.`;
-  const leader = stable === null ? "" : ` with ${stable.leader} (term ${stable.term})`;
-  return `${counts}; stable${leader}${outageMs === null ? "" : ` after ${formatDuration(outageMs)}`}.`;
+  const counts = `The logs show ${formatCountWithNoun(campaigns.length, "campaign")}, ${formatCountWithNoun(elections.length, "election")} and ${formatCountWithNoun(stepDowns.length, "step-down")}`;
+  if (ongoing) return `${counts}. There is no stable leader by the end of the logs.`;
+  const result =
+    stable === null
+      ? "Leadership became stable"
+      : `${stable.leader} became the stable leader (term ${stable.term})`;
+  return `${counts}. ${result}${outageMs === null ? "" : ` after ${formatDuration(outageMs)}`}.`;
 }
 
 /**

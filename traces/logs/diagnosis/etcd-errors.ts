@@ -18,10 +18,10 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /not ready in time/,
     (who) => ({
-      message: `systemd stopped etcd on ${who}: etcd reports readiness only once there is a leader, and none was elected in time.`,
+      message: `systemd stopped etcd on ${who} because no leader was elected in time. etcd reports readiness only when there is a leader.`,
       advice: [
         "startPeers",
-        "Start all members at the same time. If that does not help, read journalctl -u etcd.",
+        'Start all members at the same time. If the problem persists, run "journalctl -u etcd" to check the log.',
       ],
     }),
   ],
@@ -29,7 +29,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /if this node was removed from the cluster/,
     (who) => ({
-      message: `etcd on ${who} exited; k3s did not log the reason.`,
+      message: `etcd on ${who} exited, and k3s did not log the reason.`,
       advice: [
         "seeOtherLogs",
         `Check on another server whether ${who} is still a member, and read the log lines that precede the exit.`,
@@ -42,25 +42,28 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: `systemd on ${who} cannot run etcd: the binary is missing, not executable, or built for another architecture.`,
       advice: [
         "startPeers",
-        "Run the command after ExecStart= by hand, and fix the path or the binary.",
+        "Run the unit's ExecStart= command manually, and fix the path or the binary.",
       ],
     }),
   ],
   [
     /^the container is in a crash loop$/,
     (who) => ({
-      message: `etcd's container on ${who} keeps exiting; the kubelet did not log the reason.`,
+      message: `The etcd container on ${who} exits repeatedly, and the kubelet did not log the reason.`,
       advice: [
         "seeOtherLogs",
-        "Read the end of the container's log: crictl ps -a --name etcd, then crictl logs with the container ID.",
+        'Run "crictl ps -a --name etcd" to find the container ID, then run "crictl logs" with that ID and check the end of the log.',
       ],
     }),
   ],
   [
     /^code=\w+, status=\S+|^the unit failed$/,
     (who, [exit]) => ({
-      message: `etcd on ${who} exited (${exit}); systemd did not log the reason.`,
-      advice: ["seeOtherLogs", `Read etcd's log up to the exit: journalctl -u etcd on ${who}.`],
+      message: `etcd on ${who} exited (${exit}), and systemd did not log the reason.`,
+      advice: [
+        "seeOtherLogs",
+        `Run "journalctl -u etcd" on ${who}, and check the log lines that precede the exit.`,
+      ],
     }),
   ],
   [
@@ -84,13 +87,16 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
     fileSystemError,
     (who, [error]) => ({
       message: `The disk or file system of ${who} reported an error: ${error}.`,
-      advice: ["seeOtherLogs", `Read dmesg on ${who}, and fix the fault before etcd starts again.`],
+      advice: [
+        "seeOtherLogs",
+        `Check the kernel log (dmesg) on ${who}, and fix the fault before etcd starts again.`,
+      ],
     }),
   ],
   [
     /zero endpoints/,
     () => ({
-      message: "This is a proxy, and it cannot reach any member.",
+      message: "This etcd process is a proxy, and it cannot reach any member.",
       advice: [
         "startPeers",
         "Start the members, and check that the client URLs they advertise can be reached from the proxy.",
@@ -100,7 +106,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /downgrade(?:.*determined cluster version: (\d+\.\d+))?/,
     (who, [, version = null]) => ({
-      message: `The data of ${who} was written by a newer etcd than the one that was started.`,
+      message: `The data of ${who} was written by a newer version of etcd than the one that was started.`,
       advice: [
         "upgrade",
         `Start ${who} with etcd ${version ?? "at its previous version"} or later.`,
@@ -110,18 +116,21 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /discovery token .* was used|registered with discovery/,
     (who) => ({
-      message: `${who} cannot start: its discovery token has been used before.`,
+      message: `${who} cannot start because its discovery token has already been used.`,
       advice: [
         "fixInitialCluster",
-        "Get a new discovery token, and give it to all members of the new cluster.",
+        "Create a new discovery token, and configure all members of the new cluster to use it.",
       ],
     }),
   ],
   [
     /(?:another etcd process is using|flocked by)/,
     (who) => ({
-      message: `${who} is waiting to open its database file: the file is large, or another etcd process has locked it.`,
-      advice: ["seeOtherLogs", `Check whether a second etcd runs on ${who}. If not, wait.`],
+      message: `${who} is waiting to open its database file. Either the file is large, or another etcd process has locked it.`,
+      advice: [
+        "seeOtherLogs",
+        `Check whether another etcd process is running on ${who}. If not, wait for the file to be opened.`,
+      ],
     }),
   ],
   [
@@ -130,7 +139,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: `The data directory of ${who} is locked by another etcd process.`,
       advice: [
         "seeOtherLogs",
-        `Check whether a second etcd runs on ${who}. On NFS, a failed host may still hold the lock.`,
+        `Check whether another etcd process is running on ${who}. On NFS, a failed host may still hold the lock.`,
       ],
     }),
   ],
@@ -154,7 +163,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /(?:open|mkdir|stat) (\S+): permission denied/,
     (who, [, file = ""]) => ({
-      message: `The user that runs etcd on ${who} has no permission to open ${file}.`,
+      message: `The user that runs etcd on ${who} does not have permission to open ${file}.`,
       advice: ["startPeers", "Grant that user access (chown, chmod), then start etcd again."],
     }),
   ],
@@ -174,7 +183,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: `etcd on ${who} exited because it ran out of memory.`,
       advice: [
         "lessLoad",
-        `Give etcd on ${who} more memory, or send it fewer and smaller requests.`,
+        `Increase the memory available to etcd on ${who}, or reduce the number and size of requests.`,
       ],
     }),
   ],
@@ -184,7 +193,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: `etcd on ${who} has run out of file descriptors and cannot accept new connections.`,
       advice: [
         "lessLoad",
-        "Raise its limit (LimitNOFILE in the unit), and find the clients that hold many connections.",
+        "Increase the file descriptor limit (LimitNOFILE in the systemd unit), and find the clients that hold many connections.",
       ],
     }),
   ],
@@ -192,17 +201,17 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /advertised? URLs|(?:from|given) --initial-advertise-peer-urls/,
     (who) => ({
-      message: `${who} cannot start: it is missing from --initial-cluster, or its URL there differs from --initial-advertise-peer-urls.`,
+      message: `${who} cannot start because it is missing from --initial-cluster, or its URL there differs from --initial-advertise-peer-urls.`,
       advice: [
         "fixInitialCluster",
-        "List its name in --initial-cluster, and use the same peer URL in both options.",
+        "List the member's name in --initial-cluster, and use the same peer URL in both options.",
       ],
     }),
   ],
   [
     /discovery (?:cluster|service|endpoint|URL)|discovery\.etcd\.io/i,
     (who, { input }) => ({
-      message: `${who} received no member list from the discovery service: ${input.slice(0, 150)}.`,
+      message: `${who} did not receive a member list from the discovery service: ${input.slice(0, 150)}.`,
       advice: [
         "fixInitialCluster",
         "Check that the member can reach the discovery URL, or start all members with --initial-cluster instead.",
@@ -219,24 +228,27 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /not a member of the etcd cluster/,
     (who) => ({
-      message: `${who} is not a member of the cluster: it was removed, or has never joined.`,
+      message: `${who} is not a member of the cluster. Either it was removed, or it has never joined.`,
       advice: [
         "seeOtherLogs",
-        "Before you change anything, check the other members' logs to find out who removed it and why.",
+        "Before you change anything, check the other members' logs to find out who removed the member and why.",
       ],
     }),
   ],
   [
     /too many colons in address/,
     (who) => ({
-      message: `${who} cannot start: an IPv6 address in its URLs has no brackets.`,
-      advice: ["fixNames", "Write such URLs as http://[2001:db8::1]:2380."],
+      message: `${who} cannot start because an IPv6 address in its URLs is not enclosed in brackets.`,
+      advice: [
+        "fixNames",
+        "Enclose each IPv6 address in brackets, as in http://[2001:db8::1]:2380.",
+      ],
     }),
   ],
   [
     /too many learner/,
     () => ({
-      message: "No member can be added until the current learner has caught up.",
+      message: "New members cannot be added until the current learner has caught up.",
       advice: [
         "seeOtherLogs",
         "Wait, and try again. If this persists, find the learner (etcdctl member list), and read its log.",
@@ -246,35 +258,35 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /not supported for learner/,
     () => ({
-      message: "This member is a learner: it does not serve clients until it is promoted.",
-      advice: ["seeOtherLogs", "Check its log if this persists."],
+      message: "This member is a learner, so it does not serve clients until it is promoted.",
+      advice: ["seeOtherLogs", "If the problem persists, check the learner's log."],
     }),
   ],
   [
     /waiting to join the cluster/,
     (who) => ({
-      message: `etcd on ${who} is waiting to join the cluster, and has received no response.`,
+      message: `etcd on ${who} is waiting to join the cluster, and has not received a response.`,
       advice: [
         "fixNetwork",
-        "Check that it can reach the other members, and that they have a leader. Do not bootstrap the cluster again.",
+        "Check that the joining member can reach the other members, and that they have a leader. Do not bootstrap the cluster again.",
       ],
     }),
   ],
   [
     /promote (?:a )?learner/,
     () => ({
-      message: "A learner was not promoted: it has not caught up with the leader.",
-      advice: ["seeOtherLogs", "Check the learner's log if this persists."],
+      message: "A learner was not promoted because it has not caught up with the leader.",
+      advice: ["seeOtherLogs", "If the problem persists, check the learner's log."],
     }),
   ],
   [
     /rejecting member|unhealthy cluster/,
     () => ({
       message:
-        "The cluster refuses to add or remove a member: an existing member is not connected, or has only just joined.",
+        "The cluster refuses to add or remove a member because an existing member is not connected or has only just joined.",
       advice: [
         "startPeers",
-        "Find that member (etcdctl member list, endpoint health). Start it, or remove it if it is permanently lost.",
+        "Find the affected member (etcdctl member list, etcdctl endpoint health). Start it, or remove it if it is permanently lost.",
       ],
     }),
   ],

@@ -253,14 +253,14 @@ function listMissingInformation(
   );
   const missing = [...new Set(unexplained.map(({ describe }) => describe()))];
   if (outages.length === 0 && leader.state === "unknown")
-    missing.push("These logs contain no startup, campaign or election.");
+    missing.push("These logs do not contain a startup, campaign or election.");
   if (missing.length > 0 && history.absent.length > 0)
     missing.push(`No log was provided for ${formatNames(history.absent.map(({ id }) => id))}.`);
   for (const { file, isPartial, unknownCount } of history.sources) {
     if (isPartial) missing.push(`${file}: only part of the file was analyzed.`);
     if (unknownCount > 0)
       missing.push(
-        `${file}: ${formatCountWithNoun(unknownCount, "Raft line")} in an unknown format.`,
+        `${file} contains ${formatCountWithNoun(unknownCount, "Raft line")} in an unknown format.`,
       );
   }
   return missing;

@@ -13,7 +13,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: `${who} cannot start because it cannot parse raft/peers.json.`,
       advice: [
         "fixInitialCluster",
-        "Correct the format and keep the same servers: Raft protocol 3 needs objects with id and address.",
+        "Correct the format of the file without changing the list of servers. Raft protocol 3 requires objects with id and address fields.",
       ],
     }),
   ],
@@ -21,10 +21,10 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
     /both in bootstrap mode/,
     () => ({
       message:
-        "Several servers were started with bootstrap, so each formed a separate cluster with separate data.",
+        "Several servers were started in bootstrap mode, so each formed a separate cluster with separate data.",
       advice: [
         "fixInitialCluster",
-        "Copy each data directory, and find out which server has your data. Use bootstrap_expect instead of bootstrap.",
+        "Back up each data directory, and determine which server has your data. Use bootstrap_expect instead of bootstrap.",
       ],
     }),
   ],
@@ -34,7 +34,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: "The servers have different bootstrap_expect values, so they do not form a cluster.",
       advice: [
         "fixInitialCluster",
-        "Give all servers the same bootstrap_expect, and restart them.",
+        "Set bootstrap_expect to the same value on all servers, and restart them.",
       ],
     }),
   ],
@@ -42,7 +42,10 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
     /duplicate ID.*at least one voter/i,
     (who) => ({
       message: `${who} is the only voter, and its address differs from the one in its Raft configuration.`,
-      advice: ["fixNames", "Restore its old address, and advertise a stable address from now on."],
+      advice: [
+        "fixNames",
+        "Restore the server's previous address, and advertise a stable address from now on.",
+      ],
     }),
   ],
   [
@@ -51,7 +54,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: "Two nodes have the same ID or the same name, so one of them cannot join.",
       advice: [
         "fixInitialCluster",
-        "Check whether a host or a data directory was cloned: each node needs a unique ID and name.",
+        "Check whether a host or a data directory was cloned. Each node must have a unique ID and name.",
       ],
     }),
   ],
@@ -71,15 +74,18 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: `${who} has run out of file descriptors.`,
       advice: [
         "lessLoad",
-        "Raise its limit (LimitNOFILE in the systemd unit), and find the clients that hold many connections.",
+        "Raise the open file limit (LimitNOFILE in the systemd unit), and find the clients that hold many connections.",
       ],
     }),
   ],
   [
     /(?:open|mkdir) (\S+): permission denied/,
     (who, [, file = ""]) => ({
-      message: `${who} has no permission to open ${file}.`,
-      advice: ["startPeers", "Grant its user access (chown, chmod), then start it again."],
+      message: `${who} does not have permission to open ${file}.`,
+      advice: [
+        "startPeers",
+        "Grant access to the user that runs the server (chown, chmod), then start the server again.",
+      ],
     }),
   ],
   [
@@ -98,7 +104,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: "The agents have different gossip keys, and cannot decrypt each other's messages.",
       advice: [
         "fixInitialCluster",
-        "Give all agents the same key. A keyring in the data directory takes precedence over the encrypt option.",
+        "Configure the same gossip key on all agents. A keyring in the data directory takes precedence over the encrypt option.",
       ],
     }),
   ],
@@ -128,7 +134,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: `${who} cannot restore a snapshot${formatInnermostError(input)}.`,
       advice: [
         "seeOtherLogs",
-        "Copy its data directory. Then check its disk, and that it runs the same version as the others.",
+        "Back up the server's data directory. Then check its disk, and verify that it runs the same version as the other servers.",
       ],
     }),
   ],
@@ -138,7 +144,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: `${who} was elected, but failed to establish leadership: ${input.replace(/^.*?: (?:error="?)?|"$/g, "").slice(0, 200)}.`,
       advice: [
         "seeOtherLogs",
-        "Elections work, so do not change the peer list. Check the setting that the error refers to.",
+        "Leader election succeeded, so do not change the peer list. Check the setting that the error refers to.",
       ],
     }),
   ],
@@ -148,17 +154,17 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: `A follower needs a snapshot to catch up, but rejected the one from ${who}.`,
       advice: [
         "seeOtherLogs",
-        "Check that follower's log for the reason. Stop no other server until it has caught up.",
+        "Check that follower's log for the reason. Do not stop any other server until the follower has caught up.",
       ],
     }),
   ],
   [
     /^failed to (?:install|send) snapshot/i,
     (who, { input }) => ({
-      message: `A follower needs a snapshot to catch up, but ${who} failed to send it${formatInnermostError(input)}.`,
+      message: `A follower needs a snapshot to catch up, but ${who} failed to send the snapshot${formatInnermostError(input)}.`,
       advice: [
         "fixNetwork",
-        "Check that follower's log, disk and network. Stop no other server until it has caught up.",
+        "Check that follower's log, disk and network. Do not stop any other server until the follower has caught up.",
       ],
     }),
   ],
@@ -180,10 +186,10 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
   [
     /not part of (?:a )?stable configuration/,
     (who) => ({
-      message: `${who} is not a voter in its own configuration: it was removed, is new, or its address has changed.`,
+      message: `${who} is not a voter in its own Raft configuration. The server was removed, is new, or has a different address than before.`,
       advice: [
         "seeOtherLogs",
-        "If the other servers have a leader, join this server to them (retry_join). If not, run quorate explain on the logs of all servers.",
+        'If the other servers have a leader, join this server to them (retry_join). Otherwise, run "quorate explain" on the logs of all servers.',
       ],
     }),
   ],
@@ -191,7 +197,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
     /^unable to get address for se.*?(?:fallback=|fallback address )(\S+?):? /i,
     (_, [, address = ""]) => ({
       message: `The server at ${address} is still in the Raft configuration, but is no longer a known agent.`,
-      advice: ["startPeers", "Start it again, or check that it is reachable."],
+      advice: ["startPeers", "Start that server again, or check that it is reachable."],
     }),
   ],
   [
@@ -200,7 +206,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
       message: `${who} has no data: it has not been initialized and has not joined a cluster.`,
       advice: [
         "seeOtherLogs",
-        "If it had data, check its volume. If another server has the data (vault status), join that server. Never initialize a second cluster.",
+        "If the server previously had data, check its storage volume. If another server has the data (vault status), join that server. Never initialize a second cluster.",
       ],
     }),
   ],
@@ -208,7 +214,7 @@ export const hashicorpErrorCatalog: KnownLogErrorCatalog = [
 
 function describeJoinFailure(who: string, { input }: RegExpExecArray): ErrorInterpretation {
   const check =
-    "Check that it can reach the join address, and that a server runs there (for Vault, an unsealed one).";
+    "Check that the join address is reachable from this node, and that a server is running at that address. For Vault, that server must be unsealed.";
   return {
     message: `${who} cannot join the cluster${formatInnermostError(input)}.`,
     advice: ["fixNetwork", `${check} Never initialize a second cluster.`],

@@ -53,7 +53,7 @@ export function buildPeersFile(
     stored.set(member.id, configuration);
   }
   const [latest, ...older] = [...stored.values()].toSorted((a, b) => b.index - a.index);
-  if (latest === undefined) return refuse("no log shows a configuration");
+  if (latest === undefined) return refuse("the logs do not show a Raft configuration");
   const { index, servers } = latest;
   if (
     older.some((other) => other.index === index && membershipKey(other) !== membershipKey(latest))
@@ -63,7 +63,9 @@ export function buildPeersFile(
   const listed = servers.map(({ id }) => id);
   const unlisted = [...stored.keys()].filter((id) => !listed.includes(id));
   if (unlisted.length > 0)
-    return refuse(`the latest configuration (index ${index}) lacks ${formatNames(unlisted)}`);
+    return refuse(
+      `the latest configuration (index ${index}) does not include ${formatNames(unlisted)}`,
+    );
   const voters = servers.filter(({ isVoter }) => isVoter).map(({ id }) => id);
   const withoutLog = voters.filter((id) => !stored.has(id));
   if (voters.length - withoutLog.length < quorumSize(voters.length))

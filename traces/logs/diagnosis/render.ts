@@ -43,14 +43,18 @@ export function listDiagnosisParagraphs({
   return Object.entries(texts).flatMap(([label, text]) => (text === null ? [] : [{ label, text }]));
 }
 
-const moreOptionsHint = "More: --full (timeline, evidence)  --format html > page.html  --format md";
+const moreOptionsHint =
+  'Use --full to see the timeline and the evidence. To export the report, use "--format html > page.html" or "--format md".';
 
 /** Renders only the summary, as terminal lines. `strong` applies emphasis to a piece of text. */
 export const renderDiagnosisSummary = (
   explanation: Explanation,
   columns: number,
   strong: (text: string) => string,
-): readonly string[] => [...renderParagraphs(explanation, columns, strong), moreOptionsHint];
+): readonly string[] => [
+  ...renderParagraphs(explanation, columns, strong),
+  ...wrapText(moreOptionsHint, "", "", columns),
+];
 
 const renderParagraphs = (
   explanation: Explanation,
@@ -149,7 +153,7 @@ function buildReportParts(explanation: Explanation): readonly ReportPart[] {
           },
         ]),
     violations.length === 0
-      ? { message: "Safety: these logs violate none of the checked invariants." }
+      ? { message: "Safety: these logs do not violate any of the checked invariants." }
       : { title: "Safety violations", items: violations },
     ...list(
       "Clocks",
@@ -158,11 +162,13 @@ function buildReportParts(explanation: Explanation): readonly ReportPart[] {
     ...list("Input files", [
       ...sources.map(
         ({ file, lines, raft, server, noise, unknown }) =>
-          `${file}${formatMembersIn(file)}: ${lines} lines: ${raft} Raft, ${server} server, ${noise} other` +
-          (unknown > 0 ? `, ${unknown} unparsed` : ""),
+          `${file}${formatMembersIn(file)}: ${lines} lines (${raft} Raft, ${server} server, ${noise} other` +
+          (unknown > 0 ? `, ${unknown} unparsed)` : ")"),
       ),
       ...sources.flatMap(({ file, warnings }) => warnings.map((warning) => `${file}: ${warning}`)),
-      ...unparsed.slice(0, 10).map(({ file, line, text }) => `${file}:${line}: unparsed: ${text}`),
+      ...unparsed
+        .slice(0, 10)
+        .map(({ file, line, text }) => `${file}:${line}: cannot parse line: ${text}`),
     ]),
     ...list("Not explained", missing),
   ];
@@ -202,13 +208,13 @@ function buildEpisodeParts(
       [
         model === null
           ? action
-          : `${action} If a member still rejoins with a higher term: ${describeEstimate(model.after)}.`,
+          : `${action} ${describeEstimate("If a member still rejoins with a higher term", model.after)}`,
       ] as const,
   );
   return [
     { heading: `${number}. ${message}` },
     {
-      message: `Began${atTime}: ${formatEvidence(citation)(began)}. Events are in causal order, with times from each member's own clock.`,
+      message: `The episode began${atTime} with this line: ${formatEvidence(citation)(began)}. Events are listed in causal order, with times from each member's own clock.`,
     },
     { head: ["time", "line", "event"], rows: buildTimelineRows(episode.timeline, citation) },
     ...(causes.length === 0
@@ -217,9 +223,7 @@ function buildEpisodeParts(
     ...(actions.length === 0 ? [] : [{ title: "Actions", items: actions }]),
     ...(before === undefined
       ? []
-      : [
-          { message: `Model prediction with the cluster's settings: ${describeEstimate(before)}.` },
-        ]),
+      : [{ message: describeEstimate("With the cluster's settings", before) }]),
   ];
 }
 
@@ -255,16 +259,24 @@ export const compareEpisodesBySeverity = (a: ExplainedEpisode, b: ExplainedEpiso
 const severityOf = ({ stepDowns, campaigns, timeToStableMs }: ExplainedEpisode): number =>
   stepDowns.length * 1e6 + campaigns.length * 1e4 + (timeToStableMs ?? 0) / 1e3;
 
-function describeEstimate(estimate: RecoveryTimeEstimate): string {
+function describeEstimate(condition: string, estimate: RecoveryTimeEstimate): string {
   const { variant, meanMs, p99Ms, expectedStepDowns, atLeastAsLong, electionTick, tickMs } =
     estimate;
-  const mean = meanMs === null ? "unknown" : formatSeconds(meanMs);
-  const percentile = p99Ms === null ? "" : `, 99 % within ${formatSeconds(p99Ms)}`;
+  const mean =
+    meanMs === null
+      ? "cannot determine the mean recovery time"
+      : `predicts a mean recovery time of ${formatSeconds(meanMs)}`;
+  const percentile = p99Ms === null ? "" : ` The 99th percentile is ${formatSeconds(p99Ms)}.`;
   const stepDowns =
-    expectedStepDowns === null ? "" : `, ${expectedStepDowns.toFixed(1)} step-downs`;
+    expectedStepDowns === null
+      ? ""
+      : ` The expected number of leader step-downs is ${expectedStepDowns.toFixed(1)}.`;
   const share = atLeastAsLong === null ? null : `${Number((atLeastAsLong * 100).toPrecision(2))} %`;
-  const tailProbability = share === null ? "" : `; at least as long as observed: ${share}`;
-  return `${variant}, ${electionTick} ticks of ${round(tickMs)} ms: mean ${mean}${percentile}${stepDowns}${tailProbability}`;
+  const tailProbability =
+    share === null
+      ? ""
+      : ` The probability that recovery takes at least as long as in the logs is ${share}.`;
+  return `${condition}, the model (${variant}, election timeout of ${electionTick} ticks, ${round(tickMs)} ms per tick) ${mean}.${percentile}${stepDowns}${tailProbability}`;
 }
 
 const round = (value: number): number => Math.round(value * 100) / 100;

@@ -58,7 +58,7 @@ export function findStaleReadRisk({ members }: LogHistory): StaleReadEvidence | 
   });
   const time = formatTimeOfDay(leaderChange.timestamp);
   const when = time === null ? "" : ` at ${time}`;
-  const versions = `etcd ${member.version ?? ""}; fixed in ${fixed ?? ""}`;
+  const versions = `etcd ${member.version ?? ""} has a bug that is fixed in ${fixed ?? ""}`;
   return {
     message: `A linearizable read may have been stale${when} (${versions}).`,
     evidence: [

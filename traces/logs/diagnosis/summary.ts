@@ -147,7 +147,7 @@ function listActions(
       actions.unshift(
         createSafeAdvice(
           "seeOtherLogs",
-          "Unless a backup was restored on purpose, copy each data directory and compare the members (etcdctl endpoint hashkv --cluster).",
+          "Unless the data was intentionally restored from a backup, back up each data directory and compare the members' hashes (etcdctl endpoint hashkv --cluster).",
         ),
       );
     // etcd 3.5.0 to 3.5.2 can leave data inconsistent after a crash (etcd#13766).
@@ -155,7 +155,7 @@ function listActions(
       actions.push(
         createSafeAdvice(
           "upgrade",
-          "Upgrade to the latest 3.5 release: 3.5.0 to 3.5.2 can corrupt data.",
+          "Upgrade to the latest 3.5 release, because etcd 3.5.0 to 3.5.2 can corrupt data.",
         ),
       );
   }
@@ -170,7 +170,7 @@ function listActions(
   // hashicorp/raft sends heartbeats without touching the disk, so a hung disk causes no election.
   const caveat =
     profile.library === "hashicorp"
-      ? " If writes hang, check the leader's disk: these logs would not show that."
+      ? " If writes hang, check the leader's disk, because a stalled disk would not appear in these logs."
       : "";
   return [createSafeAdvice("none", `No action is needed.${caveat}`)];
 }
@@ -313,7 +313,7 @@ function describeOtherFindings(
     return toSentence(finding.describe() + (gap === null ? "" : ` ${gap}.`));
   });
   if (mentioned.length > 1 + maxOtherFindings)
-    sentences.push(`--full lists ${mentioned.length - 1 - maxOtherFindings} more.`);
+    sentences.push(`Use --full to see ${mentioned.length - 1 - maxOtherFindings} more.`);
   return sentences.join(" ") || null;
 }
 
@@ -324,11 +324,11 @@ function describeScope({
   const notes = [];
   if (otherClusterMembers.length > 0)
     notes.push(
-      `The logs of ${formatList(otherClusterMembers)} belong to another cluster; run quorate explain on them separately.`,
+      `The logs of ${formatList(otherClusterMembers)} belong to another cluster. Run "quorate explain" on them separately.`,
     );
   if (profile.experimental)
     notes.push(
-      `Support for ${profile.name} is experimental; check the evidence (--full) before you act.`,
+      `Support for ${profile.name} is experimental. Use --full to check the evidence before you act.`,
     );
   return sanitizeToSingleLine(notes.join(" ")) || null;
 }

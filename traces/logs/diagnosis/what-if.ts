@@ -144,9 +144,9 @@ export function predictPreVoteEffect(
       ? " and etcd's default timeouts"
       : "";
   const message =
-    "With PreVote, a partitioned member does not raise its term, so this rejoin causes no election. " +
-    `If its term was raised before PreVote was enabled, recovery takes ${formatDuration(model.meanMs)} (mean), ` +
-    `${formatDuration(model.maxMs)} (worst case) with a synchronous network${timing}.`;
+    "With PreVote, a partitioned member does not raise its term, so this rejoin does not cause an election. " +
+    `If the member raised its term before PreVote was enabled, recovery takes ${formatDuration(model.meanMs)} on average and ` +
+    `${formatDuration(model.maxMs)} in the worst case, assuming a synchronous network${timing}.`;
   return { message, model };
 }
 

@@ -204,7 +204,7 @@ function checkLine(
   }
   if (parsed.kind !== "castVote") return [];
   const { from, term } = parsed.fields;
-  const message = `${name} voted at term ${term} for ${nameOf(from)}, whose log is behind its own`;
+  const message = `${name} voted at term ${term} for ${nameOf(from)}, whose log is behind the log of ${name}`;
   return isCandidateLogStale(parsed.fields)
     ? [createViolation("VoteForStaleLog", message, { member, line })]
     : [];

@@ -322,7 +322,7 @@ function listWarnings(count: ParserState["count"], joined: number): readonly str
   if (joined > 0) warnings.push(`joined ${formatCountWithNoun(joined, "wrapped line")}`);
   if (count.truncated > 0)
     warnings.push(
-      `${formatCountWithNoun(count.truncated, "line")} truncated to the terminal width; export the log with \`journalctl -u etcd --no-pager\``,
+      `${formatCountWithNoun(count.truncated, "line")} ${count.truncated === 1 ? "was" : "were"} truncated to the terminal width; export the log with "journalctl -u etcd --no-pager"`,
     );
   if (count.dropped > 0)
     warnings.push(

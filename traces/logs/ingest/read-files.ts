@@ -46,7 +46,9 @@ export async function readHistoryFromFiles(
         files.push({ name: path, chunks: streamFile(path, onChunk) });
       }
     } catch (error) {
-      return err(`${source}: cannot be read (${describeSystemError(error)}).`);
+      return err(
+        `${source}: cannot be read (${describeSystemError(error)}). Check the path and its permissions.`,
+      );
     }
   }
   return readHistoryFromStreams(files, options);

@@ -155,7 +155,7 @@ function selectRaftGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile
   if (counts.size < 2) return logs;
   const [largest, ...others] = sortByCount(counts).map(([name]) => name);
   const names = others.slice(0, 5).join(", ") + (others.length > 5 ? ", …" : "");
-  const message = `only Raft group ${largest} was analyzed; to analyze another (${names}), pass only its lines`;
+  const message = `only Raft group ${largest} was analyzed; to analyze another group (${names}), pass only the lines of that group`;
   return logs.map((log) => ({
     ...log,
     records: log.records.filter(({ group }) => group === null || group === largest),
@@ -214,7 +214,7 @@ function buildHistory(
   if (omitted !== undefined)
     warnings.push({
       file: omitted.file,
-      message: `more than ${maxMembers} members; only those with the most lines were analyzed`,
+      message: `the logs contain more than ${maxMembers} members; only the members with the most lines were analyzed`,
     });
   const members = [...ids].map((id) => {
     const ownLogs = memberLogs.filter((log) => log.id === id);
@@ -246,7 +246,7 @@ function buildHistory(
     sources: logs.map(({ report }): FileParseReport => {
       const reason = readErrors.get(report.file);
       const fileWarnings = [
-        ...(reason === undefined ? [] : [`reading stopped before the end (${reason})`]),
+        ...(reason === undefined ? [] : [`reading stopped before the end of the file (${reason})`]),
         ...report.warnings,
         ...warnings.filter(({ file }) => file === report.file).map(({ message }) => message),
       ];

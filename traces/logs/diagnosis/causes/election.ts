@@ -204,7 +204,7 @@ const rejoinerWithHigherTerm = defineCauseDetector({
     },
   ),
   describe: (_, { who }) =>
-    `${who} raised its term while it was disconnected, and forced the leader to step down when it rejoined.`,
+    `${who} raised its term while it was disconnected. When it rejoined, it forced the leader to step down.`,
   advise: advisePreVote,
 });
 
@@ -226,7 +226,7 @@ const falseLeadLivelock = defineCauseDetector({
         );
   }),
   describe: (_, { who }) =>
-    `Deposed leaders treated ${who} as the leader although it was never elected, and ignored its vote requests.`,
+    `${who} was never elected, but leaders that had stepped down mistook it for the new leader and ignored its vote requests.`,
   advise: advisePreVote,
 });
 
@@ -278,7 +278,7 @@ const staleCandidate = defineCauseDetector({
     );
   },
   describe: (_, { who }) =>
-    `${who} campaigned repeatedly with a stale log. It could not win, and delayed the election.`,
+    `${who} campaigned repeatedly with a stale log. It could not win, and its campaigns delayed the election of a leader.`,
   advise: advisePreVote,
 });
 
@@ -306,7 +306,7 @@ const splitVote = defineCauseDetector({
   advise: (_, { profile }) => [
     createSafeAdvice(
       "longerElectionTimeout",
-      `If this happens often, raise ${profile.timeoutSetting} on all members to at least ten round trips.`,
+      `If this happens often, raise ${profile.timeoutSetting} on all members so that the election timeout is at least ten times the round-trip time.`,
     ),
   ],
 });
@@ -334,7 +334,7 @@ const lostQuorum = defineCauseDetector({
     );
   }),
   describe: ({ evidence }, { formatNames }) =>
-    `${formatNames([...new Set(evidence.map(({ member }) => member.id))])} received no response from a quorum.`,
+    `${formatNames([...new Set(evidence.map(({ member }) => member.id))])} did not receive responses from a quorum.`,
   advise: () => [
     createSafeAdvice("seeOtherLogs", "Check the other members' logs before you change anything."),
     createSafeAdvice("fixNetwork", "Check the network between the members."),

@@ -105,7 +105,7 @@ const errorTexts = {
     meaning === null
       ? createSafeAdvice(
           "seeOtherLogs",
-          "Read the lines around that error, and the other members' logs.",
+          "Check the log lines around that error, and check the other members' logs.",
         )
       : createSafeAdvice(...meaning.advice),
   ],

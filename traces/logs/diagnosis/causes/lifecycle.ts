@@ -31,7 +31,7 @@ const exitDescriptions: Record<MemberDownReason, readonly [string, string]> = {
   stopped: ["was shut down", "were shut down"],
   killed: ["exited without logging a shutdown", "exited without logging a shutdown"],
   rebooted: ["went down with its host", "went down with their hosts"],
-  outOfMemory: ["was killed for lack of memory", "were killed for lack of memory"],
+  outOfMemory: ["was OOM-killed", "were OOM-killed"],
   crashed: ["exited with an error", "exited with an error"],
   removed: ["was removed", "were removed"],
   sealed: ["was sealed", "were sealed"],
@@ -153,7 +153,7 @@ const memberDown = defineCauseDetector({
   priority: "process",
   describe({ periods, reason, isHandover }, context) {
     if (isHandover)
-      return `${context.who} transferred its leadership and shut down; the logs show no restart.`;
+      return `${context.who} transferred its leadership and shut down. The logs do not show a restart.`;
     if (reason === "rollingRestart")
       return `Rolling restart: ${context.who} were shut down and restarted one at a time.`;
     const sentences = [
@@ -168,7 +168,7 @@ const memberDown = defineCauseDetector({
       );
       const [first] = group as [DownPeriod];
       const exit = `${context.formatNames(members)} ${chooseSingularOrPlural(members, ...exitDescriptions[first.reason])}`;
-      if (isIntervalOngoing(first)) return `${exit}; the logs show no restart.`;
+      if (isIntervalOngoing(first)) return `${exit}. The logs do not show a restart.`;
       if (first.endsWithRemoval)
         return `${exit}, and ${chooseSingularOrPlural(members, "was", "were")} later removed from the cluster.`;
       if (first.reason === "restarted") return `${exit}.`;
@@ -176,8 +176,8 @@ const memberDown = defineCauseDetector({
       const [from, to] = [returns[0]!, returns.at(-1)!].map((ms) =>
         formatLogTimeOfDay(context, ms),
       );
-      if (from === null) return `${exit} and came back.`;
-      return `${exit} and came back ${from === to ? `at ${from}` : `between ${from} and ${to}`}.`;
+      if (from === null) return `${exit} and became available again.`;
+      return `${exit} and became available again ${from === to ? `at ${from}` : `between ${from} and ${to}`}.`;
     });
     return sentences.join(" ");
   },
@@ -197,13 +197,16 @@ const memberDown = defineCauseDetector({
       )?.timeMs ?? -Infinity) > (tenures[0]?.startMs ?? Infinity);
     const how =
       profile.library === "etcd" && stillDown.every(wasAdded)
-        ? "with the --initial-cluster that etcdctl member add printed"
+        ? 'with the --initial-cluster value printed by "etcdctl member add"'
         : "again";
     const isOrderly = isHandover || periods.every(({ reason }) => reason === "stopped");
     const causedOutage = outages.some(({ startMs, endMs }) => endMs - startMs > electionMs);
     return [
       periods.some(({ reason }) => reason === "outOfMemory") &&
-        createSafeAdvice("lessLoad", `Give ${who} more memory, or reduce the load.`),
+        createSafeAdvice(
+          "lessLoad",
+          `Increase the memory available to ${who}, or reduce the load.`,
+        ),
       stillDown.length > 0 &&
         createSafeAdvice("startPeers", `Start ${formatNames(stillDown)} ${how}.${unseal}`),
       !isOrderly &&
@@ -249,7 +252,7 @@ const sealed = defineCauseDetector({
     isIntervalOngoing(found) &&
       createSafeAdvice(
         "unseal",
-        `Run vault operator unseal on ${who}, once for each required key.`,
+        `Run "vault operator unseal" on ${who}, once for each required key.`,
       ),
   ],
 });
@@ -295,7 +298,7 @@ const bootstrap = defineCauseDetector({
       : "These logs show the initial startup and no fault.",
   advise: (found) => [
     isIntervalOngoing(found) &&
-      createSafeAdvice("seeOtherLogs", "Check the later lines and the other members' logs."),
+      createSafeAdvice("seeOtherLogs", "Check the later log lines and the other members' logs."),
   ],
 });
 

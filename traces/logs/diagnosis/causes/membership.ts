@@ -26,13 +26,13 @@ function adviseRejoin(_: CauseDetection, { who, profile }: CauseTextContext): Op
     return [
       createSafeAdvice(
         "seeOtherLogs",
-        `If that was not intended, let ${who} join again, and stop no other server until ${profile.listMembers} shows it as a voter.`,
+        `If the removal was not intended, rejoin ${who} to the cluster. Do not stop any other server until ${profile.listMembers} shows ${who} as a voter.`,
       ),
     ];
   return [
     {
       kind: "removeAndAddMember",
-      message: `Copy the data directory of ${who} before you restore the member. If the removal was intended, leave the member stopped. Otherwise, if the others have a leader and all your data (etcdctl endpoint status --cluster), add the member again (etcdctl member add) with an empty directory.`,
+      message: `Back up the data directory of ${who} before you restore the member. If the removal was intended, leave the member stopped. Otherwise, if the other members have a leader and all your data (etcdctl endpoint status --cluster), add the member again (etcdctl member add) with an empty data directory.`,
     },
   ];
 }
@@ -73,7 +73,7 @@ const memberReplaced = defineCauseDetector({
       certainty: "likely" as const,
     })),
   describe: (_, { who }) =>
-    `The address of ${who} is registered under another member ID: the member was replaced, but still has its old data.`,
+    `The address of ${who} is registered under another member ID. The member was replaced, but still has its old data.`,
   advise: adviseRejoin,
 });
 
@@ -117,7 +117,7 @@ const unknownPeer = defineCauseDetector({
   advise: (_, { who, profile }) => [
     createSafeAdvice(
       "fixInitialCluster",
-      `Compare ${profile.listMembers} on that member and on ${who} before you change anything.`,
+      `Before you change anything, compare the member list (${profile.listMembers}) on ${who} with the list on the member that rejected the requests.`,
     ),
   ],
 });
@@ -134,12 +134,13 @@ const wrongInitialCluster = defineCauseDetector({
       ? []
       : detectLoggedErrors("initialCluster", analysis),
   describe: ({ meaning }, { who }) =>
-    meaning?.message ?? `${who} cannot start: its member list differs from the cluster's.`,
+    meaning?.message ??
+    `${who} cannot start because its member list differs from that of the cluster.`,
   advise: ({ meaning }, { who }) => [
     meaning === null
       ? createSafeAdvice(
           "fixInitialCluster",
-          `Set --initial-cluster on ${who} to the members in etcdctl member list. If it is not among them, run etcdctl member add first.`,
+          `Set --initial-cluster on ${who} to the members shown by "etcdctl member list". If ${who} is not listed, run "etcdctl member add" first.`,
         )
       : createSafeAdvice(...meaning.advice),
   ],
@@ -154,7 +155,7 @@ const loopbackAddress = defineCauseDetector({
   advise: (_, { who, profile }) => [
     createSafeAdvice(
       "fixNames",
-      `Set ${profile.advertiseSetting} on ${who} to an address that the others can reach, and restart it.`,
+      `Set ${profile.advertiseSetting} on ${who} to an address that the other servers can reach, and restart ${who}.`,
     ),
   ],
 });
@@ -184,7 +185,7 @@ const clusterIdMismatch = defineCauseDetector({
   advise: () => [
     createSafeAdvice(
       "fixInitialCluster",
-      "Copy each data directory first. Compare the Raft index and database size of the two clusters (etcdctl endpoint status). Keep the cluster that has your data, and let the other members join it with an empty directory and --initial-cluster-state existing.",
+      "Back up each data directory first. Compare the Raft index and database size of the two clusters (etcdctl endpoint status). Keep the cluster that has your data, and join the other members to it with an empty data directory and --initial-cluster-state existing.",
     ),
   ],
 });
@@ -227,7 +228,7 @@ const addressesChanged = defineCauseDetector({
       return [
         createSafeAdvice(
           "seeOtherLogs",
-          `Check ${profile.listMembers} on another server. If there is a leader, let only ${who} join again. If not, run quorate explain on the logs of all servers.`,
+          `Check the member list (${profile.listMembers}) on another server. If there is a leader, rejoin only ${who} to the cluster. Otherwise, run "quorate explain" on the logs of all servers.`,
         ),
       ];
     const file = buildPeersFile(history, formatNames);
@@ -235,7 +236,7 @@ const addressesChanged = defineCauseDetector({
       return [
         createSafeAdvice(
           "seeOtherLogs",
-          `Do not write peers.json yet: ${file.problem}. Restart each server so that it logs its configuration, then run quorate explain on all logs.`,
+          `Do not write peers.json yet, because ${file.problem}. Restart each server so that it logs its configuration, then run "quorate explain" on all logs.`,
         ),
       ];
     let notes = `The latest configuration has index ${file.index}.`;
@@ -246,7 +247,7 @@ const addressesChanged = defineCauseDetector({
     return [
       {
         kind: "recoverPeers",
-        message: `Copy each data directory while all servers are stopped. ${notes} Write this to ${path} in each data directory, then start all servers: ${file.json}`,
+        message: `Back up each data directory while all servers are stopped. ${notes} Write the following JSON to ${path} in each data directory, then start all servers: ${file.json}`,
       },
     ];
   },
@@ -268,7 +269,7 @@ const neverBootstrapped = defineCauseDetector({
   advise: () => [
     createSafeAdvice(
       "startPeers",
-      "Start the missing servers: bootstrap_expect sets how many are needed.",
+      "Start the missing servers. The bootstrap_expect setting specifies how many servers are required.",
     ),
     createSafeAdvice(
       "fixInitialCluster",

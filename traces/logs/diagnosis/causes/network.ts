@@ -24,7 +24,7 @@ import type { CauseDetection } from "../cause.ts";
 const errorDescriptions: Record<Exclude<NetworkErrorReason, "certificate">, string> = {
   refused: "connections were refused",
   timeout: "connections timed out",
-  noRoute: "there was no route",
+  noRoute: "there was no route to the host",
   noSuchHost: "name resolution failed",
   closed: "connections were closed",
   reset: "connections were reset",
@@ -49,7 +49,7 @@ const wrongNameAdvice = createSafeAdvice(
 const tlsAdvice: Record<TlsProblem, OperatorAdvice> = {
   rejectedByPeer: createSafeAdvice(
     "renewCertificates",
-    "Check this member's certificate: issuer, names and validity period.",
+    "Check the issuer, names and validity period of this member's certificate.",
   ),
   schemeMismatch: createSafeAdvice(
     "fixNames",
@@ -57,7 +57,7 @@ const tlsAdvice: Record<TlsProblem, OperatorAdvice> = {
   ),
   notYetValid: createSafeAdvice(
     "fixClock",
-    "Correct the system clock: it is earlier than the start of the certificates' validity period.",
+    "Correct the system clock. It is set to a time before the start of the certificates' validity period.",
   ),
   expired: createSafeAdvice(
     "renewCertificates",
@@ -71,15 +71,21 @@ const tlsAdvice: Record<TlsProblem, OperatorAdvice> = {
   wrongPeerName: wrongNameAdvice,
   untrusted: createSafeAdvice(
     "renewCertificates",
-    "Issue certificates from an authority that both sides trust.",
+    "Issue certificates from a certificate authority that both sides trust.",
   ),
 };
 
 function adviseOnError(error: LoggedNetworkError | null, who: string): OperatorAdvice {
   if (error?.reason === "certificate") return tlsAdvice[error.problem];
   if (error?.reason === "noSuchHost")
-    return createSafeAdvice("fixNames", `Fix DNS, or the peer addresses of ${who}.`);
-  return createSafeAdvice("fixNetwork", `Check the network of ${who}: firewall, routes and link.`);
+    return createSafeAdvice(
+      "fixNames",
+      `Fix DNS resolution, or correct the peer addresses of ${who}.`,
+    );
+  return createSafeAdvice(
+    "fixNetwork",
+    `Check the firewall rules, routes and network links of ${who}.`,
+  );
 }
 
 function detectNetworkFaults<Period extends MemberFaultPeriod>(
@@ -116,7 +122,7 @@ const partition = defineCauseDetector({
     if (endedWithProcess && !isIntervalOngoing(found))
       return `${who} lost contact with the leader before exiting: ${describeError(found.error)}.`;
     const extent = isIntervalOngoing(found)
-      ? "The logs show no reconnection"
+      ? "The logs do not show a reconnection"
       : `Contact resumed after about ${formatDuration(found.endMs - found.startMs)}`;
     return `${who} ${chooseSingularOrPlural(found.members, "was", "were")} running but partitioned: ${describeError(found.error)}. ${extent}.`;
   },
@@ -152,7 +158,7 @@ const unreachable = defineCauseDetector({
     if (isSilent && certainty !== "unknown")
       return `${failure} ${who} logged nothing from then on, which suggests a paused process or a host that is down.`;
     return certainty === "unknown"
-      ? `${failure} The logs do not show which side is at fault: the reporting member may itself be partitioned.`
+      ? `${failure} The logs do not show which side is at fault, because the reporting member may itself be partitioned.`
       : failure;
   },
   advise(found, { who, formatNames }) {
@@ -290,7 +296,7 @@ const clockDrift = defineCauseDetector({
     ).map((found) => ({ ...found, severity: "warning" as const }));
   },
   describe: (_, { who }) =>
-    `The clock of ${who} differs from a peer's. That affects certificates, but not elections.`,
+    `The clock of ${who} differs from that of a peer. Clock drift affects certificate validation, but not elections.`,
   advise: () => [createSafeAdvice("fixClock", "Synchronize the clocks of all members with NTP.")],
 });
 

@@ -52,7 +52,7 @@ const forcedRecovery = defineCauseDetector({
     const split =
       competingLeaders.length === 0
         ? ""
-        : ` ${formatNames(competingLeaders)} won an election of the old cluster afterwards, so both clusters may have accepted writes.`;
+        : ` ${formatNames(competingLeaders)} won an election in the old cluster afterwards, so both clusters may have accepted writes.`;
     return `${recovery}, which removed ${formatNames(excluded)} from the cluster.${split}`;
   },
   advise({ excluded }, { who, formatNames }) {
@@ -61,7 +61,7 @@ const forcedRecovery = defineCauseDetector({
     return [
       {
         kind: "removeAndAddMember",
-        message: `Copy the old data of ${names}: it may contain writes that ${who} never received. Do not start a server with that data, because it can form a second cluster. Once you have checked the recovered data, add ${names} again with an empty directory, one at a time.`,
+        message: `Back up the old data of ${names}, because it may contain writes that ${who} never received. Do not start a server with that data, because the server can form a second cluster. Once you have checked the recovered data, add ${names} again with an empty data directory, one member at a time.`,
       },
     ];
   },

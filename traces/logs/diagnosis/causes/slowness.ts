@@ -49,7 +49,7 @@ const processPaused = defineCauseDetector({
   describe({ members, periods: [first] }, { who }) {
     const duration =
       first?.durationMs == null ? "" : ` for about ${formatDuration(first.durationMs)}`;
-    return `${who} ${chooseSingularOrPlural(members, "was", "were")} paused${duration}: ${chooseSingularOrPlural(members, "it", "they")} did not respond and, unlike a partitioned member, logged no election timeouts.`;
+    return `${who} ${chooseSingularOrPlural(members, "was", "were")} paused${duration}. ${chooseSingularOrPlural(members, "It", "They")} did not respond and, unlike a partitioned member, did not log any election timeouts.`;
   },
   advise: (_, { who }) => [
     createSafeAdvice(
@@ -110,17 +110,20 @@ const slowMember = defineCauseDetector({
       apply: "Applying an entry on",
     }[kind];
     const isLogged = history.members.some(({ settings }) => settings.electionMs !== null);
-    return `${operation} ${who} took ${duration}; the ${isLogged ? "" : "default "}election timeout is ${formatDuration(electionMs)}.`;
+    return `${operation} ${who} took ${duration}. The ${isLogged ? "" : "default "}election timeout is ${formatDuration(electionMs)}.`;
   },
   advise: ({ worst, wasLeader }, { who, profile, history }) => [
     worst.kind !== "disk" &&
-      createSafeAdvice("lessLoad", `Reduce the load on ${who}, or give it more CPU.`),
-    createSafeAdvice("fasterDisk", `Give ${who} a dedicated disk that syncs within 10 ms.`),
+      createSafeAdvice("lessLoad", `Reduce the load on ${who}, or allocate more CPU to it.`),
+    createSafeAdvice(
+      "fasterDisk",
+      `Use a dedicated disk for ${who}, with a sync latency of at most 10 ms.`,
+    ),
     wasLeader &&
       history.clusterSize !== 1 &&
       createSafeAdvice(
         "longerElectionTimeout",
-        `Until then, raise ${profile.timeoutSetting} on all members.`,
+        `As a temporary workaround, increase ${profile.timeoutSetting} on all members.`,
       ),
   ],
 });

@@ -20,19 +20,19 @@ function adviseReplacement(
   _: CauseDetection,
   { who, history, profile }: CauseTextContext,
 ): OperatorAdvice[] {
-  const copy = `Copy the data directory of ${who} first.` as const;
+  const backup = `Back up the data directory of ${who} first.` as const;
   if (profile.library === "hashicorp")
     return [
       createSafeAdvice(
         "seeOtherLogs",
-        `${copy} Check that the others have a leader, and stop none of them until ${profile.listMembers} shows ${who} as a voter again.`,
+        `${backup} Check that the other servers have a leader. Do not stop any of them until ${profile.listMembers} shows ${who} as a voter again.`,
       ),
     ];
   const steps =
     history.clusterSize === 1
-      ? "A single-member cluster has no replica to recover from: restore a snapshot (etcdutl snapshot restore)."
-      : `If the others have a leader and all your data (etcdctl endpoint status --cluster), remove ${who} and add it again with an empty directory.`;
-  return [{ kind: "removeAndAddMember", message: `${copy} ${steps}` }];
+      ? "A single-member cluster has no replica to recover from, so restore a snapshot (etcdutl snapshot restore)."
+      : `If the other members have a leader and all your data (etcdctl endpoint status --cluster), remove ${who} and add it again with an empty data directory.`;
+  return [{ kind: "removeAndAddMember", message: `${backup} ${steps}` }];
 }
 
 const dataCorrupt = defineCauseDetector({
@@ -45,7 +45,7 @@ const dataCorrupt = defineCauseDetector({
     context.history.members.some(({ version }) => version === "3.3.21" || version === "3.4.8") &&
       createSafeAdvice(
         "upgrade",
-        "Try the next patch release first: etcd 3.3.21 and 3.4.8 report a CRC mismatch for intact data.",
+        "Try the next patch release first, because etcd 3.3.21 and 3.4.8 report a CRC mismatch for intact data.",
       ),
     ...adviseReplacement(found, context),
   ],
@@ -56,12 +56,12 @@ const dataDiverged = defineCauseDetector({
   priority: "configuration",
   detect: (analysis) => detectLoggedErrors("hashMismatch", analysis),
   describe: (_, { who }) =>
-    `The data of ${who} differs from a peer's. The logs do not show which copy is correct.`,
+    `The data of ${who} differs from that of a peer. The logs do not show which copy is correct.`,
   advise: () => [
     {
       kind: "removeAndAddMember",
       message:
-        "Copy each data directory first. Compare the hashes (etcdctl endpoint hashkv --cluster), remove the member that differs from the majority, and add it again with an empty directory.",
+        "Back up each data directory first. Compare the hashes (etcdctl endpoint hashkv --cluster), remove the member that differs from the majority, and add it again with an empty data directory.",
     },
   ],
 });
@@ -82,7 +82,7 @@ const logLost = defineCauseDetector({
     ];
   },
   describe: (_, { who }) =>
-    `${who} lost entries that it had acknowledged: its data is missing or out of date.`,
+    `${who} lost entries that it had acknowledged. Its data is missing or out of date.`,
   advise: adviseReplacement,
 });
 
@@ -94,7 +94,7 @@ const diskFull = defineCauseDetector({
   advise: (_, { who }) => [
     createSafeAdvice(
       "startPeers",
-      `Free space on the disk of ${who}, outside its data directory, and start it again.`,
+      `Free up disk space on ${who}, but only outside the data directory. Then start ${who} again.`,
     ),
   ],
 });
@@ -109,7 +109,7 @@ const quotaExceeded = defineCauseDetector({
   advise: () => [
     createSafeAdvice(
       "compactAndDefragment",
-      "Compact the keyspace and defragment one member at a time, or raise --quota-backend-bytes. Then run etcdctl alarm disarm.",
+      'Compact the keyspace and defragment one member at a time, or increase --quota-backend-bytes. Then run "etcdctl alarm disarm".',
     ),
   ],
 });

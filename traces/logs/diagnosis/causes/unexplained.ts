@@ -131,7 +131,10 @@ const failedRequests = defineCauseDetector({
   describe: () => "Requests failed or timed out. These logs do not show why.",
   advise: (_, { serverEvents }) => [
     serverEvents("applySlow").some(({ line }) => line.event.isOwn) &&
-      createSafeAdvice("lessLoad", "Writes are slow to apply: check disk, CPU and memory."),
+      createSafeAdvice(
+        "lessLoad",
+        "Check disk, CPU and memory usage, because writes are slow to apply.",
+      ),
     readMoreLogs,
   ],
 });
@@ -152,14 +155,19 @@ const noFault = defineCauseDetector({
   kind: ({ isTruncated }) => (isTruncated ? "unknown" : "none"),
   priority: "unexplained",
   describe: ({ isTruncated }) =>
-    isTruncated ? "The lines are truncated at the terminal's width." : "These logs show no fault.",
+    isTruncated
+      ? "The log lines are truncated to the terminal width."
+      : "These logs show no fault.",
   advise: ({ isTruncated }, { leader }) => [
     isTruncated &&
-      createSafeAdvice("seeOtherLogs", "Provide untruncated logs: journalctl -u etcd --no-pager."),
+      createSafeAdvice(
+        "seeOtherLogs",
+        'Run "journalctl -u etcd --no-pager" to collect untruncated logs.',
+      ),
     leader.state !== "leads" &&
       createSafeAdvice(
         "seeOtherLogs",
-        "If something is wrong, check the later lines and the other members' logs.",
+        "If you suspect a problem, check the later log lines and the other members' logs.",
       ),
   ],
 });
