@@ -182,7 +182,7 @@ test("rejects two different variants with the same name", async () => {
 
 test("rejects unsupported ways of specifying or configuring a module", () => {
   const file = writeModule("");
-  assert.throws(() => resolveVariant(`${file}+prevote`), /use --pre-vote/);
+  assert.throws(() => resolveVariant(`${file}+prevote`), /Use --pre-vote/);
   const scenario = {
     format: "quorate-scenario",
     version: 2,

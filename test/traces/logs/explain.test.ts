@@ -316,7 +316,7 @@ test("given Nomad logs, explain omits the etcd-specific estimates and validate r
     const { out } = await runQuorate("explain", log, "--full", "--quiet");
     assert.match(out, /Upgrade to Nomad 1\.9/);
     assert.doesNotMatch(out, /etcd|odds/);
-    assert.match((await runQuorate("validate", log)).err, /logs of Nomad/);
+    assert.match((await runQuorate("validate", log)).err, /logs are from Nomad/);
   } finally {
     rmSync(directory, { recursive: true });
   }
