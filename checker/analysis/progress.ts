@@ -254,10 +254,9 @@ function findWorstCaseForMetric(
  * have ticked, and the step does not complete that round. Otherwise returns 0.
  *
  * Elapsed time advances only when the last member ticks, so an election can happen up to a tick
- * later than the elapsed time indicates. A recovery that begins in the initial state must add this
- * tick. A recovery that begins with a fault must not add it. In the worst case of such a recovery,
- * the fault happens just before the time advances, so the elapsed time already includes one extra
- * tick.
+ * later than the elapsed time indicates. Callers must add this tick when they measure from the
+ * initial state, but not when they measure from a fault. The worst-case fault occurs just before
+ * time advances, so that measurement already includes the extra tick.
  *
  * @param environment - The shared state before the step.
  */

@@ -87,8 +87,8 @@ export async function exploreAndAnalyzeProgress(
 }
 
 /**
- * Returns the analysis of the stricter network if it refutes the property, and otherwise that of
- * the requested network.
+ * Returns the result for the stricter network if that result refutes the property. Otherwise,
+ * returns the result for the requested network.
  */
 export function selectAnalysisForProperty(
   name: ProgressPropertyName,

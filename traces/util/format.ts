@@ -10,7 +10,7 @@ export function formatList(items: readonly string[]): string {
 }
 
 /**
- * The number of items after which a list is truncated. It is high enough to list every member of a
+ * The number of items shown when a list is truncated. It is high enough to list every member of a
  * large cluster.
  */
 const maxListedNames = 9;
@@ -75,7 +75,9 @@ export function formatMarkdownTable(
   return [line(head), line(head.map(() => "---")), ...rows.map(line)].join("\n");
 }
 
-/** Escapes Markdown syntax and replaces control characters with spaces, so that text is shown as is. */
+/**
+ * Escapes Markdown syntax and replaces control characters with spaces, so that text is shown as is.
+ */
 export const escapeMarkdown = (text: string): string =>
   text
     .replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ")

@@ -12,7 +12,7 @@ export interface TransformedIncidentLogs {
   readonly logs: readonly RecordedLogFile[];
 }
 
-/** Offsets that simulate a drifting clock, an unsynchronized clock and a wrong time zone. */
+/** Offsets that simulate minor clock skew, an unsynchronized clock and a wrong time zone. */
 const clockOffsetsSeconds = [3, -3, 45, -45, 3600];
 
 /**

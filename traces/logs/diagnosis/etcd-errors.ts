@@ -109,7 +109,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
       message: `The data of ${who} was written by a newer version of etcd than the one that was started.`,
       advice: [
         "upgrade",
-        `Start ${who} with etcd ${version ?? "at its previous version"} or later.`,
+        `Start ${who} with ${version === null ? "the etcd version that wrote the data" : `etcd ${version}`} or later.`,
       ],
     }),
   ],
@@ -146,7 +146,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /address already in use/,
     (who, { input }) => ({
-      message: `A port that etcd needs on ${who} is in use (${parseListenAddress(input)}).`,
+      message: `A port that etcd needs on ${who} is in use${formatListenAddress(input)}.`,
       advice: [
         "seeOtherLogs",
         "Find the process that listens on that port (ss -ltnp). If it is etcd, the member is already running and this error can be ignored.",
@@ -156,7 +156,7 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   [
     /cannot assign requested address|address family not supported/,
     (who, { input }) => ({
-      message: `The host of ${who} does not have etcd's listen address (${parseListenAddress(input)}).`,
+      message: `The host of ${who} does not have etcd's listen address${formatListenAddress(input)}.`,
       advice: ["fixNames", "Assign that address to the host, or change etcd's listen URLs."],
     }),
   ],
@@ -292,5 +292,8 @@ export const etcdErrorCatalog: KnownLogErrorCatalog = [
   ],
 ];
 
-const parseListenAddress = (error: string): string =>
-  /listen \w+ (\S+?):? /.exec(error)?.[1] ?? "its URL";
+/** Returns the listen address in an error message as " (ADDRESS)", or "" if there is none. */
+function formatListenAddress(error: string): string {
+  const address = /listen \w+ (\S+?):? /.exec(error)?.[1];
+  return address === undefined ? "" : ` (${address})`;
+}
