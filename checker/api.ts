@@ -30,7 +30,7 @@ import { parseQuorateDocument } from "../traces/schema/read.ts";
 import type { LogHistory, MemberAlias } from "../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../traces/logs/ingest/read-files.ts";
 import type { LogSource } from "../traces/logs/ingest/read-files.ts";
-import type { RecordableClusterState } from "../traces/trace/record.ts";
+import type { ModelClusterState } from "../traces/trace/record.ts";
 import { planCheck, runCheck } from "./check/run-check.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "./check/replay.ts";
 import { computeRecoveryTimeOdds, resolveOddsModel } from "./check/odds.ts";
@@ -45,7 +45,7 @@ import {
 import type { SearchContext } from "./check/search-context.ts";
 import { resolveVariant, variantsAndMutants } from "./check/setup.ts";
 import { createOptionsValidator } from "./check/options-validator.ts";
-import { explainHistoryWithOdds } from "./commands/explain.ts";
+import { diagnoseWithRecoveryPredictions } from "./commands/explain.ts";
 import { verifyAndExportTrace } from "./commands/export.ts";
 import { traceExporters } from "./commands/exporters.ts";
 import { validateLogsAgainstVariants } from "./commands/validate.ts";
@@ -89,7 +89,7 @@ export type {
   VariantStepInput,
   VariantModule,
   VariantNode,
-  VariantResult,
+  VariantStepResult,
   VariantRules,
 } from "./modules/types.ts";
 import { loadVariantModuleObject } from "./modules/load.ts";
@@ -404,7 +404,7 @@ export async function explain(
   requireHistory(history);
   const { model = true } = validateExplainOptions(options);
   return await Promise.resolve(
-    explainHistoryWithOdds(
+    diagnoseWithRecoveryPredictions(
       history,
       { predictsEffect: model, episodes: model },
       silentProgressReporter,
@@ -547,7 +547,7 @@ export function replay(
 }
 
 const toStateView = (
-  { localStates, shared }: RecordableClusterState,
+  { localStates, shared }: ModelClusterState,
   members: Trace["members"],
 ): StateView => ({
   members: localStates.map((localState) => toUserPropertyMemberView(localState, members)),

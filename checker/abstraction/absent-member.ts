@@ -33,7 +33,7 @@
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
 import {
   crashMember,
-  createMemberTransition,
+  createTransitionFromRaftStep,
   noEnvironmentEffects,
   extractRaftStepEffects,
 } from "../../model/cluster/member-transition.ts";
@@ -227,7 +227,7 @@ function buildTimedCluster(
       // single proposal action represents them.
       const action = { kind: "propose", member: member.node.id, draws: "open" } as const;
       const untimed = outcomes(member.node, action).map((outcome) =>
-        createMemberTransition(action, processIndex, member, outcome, noEnvironmentEffects),
+        createTransitionFromRaftStep(action, processIndex, member, outcome, noEnvironmentEffects),
       );
       return { ...timedTransitions, transitions: [...timedTransitions.transitions, ...untimed] };
     },

@@ -16,7 +16,7 @@ import {
 } from "../../model/raft/log.ts";
 import type { Message } from "../../model/raft/message.ts";
 import { quorumSize } from "../../model/raft/node.ts";
-import { asIndex, incrementIndex, incrementTerm, noNode } from "../../model/raft/ids.ts";
+import { asLogIndex, incrementIndex, incrementTerm, noNode } from "../../model/raft/ids.ts";
 import type { NodeState, PeerProgress } from "../../model/raft/node.ts";
 import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
 import {
@@ -26,7 +26,7 @@ import {
   createDeliveryInput,
   earlierTermsPlaceholder,
   createIncomingMessage,
-  isAssumedInFlight,
+  isAssumedAlwaysInFlight,
   isPlainDataEqual,
   listPeerIds,
   nodeRestartInput,
@@ -57,7 +57,7 @@ export function findAssumptionBrokenByTransition(
 ): TermByTermAssumptionName | null {
   const { node, sent } = step;
   if (node.term < before.term || node.term > currentTermPlaceholder) return "termOrder";
-  if (sent.some((message) => !isAssumedInFlight(message) && message.term !== node.term))
+  if (sent.some((message) => !isAssumedAlwaysInFlight(message) && message.term !== node.term))
     return "termOrder";
   if (node.term < currentTermPlaceholder)
     return isInert(protocol, before, step) ? null : "inertMessages";
@@ -91,7 +91,7 @@ export function resetTimerAndMarkEntriesInflight(node: NodeState): NodeState {
 }
 
 const listLogIndexes = ({ log }: NodeState): LogIndex[] =>
-  Array.from({ length: lastIndex(log) + 1 }, (_, i) => asIndex(i));
+  Array.from({ length: lastIndex(log) + 1 }, (_, i) => asLogIndex(i));
 
 /**
  * Lists copies of a leader in each flow control state (probing, paused or replicating), for each
@@ -301,7 +301,7 @@ export function forceNodeToCampaign(
  * flight anyway, and either leaves `node` unchanged or has the effect of a restart.
  */
 function isInert(protocol: ProtocolUnderTest, node: NodeState, step: RaftStepResult): boolean {
-  if (step.panic !== null || !step.sent.every(isAssumedInFlight)) return false;
+  if (step.panic !== null || !step.sent.every(isAssumedAlwaysInFlight)) return false;
   const after = eraseTimersAndFlowControl(step.node, protocol.rules);
   return (
     isPlainDataEqual(after, node) ||
@@ -332,7 +332,7 @@ function isSameOutcome(
 }
 
 const isCompared = (message: Message): boolean =>
-  !isAssumedInFlight(message) && message.type !== "MsgApp";
+  !isAssumedAlwaysInFlight(message) && message.type !== "MsgApp";
 
 /**
  * Checks one transition against the three conditions that together imply at most one leader per

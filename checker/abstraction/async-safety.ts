@@ -22,7 +22,7 @@ import { MemberReachableStatesCache } from "./local-closure.ts";
 import { replayScheduleInExactModel } from "./schedule-trace.ts";
 import type { ProtocolUnderTest } from "./term-model.ts";
 import { TermByTermSearch } from "./term-search.ts";
-import type { TermBoundaryState } from "./term-search.ts";
+import type { ClusterStateAtTermStart } from "./term-search.ts";
 
 export interface AsyncSafetyRequest {
   /**
@@ -94,12 +94,12 @@ export async function checkAsyncSafety(
   );
   const search = new TermByTermSearch(local);
   const counterexamples = new Map<ClusterInvariant, Trace>();
-  const attempts = new Map<ClusterInvariant, Set<TermBoundaryState>>();
+  const attempts = new Map<ClusterInvariant, Set<ClusterStateAtTermStart>>();
   const monitor = new SearchLimitMonitor(run, `${setup.variant.name}, any network`);
   let lastState = Infinity;
   let stopReason: SearchStopReason | null = null;
 
-  const examine = (property: ClusterInvariant, boundary: TermBoundaryState): void => {
+  const examine = (property: ClusterInvariant, boundary: ClusterStateAtTermStart): void => {
     const tried = attempts.get(property) ?? new Set();
     attempts.set(property, tried);
     if (!properties.includes(property) || counterexamples.has(property)) return;
@@ -167,7 +167,7 @@ function createProtocol(
 function findTrace(
   request: AsyncSafetyRequest,
   local: MemberReachableStatesCache,
-  boundary: TermBoundaryState,
+  boundary: ClusterStateAtTermStart,
   property: ClusterInvariant,
   maxStates: number,
 ): Trace | null {

@@ -23,7 +23,7 @@ import {
 } from "./term-model.ts";
 import type { ProtocolUnderTest, LogAndCommitIndex } from "./term-model.ts";
 import { exploreSingleTerm } from "./term-search.ts";
-import type { TermBoundaryState, AbstractStateInTerm } from "./term-search.ts";
+import type { ClusterStateAtTermStart, AbstractStateInTerm } from "./term-search.ts";
 
 /**
  * One step of a schedule. On "timeout" the member ticks until it sends a message or changes its
@@ -35,7 +35,7 @@ export type CounterexampleScheduleAction =
 
 /** Describes the state in which one term of the counterexample must end. */
 interface CounterexampleTermGoal {
-  readonly boundary: TermBoundaryState;
+  readonly boundary: ClusterStateAtTermStart;
   /** The members that may campaign, as indexes into `boundary.replicas`. */
   readonly candidates: readonly number[];
   /**
@@ -51,7 +51,7 @@ interface CounterexampleTermGoal {
 }
 
 interface TermEnd {
-  readonly boundary: TermBoundaryState;
+  readonly boundary: ClusterStateAtTermStart;
   readonly stateKey?: string;
 }
 
@@ -61,7 +61,7 @@ interface TermEnd {
  */
 export function planCounterexampleGoalPerTerm(
   local: MemberReachableStatesCache,
-  last: TermBoundaryState,
+  last: ClusterStateAtTermStart,
   property: ClusterInvariant,
 ): CounterexampleTermGoal[] {
   const mask = selectInvariantsAsBitmask((invariant) => invariant === property);

@@ -10,13 +10,13 @@ import {
   createMember,
   messageKey,
   nodeStateKey,
-  observeMember,
+  toObservableMemberState,
 } from "../../model/cluster/member.ts";
-import type { MemberObservation } from "../../model/cluster/member.ts";
+import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { Message } from "../../model/raft/message.ts";
-import { asIndex, noNode, asNodeId } from "../../model/raft/ids.ts";
+import { asLogIndex, noNode, asNodeId } from "../../model/raft/ids.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import { Interner } from "../explore/interner.ts";
@@ -41,7 +41,7 @@ import {
   onlyElectableNodeId,
   earlierTermsPlaceholder,
   logEntriesKey,
-  isAssumedInFlight,
+  isAssumedAlwaysInFlight,
   isPlainDataEqual,
   isRivalCampaignMessage,
   listMessagesAssumedInFlight,
@@ -124,7 +124,8 @@ export function stepViolatesInvariant(
   );
 }
 
-const observe = (node: NodeState): MemberObservation => observeMember(createMember(node));
+const observe = (node: NodeState): ObservableMemberState =>
+  toObservableMemberState(createMember(node));
 
 /** Computes and caches the closures of single members, and checks the invariants on them. */
 export class MemberReachableStatesCache {
@@ -142,7 +143,7 @@ export class MemberReachableStatesCache {
 
   readonly #nodes: NodeState[] = [];
   readonly #messages: Message[] = [];
-  readonly #observations: MemberObservation[] = [];
+  readonly #observations: ObservableMemberState[] = [];
   readonly #audited = new Set<string>();
   readonly #coreByNode: number[] = [];
   readonly #coreIds = new Interner<string>(String);
@@ -152,7 +153,7 @@ export class MemberReachableStatesCache {
     this.#nodes,
   );
   readonly #messageIds = new Interner(messageKey, undefined, this.#messages);
-  readonly #observationIds = new Interner<MemberObservation>(
+  readonly #observationIds = new Interner<ObservableMemberState>(
     JSON.stringify,
     undefined,
     this.#observations,
@@ -181,7 +182,7 @@ export class MemberReachableStatesCache {
     for (let lower = 0; lower <= commit; lower += 1) {
       const node = createAbstractFollower(
         this.#localId(id),
-        { log, commit: asIndex(lower) },
+        { log, commit: asLogIndex(lower) },
         earlierTermsPlaceholder,
         this.protocol.rules,
       );
@@ -292,7 +293,7 @@ export class MemberReachableStatesCache {
     );
   });
 
-  #markExercised(localStates: readonly MemberObservation[]): void {
+  #markExercised(localStates: readonly ObservableMemberState[]): void {
     for (const [i, { relevant }] of termByTermInvariants.entries()) {
       if ((this.exercised & (1 << i)) === 0 && relevant({ localStates, shared }))
         this.exercised |= 1 << i;
@@ -368,7 +369,7 @@ export class MemberReachableStatesCache {
       this.brokenAssumption ??= findAssumptionBrokenByTransition(protocol, before, input, step);
     const recorded = step.sent.filter(
       (message) =>
-        !isAssumedInFlight(message) && !(isSingleLeader && isRivalCampaignMessage(message)),
+        !isAssumedAlwaysInFlight(message) && !(isSingleLeader && isRivalCampaignMessage(message)),
     );
     this.needsAllLeaders ||= !obeysVotingRules(protocol, before, input, step);
 

@@ -7,7 +7,7 @@ import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import { entriesAfter, lastIndex, termAt, truncateLog } from "../../model/raft/log.ts";
 import { createMessage } from "../../model/raft/message.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
-import { asIndex, noIndex, noNode, asNodeId, noTerm, asTerm } from "../../model/raft/ids.ts";
+import { asLogIndex, noIndex, noNode, asNodeId, noTerm, asTerm } from "../../model/raft/ids.ts";
 import type { RaftLog, NodeState } from "../../model/raft/node.ts";
 import type { NodeId, Term } from "../../model/raft/ids.ts";
 import { createPeerProgress } from "../../model/raft/progress.ts";
@@ -102,10 +102,10 @@ export function listPossibleAppends(leader: NodeState, rules: RaftRules): Messag
   const appends: Message[] = [];
   for (let start = 0; start <= lastIndex(log); start += 1) {
     for (let end = start; end <= lastIndex(log); end += 1) {
-      const entries = entriesAfter(truncateLog(log, asIndex(end)), asIndex(start));
+      const entries = entriesAfter(truncateLog(log, asLogIndex(end)), asLogIndex(start));
       const fields = {
-        index: asIndex(start),
-        logTerm: termAt(log, asIndex(start)),
+        index: asLogIndex(start),
+        logTerm: termAt(log, asLogIndex(start)),
         commit,
         entries,
       };
@@ -120,7 +120,7 @@ export function listPossibleAppends(leader: NodeState, rules: RaftRules): Messag
  * Tests whether the search assumes that a message is always in flight, and therefore does not
  * record that it was sent. Such a message grants no vote and acknowledges no entry.
  */
-export function isAssumedInFlight(message: Message): boolean {
+export function isAssumedAlwaysInFlight(message: Message): boolean {
   switch (message.type) {
     case "MsgProp":
     case "MsgPreVote":
@@ -137,8 +137,8 @@ export function isAssumedInFlight(message: Message): boolean {
 }
 
 /**
- * Lists the messages that are assumed to be always in flight (see {@link isAssumedInFlight}) and
- * that a node can receive in the current term. Pre-vote requests are omitted, because
+ * Lists the messages that are assumed to be always in flight (see {@link isAssumedAlwaysInFlight})
+ * and that a node can receive in the current term. Pre-vote requests are omitted, because
  * `assumptions.ts` checks them separately.
  */
 export function listMessagesAssumedInFlight(node: NodeState, rules: RaftRules): Message[] {

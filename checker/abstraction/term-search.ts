@@ -84,7 +84,7 @@ export interface AbstractStateInTerm {
  * A boundary: the members' logs and commit indexes at the start of a term, and how they were
  * reached.
  */
-export interface TermBoundaryState {
+export interface ClusterStateAtTermStart {
   /**
    * The log and commit index of each member. `source` is the member's index in the previous term's
    * `replicas`, which may be in a different order.
@@ -94,7 +94,10 @@ export interface TermBoundaryState {
    * The boundary at which the previous term started and the key of that term's last state, or null
    * for the initial boundary.
    */
-  readonly previous: { readonly boundary: TermBoundaryState; readonly stateKey: string } | null;
+  readonly previous: {
+    readonly boundary: ClusterStateAtTermStart;
+    readonly stateKey: string;
+  } | null;
 }
 
 /**
@@ -175,9 +178,9 @@ export class TermByTermSearch {
   states = 0;
   /** The largest number of terms on the path to a state. */
   depth = 0;
-  readonly #queue = new Set<TermBoundaryState>();
+  readonly #queue = new Set<ClusterStateAtTermStart>();
   /** For each combination of logs, the boundaries with maximal commit indexes. */
-  readonly #boundaries = new Map<string, readonly TermBoundaryState[]>();
+  readonly #boundaries = new Map<string, readonly ClusterStateAtTermStart[]>();
 
   constructor(readonly local: MemberReachableStatesCache) {
     const empty = { log: { base: { term: noTerm, last: noIndex }, runs: [] }, commit: noIndex };
@@ -193,7 +196,10 @@ export class TermByTermSearch {
   }
 
   /** Yields every abstract state, with the boundary at which its term starts. */
-  *run(): Generator<{ readonly boundary: TermBoundaryState; readonly state: AbstractStateInTerm }> {
+  *run(): Generator<{
+    readonly boundary: ClusterStateAtTermStart;
+    readonly state: AbstractStateInTerm;
+  }> {
     for (const sorted of this.#queue) {
       this.depth = Math.max(this.depth, countTerms(sorted));
       for (const boundary of this.local.isSingleLeader ? rotateLeader(sorted) : [sorted]) {
@@ -214,7 +220,7 @@ export class TermByTermSearch {
     }
   }
 
-  #add(ends: readonly LogAndCommitIndex[], previous: TermBoundaryState["previous"]): void {
+  #add(ends: readonly LogAndCommitIndex[], previous: ClusterStateAtTermStart["previous"]): void {
     const rank = createLogTermRanker(ends);
     const replicas = ends.map(({ log, commit }, source) => {
       const ranked = rank(log);
@@ -231,7 +237,7 @@ export class TermByTermSearch {
     const known = this.#boundaries.get(key) ?? [];
     if (known.some((boundary) => subsumes(boundary, added))) return;
 
-    const kept: TermBoundaryState[] = [added];
+    const kept: ClusterStateAtTermStart[] = [added];
     for (const boundary of known) {
       if (subsumes(added, boundary)) this.#queue.delete(boundary);
       else kept.push(boundary);
@@ -241,17 +247,17 @@ export class TermByTermSearch {
   }
 }
 
-const countTerms = ({ previous }: TermBoundaryState): number =>
+const countTerms = ({ previous }: ClusterStateAtTermStart): number =>
   previous === null ? 1 : 1 + countTerms(previous.boundary);
 
-const subsumes = (a: TermBoundaryState, b: TermBoundaryState): boolean =>
+const subsumes = (a: ClusterStateAtTermStart, b: ClusterStateAtTermStart): boolean =>
   a.replicas.every(({ commit }, i) => commit >= b.replicas[i]!.commit);
 
 /**
  * Returns a copy of a boundary for each distinct replica, with that replica as the designated
  * leader.
  */
-function rotateLeader({ replicas, previous }: TermBoundaryState): TermBoundaryState[] {
+function rotateLeader({ replicas, previous }: ClusterStateAtTermStart): ClusterStateAtTermStart[] {
   const distinct = new Map(
     replicas.map(({ log, commit }, i) => [`${logEntriesKey(log)} ${commit}`, i]),
   );

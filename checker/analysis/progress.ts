@@ -9,7 +9,7 @@ import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { SearchResult } from "../explore/explore.ts";
 import type { StateGraph } from "../explore/graph.ts";
-import { createEdgeWeightsForLabels, findWorstCasePath } from "./worst-case.ts";
+import { createEdgeLabelCountTable, findWorstCasePath } from "./worst-case.ts";
 import type { EdgeWeights, WorstCasePath } from "./worst-case.ts";
 import { checkAlwaysEventually, checkAlwaysReachable, findStableStates } from "./liveness.ts";
 import { unionOfEdgeLabels } from "./scc.ts";
@@ -29,7 +29,7 @@ import type { Verdict } from "../../traces/schema/documents.ts";
 export type ClusterSearchResult = SearchResult<Member, ClusterEnvironment>;
 
 /** The evidence for a finding: a worst-case execution or a lasso. */
-export type WitnessPath =
+export type WorstCasePathOrLasso =
   | { readonly kind: "witness"; readonly path: GraphPath }
   | {
       readonly kind: "lasso";
@@ -54,14 +54,14 @@ interface WorstCaseFinding {
   /** A lower bound on the worst case if `worst` is null, and otherwise null. */
   readonly atLeast: number | null;
   readonly withheld?: WithheldVerdict;
-  readonly evidence: WitnessPath | null;
+  readonly evidence: WorstCasePathOrLasso | null;
 }
 
 interface LivenessFinding {
   readonly name: LivenessPropertyName;
   readonly verdict: Verdict;
   readonly reason: string | null;
-  readonly evidence: WitnessPath | null;
+  readonly evidence: WorstCasePathOrLasso | null;
 }
 
 /** The worst cases and liveness verdicts that were computed from one state graph. */
@@ -222,7 +222,7 @@ function findWorstCaseForMetric(
   const zero = { kind: "bounded", worst: 0, path: emptyGraphPath } as const;
   const countEdges = (
     label: number,
-    weights: EdgeWeights = createEdgeWeightsForLabels(label),
+    weights: EdgeWeights = createEdgeLabelCountTable(label),
   ): WorstCasePath =>
     (labels & label) === 0 ? zero : findWorstCasePath(graph, { weights, until: null, endsWith: 0 });
   switch (name) {
@@ -235,7 +235,7 @@ function findWorstCaseForMetric(
     case "TimeToStableLeader":
       if ((labels & edgeLabelFlags.election) === 0 && !stable.includes(0)) return zero;
       return findWorstCasePath(graph, {
-        weights: createEdgeWeightsForLabels(edgeLabelFlags.time),
+        weights: createEdgeLabelCountTable(edgeLabelFlags.time),
         until: stable,
         endsWith: edgeLabelFlags.election,
         finalWeight: (edge, source) =>

@@ -44,7 +44,7 @@ export type WorstCasePath =
   | { readonly kind: "unbounded"; readonly lasso: Lasso };
 
 /** Returns weights of 1 for edges with any of these label bits, and 0 for the others. */
-export const createEdgeWeightsForLabels = (labelBits: number): Uint8Array =>
+export const createEdgeLabelCountTable = (labelBits: number): Uint8Array =>
   Uint8Array.from({ length: 256 }, (_, edgeLabels) => ((edgeLabels & labelBits) === 0 ? 0 : 1));
 
 /**

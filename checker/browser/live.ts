@@ -2,9 +2,9 @@
 
 import { createUniformBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { Trace, TraceStep } from "../../traces/schema/documents.ts";
-import { recordStep } from "../../traces/trace/record.ts";
+import { toTraceStep } from "../../traces/trace/record.ts";
 import { replayTraceSteps } from "../../traces/trace/replay.ts";
-import type { RecordableClusterState, ClusterStepWithOutputs } from "../../traces/trace/record.ts";
+import type { ModelClusterState, ClusterStepWithOutputs } from "../../traces/trace/record.ts";
 import type {
   EnabledStepsRequest,
   EnabledStepsResponse,
@@ -30,7 +30,7 @@ export function listEnabledStepsAfterTracePrefix({
   const start = replayPrefix(trace, after);
   let state = allowFaults ? refillFaultBudgets(start, trace) : start;
   const record = (step: ClusterStepWithOutputs): TraceStep =>
-    recordStep(state, step, machine, trace.rules.wording);
+    toTraceStep(state, step, machine, trace.rules.wording);
   const taken: TraceStep[] = [];
   for (const choice of chosen) {
     const step = machine.successors(state)[choice];
@@ -49,7 +49,7 @@ export function listEnabledStepsAfterTracePrefix({
 function replayPrefix(
   { loop, loopIterations, history, ...trace }: Trace,
   after: number,
-): RecordableClusterState {
+): ModelClusterState {
   const prefix: Trace = { ...trace, kind: "walk", steps: trace.steps.slice(0, after) };
   const machine = createUnreducedStateMachine(createClusterForTrace(trace));
   const replayed = replayTraceSteps(prefix, machine);
@@ -72,9 +72,9 @@ const withFaults = (trace: Trace): TraceSetup => ({
 });
 
 function refillFaultBudgets(
-  state: RecordableClusterState,
+  state: ModelClusterState,
   { network }: Pick<Trace, "network">,
-): RecordableClusterState {
+): ModelClusterState {
   const remainingBudget = {
     ...state.shared.remainingBudget,
     ...branchBudgets,

@@ -30,7 +30,7 @@ import { omitsRealExecutions, modelOmitsExecutionsMessage } from "./omitted-exec
 import { syncNetworkOverrides } from "./describe-network.ts";
 import { areOddsExact, computeRecoveryTimeOdds, listFaultsWithoutProbability } from "./odds.ts";
 import { evaluateProperties } from "./evaluate.ts";
-import { exploreAndAnalyzeProgress, selectAnalysisForProperty } from "./progress-search.ts";
+import { exploreAndAnalyzeProgress, pickSearchResultForProperty } from "./progress-search.ts";
 import type { ProgressSearchResult } from "./progress-search.ts";
 import { evaluateProgressProperty } from "./progress.ts";
 import type { ResultWithTrace } from "./progress.ts";
@@ -86,11 +86,12 @@ export async function computeProgressRow(
   const odds = (canNormalize && hasTime ? computeExactOdds(setup) : null) ?? noOdds;
   context.progress.done();
   const worstFinding = (name: WorstCaseMetric) =>
-    selectAnalysisForProperty(name, analyses).progress.worst.find((found) => found.name === name);
+    pickSearchResultForProperty(name, analyses).progress.worst.find((found) => found.name === name);
   const worst = (name: WorstCaseMetric) => worstFinding(name)?.worst ?? null;
   const liveness = (name: LivenessPropertyName) =>
-    selectAnalysisForProperty(name, analyses).progress.liveness.find((found) => found.name === name)
-      ?.verdict ?? "unknown";
+    pickSearchResultForProperty(name, analyses).progress.liveness.find(
+      (found) => found.name === name,
+    )?.verdict ?? "unknown";
   const seconds = (ticks: number | null) =>
     ticks === null ? null : (ticks * scenario.tickMs) / 1000;
   const withheld = worstCaseMetrics.flatMap((name) => worstFinding(name)?.withheld ?? []);
@@ -211,7 +212,7 @@ const evaluateAllFindings = (
 ): readonly ResultWithTrace[] =>
   [...analyses[0].progress.worst, ...analyses[0].progress.liveness].flatMap(({ name }) => {
     const property = findProgressProperty(name);
-    const analysis = selectAnalysisForProperty(name, analyses);
+    const analysis = pickSearchResultForProperty(name, analyses);
     return property === null
       ? []
       : [evaluateProgressProperty(property, analysis.progress, analysis)];

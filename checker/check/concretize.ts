@@ -6,7 +6,7 @@ import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import { createReducedCluster } from "../../model/reductions/compose.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
-import type { MemberTransition } from "../../model/cluster/member-transition.ts";
+import type { ModelMemberTransition } from "../../model/cluster/member-transition.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
@@ -14,7 +14,7 @@ import type { Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type {
   RecordableClusterModel,
-  RecordableClusterState,
+  ModelClusterState,
   ClusterStepWithOutputs,
 } from "../../traces/trace/record.ts";
 import {
@@ -52,8 +52,8 @@ export function createUnreducedStateMachine(
  */
 function normalizeCrashedMembers(
   cluster: ClusterTransitionSystem,
-  { localStates, shared }: RecordableClusterState,
-): RecordableClusterState {
+  { localStates, shared }: ModelClusterState,
+): ModelClusterState {
   const alive = localStates.find(({ up }) => up);
   const isDownForever = (localState: Member, processIndex: number): boolean =>
     !localState.up && cluster.transitions(processIndex, localState).transitions.length === 0;
@@ -79,11 +79,11 @@ interface LabeledStep {
 /** Returns the steps that are enabled in a state, each with its edge labels. */
 export const listEnabledSteps = (
   cluster: ClusterTransitionSystem,
-  state: RecordableClusterState,
+  state: ModelClusterState,
 ): readonly LabeledStep[] =>
   computeSuccessors(cluster, state).steps.map(({ transition, edgeLabels, after }) => {
     // A cluster's transitions are member transitions, which also carry events and messages.
-    const { action, events, sent } = transition as MemberTransition;
+    const { action, events, sent } = transition as ModelMemberTransition;
     return { step: { action, events, sent, after }, edgeLabels };
   });
 
@@ -91,8 +91,8 @@ export const listEnabledSteps = (
 export function describeStepViolation(
   cluster: ClusterTransitionSystem,
   { checkState, checkTransition }: ClusterInvariant,
-  before: RecordableClusterState,
-  after: RecordableClusterState,
+  before: ModelClusterState,
+  after: ModelClusterState,
 ): string | null {
   const localStates = after.localStates.map((localState, processIndex) =>
     cluster.observe(processIndex, localState),
@@ -119,7 +119,7 @@ export const substituteMemberNames = (text: string, members: readonly MemberIden
     (match, number: string) => members.find(({ node }) => node === Number(number))?.name ?? match,
   );
 
-type StepPredicate = (before: RecordableClusterState, after: RecordableClusterState) => boolean;
+type StepPredicate = (before: ModelClusterState, after: ModelClusterState) => boolean;
 
 /**
  * Returns the concrete steps that follow a path of canonical states. `states` excludes the initial
@@ -131,11 +131,11 @@ type StepPredicate = (before: RecordableClusterState, after: RecordableClusterSt
  */
 export function concretizePath(
   cluster: ClusterTransitionSystem,
-  states: readonly RecordableClusterState[],
+  states: readonly ModelClusterState[],
   isLast: StepPredicate = () => true,
 ): readonly ClusterStepWithOutputs[] | null {
   const taken: ClusterStepWithOutputs[] = [];
-  let state: RecordableClusterState = cluster.initial[0];
+  let state: ModelClusterState = cluster.initial[0];
   for (const [i, to] of states.entries()) {
     const from = state;
     const reachesTarget = isRepresentativeOf(cluster, to);
@@ -152,7 +152,7 @@ export function concretizePath(
 
 /** An edge of a path in the state graph, given by its target state and its labels. */
 export interface StatePathEdge {
-  readonly to: RecordableClusterState;
+  readonly to: ModelClusterState;
   readonly edgeLabels: number;
 }
 
@@ -167,7 +167,7 @@ export function concretizeGraphPath(
   edges: readonly StatePathEdge[],
 ): readonly (readonly ClusterStepWithOutputs[])[] | null {
   const unreduced = cluster.unreduced ?? cluster;
-  let state: RecordableClusterState = cluster.initial[0];
+  let state: ModelClusterState = cluster.initial[0];
   let representative = canonicalizeState(cluster, state);
   const stepsByEdge: ClusterStepWithOutputs[][] = [];
   for (const { to, edgeLabels } of edges) {
@@ -200,10 +200,7 @@ export function concretizeGraphPath(
  * and does not change the shared state. Returns its index among the enabled steps, or -1 if there
  * is none.
  */
-function findSilentAmpleStep(
-  cluster: ClusterTransitionSystem,
-  state: RecordableClusterState,
-): number {
+function findSilentAmpleStep(cluster: ClusterTransitionSystem, state: ModelClusterState): number {
   const ampleActions = state.localStates.flatMap((localState, processIndex) => {
     const { transitions, ample } = cluster.transitions(processIndex, localState);
     const transition = ample === null ? undefined : transitions[ample];
@@ -224,8 +221,8 @@ function findSilentAmpleStep(
  */
 function isRepresentativeOf(
   cluster: ClusterTransitionSystem,
-  canonical: RecordableClusterState,
-): (state: RecordableClusterState) => boolean {
+  canonical: ModelClusterState,
+): (state: ModelClusterState) => boolean {
   const target = globalStateKey(cluster, canonical);
   const targetSignatures = sortedSignatures(cluster, canonical);
   const symmetries = cluster.canonical?.symmetries ?? [];
@@ -243,7 +240,7 @@ function isRepresentativeOf(
 
 function sortedSignatures(
   { canonical }: ClusterTransitionSystem,
-  { localStates }: RecordableClusterState,
+  { localStates }: ModelClusterState,
 ): string {
   const signatures = localStates.map(
     (localState, processIndex) => canonical?.signature(processIndex, localState) ?? "",

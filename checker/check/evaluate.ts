@@ -29,7 +29,7 @@ import {
 import { withholdIfModelOmitsExecutions } from "./omitted-executions.ts";
 import { evaluateProgressProperty } from "./progress.ts";
 import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
-import { selectAnalysisForProperty, exploreAndAnalyzeProgress } from "./progress-search.ts";
+import { pickSearchResultForProperty, exploreAndAnalyzeProgress } from "./progress-search.ts";
 import { mapWithSharedTimeBudget, splitRemainingSearchTime } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
 import {
@@ -139,7 +139,7 @@ export async function runPlannedSearch(
   );
   return {
     evaluated: progress.map((property) => {
-      const analysis = selectAnalysisForProperty(property.analysis, analyses);
+      const analysis = pickSearchResultForProperty(property.analysis, analyses);
       return evaluateProgressProperty(property, analysis.progress, analysis, setup.searchConfig);
     }),
     explorations: analyses.map((analysis) => toSearchStatistics(analysis.setup, analysis.explored)),

@@ -21,7 +21,7 @@ import {
   computeLastElectionDistribution,
   computeRelativeDifferenceOfMeans,
   computeMeanTicks,
-  mixDistributions,
+  averageDistributions,
   computeQuantileTicks,
   extrapolateToElectionTimeout,
   secondsToTicks,
@@ -279,7 +279,7 @@ function solveAllOrders(
           `A member can panic (${JSON.stringify(panic)}) and then stays down. Run "quorate check --property NoPanic" to get a counterexample.`,
         ];
   return {
-    found: mixDistributions(chains.map(computeLastElectionDistribution)),
+    found: averageDistributions(chains.map(computeLastElectionDistribution)),
     states: sumBy(chains, ({ transitions }) => transitions.length),
     assumptions: [...panicNotes, ...listOddsAssumptions(orders.length)],
     approximations: builder

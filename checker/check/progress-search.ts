@@ -90,7 +90,7 @@ export async function exploreAndAnalyzeProgress(
  * Returns the result for the stricter network if that result refutes the property. Otherwise,
  * returns the result for the requested network.
  */
-export function selectAnalysisForProperty(
+export function pickSearchResultForProperty(
   name: ProgressPropertyName,
   [primary, stricter]: readonly ProgressSearchResult[],
 ): ProgressSearchResult {

@@ -8,7 +8,11 @@ import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { PropertyResult, Trace, Verdict } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import type { GraphPath } from "../analysis/paths.ts";
-import type { ClusterSearchResult, ProgressFindings, WitnessPath } from "../analysis/progress.ts";
+import type {
+  ClusterSearchResult,
+  ProgressFindings,
+  WorstCasePathOrLasso,
+} from "../analysis/progress.ts";
 import { metricUnitNames } from "../properties/properties.ts";
 import type { ProgressProperty, WorstCaseMetric } from "../properties/properties.ts";
 import { createUnreducedStateMachine, concretizeGraphPath } from "./concretize.ts";
@@ -90,7 +94,7 @@ interface ProgressVerdict {
   readonly verdict: Verdict;
   readonly worst: number | "unbounded" | null;
   readonly reason: string | null;
-  readonly evidence: WitnessPath | null;
+  readonly evidence: WorstCasePathOrLasso | null;
 }
 
 function decideProperty(
@@ -141,7 +145,7 @@ export function downgradeUnprovenProgressResults(
     evidence,
   }: {
     readonly name: string;
-    readonly evidence: WitnessPath | null;
+    readonly evidence: WorstCasePathOrLasso | null;
   }): boolean => evidence === null || recordFindingTrace(search, name, "", evidence) !== null;
   return {
     ...progress,
@@ -169,7 +173,7 @@ function recordFindingTrace(
   { setup, cluster, explored }: FinishedSearch,
   property: string,
   reason: string,
-  evidence: WitnessPath,
+  evidence: WorstCasePathOrLasso,
 ): Trace | null {
   const handleSpuriousPath = (problem: string): null => {
     if ((explored.boundHits["largeGap"] ?? 0) > 0) return null;

@@ -8,14 +8,14 @@ import { sumBy } from "es-toolkit";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type {
   RecordableClusterModel,
-  RecordableClusterState,
+  ModelClusterState,
   ClusterStepWithOutputs,
 } from "../../traces/trace/record.ts";
 
 /** Describes how a step violates a property. Returns null if the step does not violate it. */
 export type StepViolationCheck = (
-  before: RecordableClusterState,
-  after: RecordableClusterState,
+  before: ModelClusterState,
+  after: ModelClusterState,
 ) => string | null;
 
 export interface RandomWalkResults {

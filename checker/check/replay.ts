@@ -8,7 +8,7 @@ import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { replayTraceSteps } from "../../traces/trace/replay.ts";
-import type { RecordableClusterState } from "../../traces/trace/record.ts";
+import type { ModelClusterState } from "../../traces/trace/record.ts";
 import type { TraceReplayResult } from "../../traces/trace/replay.ts";
 import {
   countExtraTickIfMidRound,
@@ -115,7 +115,7 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
 function findResultMismatch(
   trace: Trace,
   cluster: ClusterTransitionSystem,
-  states: readonly RecordableClusterState[],
+  states: readonly ModelClusterState[],
 ): string | null {
   const { property: name, kind, loop = 0, loopIterations = 1, steps, reason } = trace;
   const property = findProgressProperty(name);
@@ -174,7 +174,7 @@ const isLiveness = (analysis: ProgressProperty["analysis"]): analysis is Livenes
  * Tests whether time keeps advancing from a state. The check follows only one fault-free execution
  * in which deliveries take priority over other steps.
  */
-function keepsTicking(cluster: ClusterTransitionSystem, from: RecordableClusterState): boolean {
+function keepsTicking(cluster: ClusterTransitionSystem, from: ModelClusterState): boolean {
   const maxSteps = 1000;
   let state = from;
   let lastTick = 0;
@@ -194,7 +194,7 @@ function keepsTicking(cluster: ClusterTransitionSystem, from: RecordableClusterS
  * Tests whether a state has a leader that cannot be replaced without a fault. This runs a search,
  * so it is expensive.
  */
-const isStableState = (cluster: ClusterTransitionSystem, state: RecordableClusterState): boolean =>
+const isStableState = (cluster: ClusterTransitionSystem, state: ModelClusterState): boolean =>
   hasLeaderWithQuorum(state.localStates) && !canLeaderChange(cluster, state);
 
 /**
@@ -204,7 +204,7 @@ const isStableState = (cluster: ClusterTransitionSystem, state: RecordableCluste
 const removeStableTime = (
   stepLabels: readonly number[],
   cluster: ClusterTransitionSystem,
-  states: readonly RecordableClusterState[],
+  states: readonly ModelClusterState[],
 ): readonly number[] =>
   stepLabels.map((labels, i) =>
     isStableState(cluster, states[i] ?? cluster.initial[0])
@@ -216,7 +216,7 @@ const removeStableTime = (
 function computeEdgeLabels(
   { steps }: Trace,
   cluster: ClusterTransitionSystem,
-  states: readonly RecordableClusterState[],
+  states: readonly ModelClusterState[],
 ): readonly number[] {
   const { hashOf } = createUnreducedStateMachine(cluster);
   return steps.map(({ action, hash }, i) => {
@@ -235,7 +235,7 @@ const hasLabel =
 
 const countDisruptions = (
   stepLabels: readonly number[],
-  states: readonly RecordableClusterState[],
+  states: readonly ModelClusterState[],
 ): number =>
   stepLabels.filter((labels, i) => {
     const isStepDown =
@@ -263,7 +263,7 @@ const stabilityAnalyses: readonly ProgressProperty["analysis"][] = [
 const maxStates = 20_000;
 
 /** Tests whether an election or step-down is reachable without further faults. */
-function canLeaderChange(cluster: ClusterTransitionSystem, from: RecordableClusterState): boolean {
+function canLeaderChange(cluster: ClusterTransitionSystem, from: ModelClusterState): boolean {
   const visited = new Set<string>();
   const queue = [canonicalizeState(cluster, from)];
   for (let i = 0; i < queue.length && i < maxStates; i += 1) {
@@ -279,7 +279,7 @@ function canLeaderChange(cluster: ClusterTransitionSystem, from: RecordableClust
   return false;
 }
 
-type CycleCheck = (cycle: readonly number[], states: readonly RecordableClusterState[]) => boolean;
+type CycleCheck = (cycle: readonly number[], states: readonly ModelClusterState[]) => boolean;
 
 const neverSatisfies =
   (name: LivenessPropertyName): CycleCheck =>
@@ -310,7 +310,7 @@ function computeMetric(
   analysis: WorstCaseMetric | LivenessPropertyName,
   stepLabels: readonly number[],
   cluster: ClusterTransitionSystem,
-  states: readonly RecordableClusterState[],
+  states: readonly ModelClusterState[],
 ): number | null {
   const count = (label: number, labelList = stepLabels): number =>
     labelList.filter((labels) => (labels & label) !== 0).length;

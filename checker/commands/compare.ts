@@ -18,8 +18,8 @@ import { omitsRealExecutions } from "../check/omitted-executions.ts";
 import { runInterruptibleSearch } from "../check/search-context.ts";
 import type { SearchLimitOptions } from "../check/search-context.ts";
 import { describeAssumptions, formatTableAssumptions } from "../report/assumptions.ts";
-import { cartesianProduct, createAnalysisJob } from "../sweep/jobs.ts";
-import type { AnalysisJob } from "../sweep/jobs.ts";
+import { cartesianProduct, createModelAnalysisJob } from "../sweep/jobs.ts";
+import type { ModelAnalysisJob } from "../sweep/jobs.ts";
 import { createInlineExecutor, createThreadPoolExecutor } from "../sweep/threads.ts";
 import type { JobExecutor } from "../sweep/threads.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
@@ -93,7 +93,7 @@ const replacementOrders = [
 function createComparisonJobs(
   names: readonly string[],
   options: CompareCommandOptions,
-): readonly AnalysisJob[] {
+): readonly ModelAnalysisJob[] {
   const { network = [], order, loss, electionTick } = options;
   const delays = [...network, ...(options.delay ?? [])];
   const delay = delays.length === 0 ? ["sync"] : delays;
@@ -109,7 +109,7 @@ function createComparisonJobs(
     );
     return cartesianProduct(Object.fromEntries(axes)).map(({ name: variant, ...varied }) => {
       const rowOptions = { ...options, scenario, network: undefined, ...(varied as ModelOptions) };
-      return createAnalysisJob(
+      return createModelAnalysisJob(
         "compare",
         String(variant),
         rowOptions as ModelOptions & SearchLimitOptions,
@@ -119,7 +119,7 @@ function createComparisonJobs(
 }
 
 interface FinishedRow {
-  readonly job: AnalysisJob;
+  readonly job: ModelAnalysisJob;
   readonly row: VariantComparisonRow;
   readonly elapsedMs: number;
 }
@@ -129,7 +129,7 @@ interface FinishedRow {
  * as all of its rows are complete.
  */
 async function runComparison(
-  jobs: readonly AnalysisJob[],
+  jobs: readonly ModelAnalysisJob[],
   options: CompareCommandOptions,
   out: Printer,
 ): Promise<VariantComparison> {
@@ -137,7 +137,7 @@ async function runComparison(
   const startMs = performance.now();
   const found: (FinishedRow | undefined)[] = [];
   const unprinted = groupByNetwork(jobs);
-  const finishedRows = (subset: readonly AnalysisJob[]): readonly FinishedRow[] =>
+  const finishedRows = (subset: readonly ModelAnalysisJob[]): readonly FinishedRow[] =>
     subset.flatMap((job) => found[jobs.indexOf(job)] ?? []);
   await runInterruptibleSearch(options, async (context, signal) => {
     const isSequential = jobs.length === 1 || concurrency === 1;
@@ -182,7 +182,7 @@ async function runComparison(
  * jobs, so that they can run in parallel.
  */
 async function runRowJobs(
-  jobs: readonly AnalysisJob[],
+  jobs: readonly ModelAnalysisJob[],
   execute: JobExecutor,
   onRow: (found: FinishedRow) => void,
   signal: AbortSignal,
@@ -192,7 +192,7 @@ async function runRowJobs(
       listSearchesOfRow(job).map((part) => [{ ...job, analysis: part }, job] as const),
     ),
   );
-  const resultsByJob = new Map<AnalysisJob, readonly TimedResult[]>();
+  const resultsByJob = new Map<ModelAnalysisJob, readonly TimedResult[]>();
   const incomplete: IncompleteSearch[] = [];
   const onOutcome: Parameters<JobExecutor>[1] = (search, { result, error }, elapsedMs) => {
     const job = searches.get(search);
@@ -205,7 +205,7 @@ async function runRowJobs(
     resultsByJob.set(job, received);
     if (received.length === listSearchesOfRow(job).length) onRow(assembleRow(job, received));
   };
-  function* pendingSearches(): Iterable<AnalysisJob> {
+  function* pendingSearches(): Iterable<ModelAnalysisJob> {
     for (const search of searches.keys()) {
       const stricter = incomplete.find(
         (candidate) =>
@@ -225,7 +225,7 @@ async function runRowJobs(
  * Lists the searches that make up a row. A variant module is checked in a single job, so that its
  * searches share the transitions that have already been computed and validated.
  */
-const listSearchesOfRow = ({ setup }: AnalysisJob): readonly string[] =>
+const listSearchesOfRow = ({ setup }: ModelAnalysisJob): readonly string[] =>
   setup.variant.rules.module === undefined ? ["progress", "safety"] : ["compare"];
 
 interface TimedResult {
@@ -238,7 +238,7 @@ interface TimedResult {
  * that limit too, and is therefore not run.
  */
 interface IncompleteSearch {
-  readonly search: AnalysisJob;
+  readonly search: ModelAnalysisJob;
   readonly result: SweepJobResult;
 }
 
@@ -255,7 +255,10 @@ const isResourceLimit = (stopReason: string | null): boolean =>
  * Tests whether two jobs are identical except for their networks, and the second job's network
  * allows every execution of the first job's network.
  */
-function isStricter({ setup: strict }: AnalysisJob, { setup: permissive }: AnalysisJob): boolean {
+function isStricter(
+  { setup: strict }: ModelAnalysisJob,
+  { setup: permissive }: ModelAnalysisJob,
+): boolean {
   const [a, b] = [strict.searchConfig.network, permissive.searchConfig.network];
   const { delay, order, loss, dup } = b;
   const hasLessDelay =
@@ -270,7 +273,7 @@ function isStricter({ setup: strict }: AnalysisJob, { setup: permissive }: Analy
 }
 
 /** Derives an unknown result from an incomplete search on a stricter network. */
-function deriveUnknownResult(result: SweepJobResult, { setup }: AnalysisJob): SweepJobResult {
+function deriveUnknownResult(result: SweepJobResult, { setup }: ModelAnalysisJob): SweepJobResult {
   if (result.format === "quorate-report") return { ...result, explorations: [] };
   if (result.format !== "quorate-comparison") return result;
   // A violation on the stricter network is also a violation on the more permissive one. All other
@@ -303,7 +306,7 @@ function deriveUnknownResult(result: SweepJobResult, { setup }: AnalysisJob): Sw
   return { ...result, rows };
 }
 
-function assembleRow(job: AnalysisJob, parts: readonly TimedResult[]): FinishedRow {
+function assembleRow(job: ModelAnalysisJob, parts: readonly TimedResult[]): FinishedRow {
   const [safety] = parts.flatMap(({ result }) =>
     result.format === "quorate-report" ? [result] : [],
   );
@@ -316,8 +319,8 @@ function assembleRow(job: AnalysisJob, parts: readonly TimedResult[]): FinishedR
   return { job, row: safety === undefined ? row : addSafetyVerdictToRow(row, safety), elapsedMs };
 }
 
-function groupByNetwork(jobs: readonly AnalysisJob[]): (readonly AnalysisJob[])[] {
-  const groups = new Map<string, AnalysisJob[]>();
+function groupByNetwork(jobs: readonly ModelAnalysisJob[]): (readonly ModelAnalysisJob[])[] {
+  const groups = new Map<string, ModelAnalysisJob[]>();
   for (const job of jobs) {
     const key = JSON.stringify(job.setup.searchConfig);
     groups.set(key, [...(groups.get(key) ?? []), job]);
@@ -413,5 +416,5 @@ function formatFooter(
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);
 
 /** Returns a command line that checks only safety, without the comparison's search limits. */
-const toSafetyCommand = ({ command }: AnalysisJob): string =>
+const toSafetyCommand = ({ command }: ModelAnalysisJob): string =>
   `${command.replace(/^compare/, "check").replaceAll(/ --max-[\w-]+ \S+/g, "")} --property safety`;

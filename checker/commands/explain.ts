@@ -2,7 +2,7 @@
 
 import { fstatSync } from "node:fs";
 
-import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../traces/logs/diagnosis/explain.ts";
 import type { Explanation, RecoveryTimeEstimate } from "../../traces/schema/explanation.ts";
 import type {
   RejoinRecoveryTimeEstimator,
@@ -61,7 +61,7 @@ export async function runExplainCommand(
   );
   const { model, full = false } = options;
   const predictsEffect = model !== false;
-  const explanation = explainHistoryWithOdds(
+  const explanation = diagnoseWithRecoveryPredictions(
     history,
     { predictsEffect, episodes: model ?? full },
     progress,
@@ -187,12 +187,12 @@ interface PredictionOptions {
 }
 
 /** Diagnoses the parsed logs and adds the model's recovery time predictions. */
-export const explainHistoryWithOdds = (
+export const diagnoseWithRecoveryPredictions = (
   history: LogHistory,
   { predictsEffect, episodes }: PredictionOptions,
   progress: ProgressReporter,
 ): Explanation =>
-  explainHistory(history, {
+  diagnoseLogHistory(history, {
     // Predict the effect only for three-member clusters, because a prediction for five members
     // takes ten times as long.
     effectModel: predictsEffect

@@ -6,16 +6,16 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../traces/logs/diagnosis/explain.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import type { VerdictCellData } from "../../traces/viewer/incident-report.tsx";
 import { runInterruptibleSearch } from "../check/search-context.ts";
 import { isRunningFromSource } from "../sweep/worker-entry.ts";
 import { reproduceAndCheckRejoinIncident } from "../incident/analyze.ts";
-import type { Etcd314IncidentAnalysis } from "../incident/analyze.ts";
-import { isDisruptionPrevented, summarizeEtcd314Incident } from "../incident/summarize.ts";
-import type { Etcd314IncidentSummary } from "../incident/summarize.ts";
+import type { IncidentCaseStudyAnalysis } from "../incident/analyze.ts";
+import { isDisruptionPrevented, summarizeIncidentCaseStudy } from "../incident/summarize.ts";
+import type { IncidentCaseStudySummary } from "../incident/summarize.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 import { terminalColors } from "../report/terminal.ts";
 
@@ -50,16 +50,18 @@ export async function runIncidentCaseStudyCommand(
   const analysis = await runInterruptibleSearch(options, (context, signal) =>
     reproduceAndCheckRejoinIncident(history, context, signal),
   );
-  const summary = summarizeEtcd314Incident(analysis);
+  const summary = summarizeIncidentCaseStudy(analysis);
   out(formatSummary(summary));
 
-  const { writeIncidentReport } = await import("../../traces/viewer/page.tsx");
+  const { writeIncidentCaseStudyReport } = await import("../../traces/viewer/page.tsx");
   const report = {
     ...summary,
     history,
-    explanation: explainHistory(history, { remedyModel: null }),
+    explanation: diagnoseLogHistory(history, { remedyModel: null }),
   };
-  out(`\nReport  ${unwrapOrThrowUsageError(await writeIncidentReport(options.out, report))}`);
+  out(
+    `\nReport  ${unwrapOrThrowUsageError(await writeIncidentCaseStudyReport(options.out, report))}`,
+  );
   if (summary.matching !== null)
     out(`Trace   ${join(options.out, `${summary.matching.name}.trace.json`)}`);
   return computeExitCode(analysis);
@@ -70,7 +72,7 @@ function computeExitCode({
   withoutPreVote,
   withPreVote,
   prevention,
-}: Etcd314IncidentAnalysis): number {
+}: IncidentCaseStudyAnalysis): number {
   const fixResults = [...withPreVote.results, ...prevention.results];
   if (fixResults.some(({ verdict }) => verdict === "violated")) return 1;
   const isIncomplete = [...withoutPreVote.results, ...fixResults].some(
@@ -92,7 +94,7 @@ function formatSummary({
   verdicts,
   bounds,
   fix,
-}: Etcd314IncidentSummary): string {
+}: IncidentCaseStudySummary): string {
   const paragraph = (text: string): readonly string[] => wrapText(text, "", "  ", screenWidth);
   const formatCell = ({ text, status }: VerdictCellData): string =>
     (status === "fail" ? terminalColors.red(text) : text) +

@@ -7,7 +7,7 @@ import type { Command } from "commander";
 
 import {
   faultBudgetDescriptions,
-  memberReplacementSteps,
+  memberReplacementStepNames,
   readAndExpiryBudgetDescriptions,
   searchOptionDescriptions,
 } from "../../model/cluster/config.ts";
@@ -29,10 +29,10 @@ export const createIntegerParser =
 function parseReplacementSteps(text: string): readonly MemberReplacementStep[] {
   const steps = text
     .split(",")
-    .flatMap((word) => memberReplacementSteps.filter((step) => step === word));
+    .flatMap((word) => memberReplacementStepNames.filter((step) => step === word));
   if (steps.length === text.split(",").length) return steps;
   throw new InvalidArgumentError(
-    `Expected a comma-separated list of ${memberReplacementSteps.join(", ")}.`,
+    `Expected a comma-separated list of ${memberReplacementStepNames.join(", ")}.`,
   );
 }
 
@@ -253,7 +253,7 @@ const addFaultOptions = (command: Command): Command => {
     .option("--flapping <links>", "links that break and heal repeatedly", createListParser(String))
     .option(
       "--changes <list>",
-      `steps that replace a member: ${memberReplacementSteps.join(", ")}`,
+      `steps that replace a member: ${memberReplacementStepNames.join(", ")}`,
       parseReplacementSteps,
     );
   return addReductionOptions(command);

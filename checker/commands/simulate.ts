@@ -28,7 +28,11 @@ import { shrinkCounterexample, runRandomWalks } from "../check/random-walks.ts";
 import type { ViolatingWalk, StepViolationCheck } from "../check/random-walks.ts";
 import { UsageError } from "../usage-error.ts";
 import { formatCountWithNoun, formatWithThousandsSeparators } from "../../traces/util/format.ts";
-import { describeAssumptions, formatAssumptions, unlimitedBudget } from "../report/assumptions.ts";
+import {
+  describeAssumptions,
+  formatAssumptions,
+  unlimitedFaultBudget,
+} from "../report/assumptions.ts";
 import {
   describeStopReason,
   formatPropertyResult,
@@ -181,11 +185,11 @@ const isReported = ({ verdict, expected }: SimulatedPropertyResult): boolean =>
  * unlimited unless the user sets it.
  */
 const simulationDefaults: ModelOptions = {
-  ...createUniformBudgets(unlimitedBudget),
+  ...createUniformBudgets(unlimitedFaultBudget),
   network: "async",
   order: "any",
-  loss: unlimitedBudget,
-  dup: unlimitedBudget,
+  loss: unlimitedFaultBudget,
+  dup: unlimitedFaultBudget,
   capacity: 64,
 };
 

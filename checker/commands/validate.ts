@@ -7,7 +7,7 @@
 import { existsSync, readdirSync } from "node:fs";
 
 import { etcdVariants } from "../../model/cluster/variants.ts";
-import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../traces/logs/diagnosis/explain.ts";
 import { maxClusterSize } from "../../traces/schema/model-schema.ts";
 import type { EpisodeMatchSummary, LogValidationReport } from "../../traces/schema/documents.ts";
 import {
@@ -201,7 +201,7 @@ function resolveTimers(
   history: LogHistory,
   options: ValidateLogsCommandOptions,
 ): TimerSettings & { source: string } {
-  const { heartbeatMs, electionTick, estimated } = explainHistory(history, {
+  const { heartbeatMs, electionTick, estimated } = diagnoseLogHistory(history, {
     remedyModel: null,
   }).settings;
   const tickMs = options.heartbeatInterval ?? heartbeatMs;

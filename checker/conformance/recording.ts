@@ -11,10 +11,10 @@ import Type from "typebox";
 import type { TProperties, TSchema } from "typebox";
 
 import {
-  etcd314Rules,
-  etcd34Rules,
-  etcd35Rules,
-  etcd36Rules,
+  etcd3_1_4RaftRules,
+  etcd3_4RaftRules,
+  etcd3_5RaftRules,
+  etcd3_6RaftRules,
 } from "../../model/cluster/variants.ts";
 import { messageTypes } from "../../model/raft/message.ts";
 import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
@@ -297,12 +297,12 @@ function validateAction(
 /**
  * Returns the rules of a version of etcd's Raft library, or null if that version is not modeled.
  */
-export function findRulesForLibraryVersion(version: string): VersionRules | null {
+export function findRaftRulesForLibraryVersion(version: string): VersionRules | null {
   const known = [
-    [/^3\.1\.4$/, etcd314Rules],
-    [/^3\.4\.\d+$/, etcd34Rules],
-    [/^3\.5\.\d+$/, etcd35Rules],
-    [/^3\.6\.\d+$/, etcd36Rules],
+    [/^3\.1\.4$/, etcd3_1_4RaftRules],
+    [/^3\.4\.\d+$/, etcd3_4RaftRules],
+    [/^3\.5\.\d+$/, etcd3_5RaftRules],
+    [/^3\.6\.\d+$/, etcd3_6RaftRules],
   ] as const;
   return known.find(([pattern]) => pattern.test(version))?.[1] ?? null;
 }
@@ -313,7 +313,7 @@ function validateHeader(
   createError: (problem: string) => UsageError,
 ): RecordingHeader {
   const { raft, config, initial: members } = recorded;
-  if (findRulesForLibraryVersion(raft) === null) {
+  if (findRaftRulesForLibraryVersion(raft) === null) {
     throw createError(
       `raft version ${formatValueForError(raft)} is not modeled; expected 3.1.4, 3.4.x, 3.5.x or 3.6.x.`,
     );

@@ -3,7 +3,7 @@
  * and reports the first difference between the two.
  */
 
-import { asIndex, addToIndex, noIndex, asNodeId } from "../../model/raft/ids.ts";
+import { asLogIndex, addToIndex, noIndex, asNodeId } from "../../model/raft/ids.ts";
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { Message } from "../../model/raft/message.ts";
@@ -19,9 +19,9 @@ import type {
 import { confChangeTypeNames, compactLog, membershipOf } from "../../model/raft/membership.ts";
 import type { RaftRules, ClusterSettings, VersionRules } from "../../model/raft/rules.ts";
 import { createSnapshotStatusMessage, stepNode } from "../../model/raft/step.ts";
-import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
+import { formatRaftEventAsLogLine } from "../../traces/logs/etcd/raft-lines.ts";
 import { findJsonDifference } from "../../traces/util/json-diff.ts";
-import { isRecordedNodeAction, findRulesForLibraryVersion } from "./recording.ts";
+import { isRecordedNodeAction, findRaftRulesForLibraryVersion } from "./recording.ts";
 import type {
   RecordedAction,
   RecordedNetworkAction,
@@ -38,7 +38,7 @@ import type {
 } from "./recording.ts";
 import { createNode } from "../../model/raft/restart.ts";
 import { mergeEntryRuns, expandEntryTerms } from "../../model/raft/log.ts";
-import { etcd314Rules, etcd36Rules } from "../../model/cluster/variants.ts";
+import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "../../model/cluster/variants.ts";
 
 /** A field whose recorded value differs from the value that the model computes. */
 export interface RecordingMismatch {
@@ -146,7 +146,7 @@ function replayOnNode(
     return { field: "action.node", recorded: action.node, computed: members };
   }
   if (action.type === "compact") {
-    const after = { ...node, log: compactLog(node.log, asIndex(action.index)) };
+    const after = { ...node, log: compactLog(node.log, asLogIndex(action.index)) };
     cluster.nodes.set(action.node, after);
     return compareOutcome(line, stepWithoutOutput(after), [], rules, version);
   }
@@ -214,7 +214,7 @@ function compareOutcome(
 ): RecordingMismatch | null {
   const { wording } = rules;
   const logLines = events.flatMap(
-    (event) => formatRaftEvent(event, wording, (id) => id.toString(16)) ?? [],
+    (event) => formatRaftEventAsLogLine(event, wording, (id) => id.toString(16)) ?? [],
   );
   const raftLines = logLines.filter(({ source }) => source === "raft");
   const nodeLines = logLines.filter(({ source }) => source === "node" && panic === null);
@@ -256,7 +256,7 @@ export function deriveRulesFromRecordingHeader({
   raft,
   config: { ids, maxSizePerMsg, ...settings },
 }: RecordingHeader): RaftRules {
-  const version = findRulesForLibraryVersion(raft);
+  const version = findRaftRulesForLibraryVersion(raft);
   if (version === null) throw new Error(`no rules are defined for raft version ${raft}`);
   return { ...version, ...settings, members: ids, oneEntryPerAppend: maxSizePerMsg === 0 };
 }
@@ -379,14 +379,14 @@ export function toRecordedNodeState(
     ...fields
   } = node;
   const { term, last, membership } = log.base;
-  const rules = findRulesForLibraryVersion(version);
+  const rules = findRaftRulesForLibraryVersion(version);
   return {
     ...fields,
     applied: node.applied ?? node.commit,
     state: roleNames[role],
     randomizedElectionTimeout: timeout,
     votes: Object.fromEntries(votes.map(({ from, granted }) => [from, granted])),
-    ...(rules === etcd314Rules ? { pendingConf: false } : { pendingConfIndex }),
+    ...(rules === etcd3_1_4RaftRules ? { pendingConf: false } : { pendingConfIndex }),
     ...(membership && { conf: { ...membershipOf(node, settings) }, baseConf: { ...membership } }),
     base: [term, last],
     log: toRecordedEntries(log.runs, last),
@@ -406,8 +406,8 @@ function toRecordedProgress(peer: PeerProgress, version: VersionRules | null): J
   return {
     ...fields,
     pendingSnapshot,
-    state: `${version === etcd314Rules ? "Progress" : ""}${progressNames[state]}`,
-    ...(version === etcd36Rules ? { sentCommit } : {}),
+    state: `${version === etcd3_1_4RaftRules ? "Progress" : ""}${progressNames[state]}`,
+    ...(version === etcd3_6RaftRules ? { sentCommit } : {}),
   };
 }
 

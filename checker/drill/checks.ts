@@ -5,7 +5,7 @@
 
 import { sumBy } from "es-toolkit";
 
-import { explainHistory } from "../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../traces/logs/diagnosis/explain.ts";
 import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import type {
   DrillCheckResult,
@@ -253,7 +253,7 @@ export async function analyzeDrillLogs(
     model,
     () => performance.now() > endMs,
   );
-  const explanation = explainHistory(history, { remedyModel: null });
+  const explanation = diagnoseLogHistory(history, { remedyModel: null });
   return {
     variant,
     inferredVariant: rankLikelyVariants(history)[0] ?? null,

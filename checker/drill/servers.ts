@@ -19,7 +19,7 @@ import { loggingMemberIdOf } from "../../traces/logs/etcd/raft-lines.ts";
 import type { ParsedRaftLine } from "../../traces/logs/etcd/raft-lines.ts";
 import type { ServerLogEvent } from "../../traces/logs/history/history.ts";
 import { extractLogMessages } from "../../traces/logs/ingest/extract-message.ts";
-import { parseLogLineOrigin } from "../../traces/logs/ingest/origin.ts";
+import { parseLogLineMetadata } from "../../traces/logs/ingest/origin.ts";
 import { createNamespaceNetwork } from "./netns.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName, DrillNetwork } from "./network.ts";
@@ -208,7 +208,7 @@ function createLogCollector(logFile: (name: DrillMemberName) => string): Pick<
   const onLine = (member: DrillMemberName, text: string): void => {
     appendFileSync(logFile(member), `${text}\n`);
     for (const { parsed, events, wrappers } of extractLogMessages(text)) {
-      const atMs = parseLogLineOrigin(wrappers).timestamp?.ms ?? Date.now();
+      const atMs = parseLogLineMetadata(wrappers).timestamp?.ms ?? Date.now();
       if (parsed !== null) raftLines.push({ atMs, member, line: parsed });
       for (const { kind } of events) serverEvents.push({ atMs, member, kind });
     }

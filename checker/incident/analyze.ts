@@ -14,7 +14,7 @@ import type { SearchContext } from "../check/search-context.ts";
 import { buildModelSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { resolveProperties } from "../check/user-files.ts";
-import { createAnalysisJob } from "../sweep/jobs.ts";
+import { createModelAnalysisJob } from "../sweep/jobs.ts";
 import { createJobThread } from "../sweep/threads.ts";
 import { splitIntoEpisodes } from "../validate/episodes.ts";
 import type { LogEpisode } from "../validate/episodes.ts";
@@ -32,7 +32,7 @@ export interface CheckResultWithRecoveryOdds extends CheckResultWithTraces {
   readonly odds: RecoveryTimeOdds | null;
 }
 
-export interface Etcd314IncidentAnalysis {
+export interface IncidentCaseStudyAnalysis {
   readonly episode: LogEpisode;
   readonly reproduction: EpisodeReproduction;
   /** The results for etcd 3.1.4, starting just after the partitioned member has rebooted. */
@@ -60,7 +60,7 @@ export async function reproduceAndCheckRejoinIncident(
   history: LogHistory,
   context: SearchContext,
   signal: AbortSignal,
-): Promise<Etcd314IncidentAnalysis> {
+): Promise<IncidentCaseStudyAnalysis> {
   const searchConfig = { delay: "sync" } as const;
   // The default scenario uses the timer settings that the members logged at startup (etcd#9464).
   const original = buildModelSetup("etcd-3.1.4", { searchConfig });
@@ -74,7 +74,10 @@ export async function reproduceAndCheckRejoinIncident(
   signal.addEventListener("abort", thread.interrupt, { once: true });
   try {
     const safety = thread.run(
-      createAnalysisJob("safety", original.variant.name, { scenario: "rejoin", network: "sync" }),
+      createModelAnalysisJob("safety", original.variant.name, {
+        scenario: "rejoin",
+        network: "sync",
+      }),
     );
     context.progress.note("Reproducing the log");
     const limits = { maxStates: defaultMaxStatesPerEpisode, isTimeUp: context.isInterrupted };

@@ -8,7 +8,7 @@ import { sumBy } from "es-toolkit";
 import type { PropertyResult, Trace } from "../../traces/schema/documents.ts";
 import { formatTimeOfDay } from "../../traces/logs/history/timestamps.ts";
 import { getNumericLogField, getStringLogField } from "../validate/expected-lines.ts";
-import type { ExpectedLogLine } from "../validate/expected-lines.ts";
+import type { LogLineToReproduce } from "../validate/expected-lines.ts";
 import type {
   IncidentReport,
   IncidentReportTrace,
@@ -24,17 +24,17 @@ import type { EpisodeReproduction } from "../validate/reproduce.ts";
 import type {
   CheckResultWithRecoveryOdds,
   CheckResultWithTraces,
-  Etcd314IncidentAnalysis,
+  IncidentCaseStudyAnalysis,
 } from "./analyze.ts";
 
-export type Etcd314IncidentSummary = Omit<IncidentReport, "history" | "explanation">;
+export type IncidentCaseStudySummary = Omit<IncidentReport, "history" | "explanation">;
 
 /**
  * Builds the summary of the analysis: the root cause, the verdict table, the bounds and the fix.
  */
-export function summarizeEtcd314Incident(
-  analysis: Etcd314IncidentAnalysis,
-): Etcd314IncidentSummary {
+export function summarizeIncidentCaseStudy(
+  analysis: IncidentCaseStudyAnalysis,
+): IncidentCaseStudySummary {
   const { episode, reproduction, withoutPreVote, withPreVote, prevention } = analysis;
   const { members, tickMs, electionTick } = withoutPreVote.setup.scenario;
   const attach = (
@@ -94,11 +94,11 @@ const formatStates = ({ explorations }: CheckResultWithTraces): string =>
 /** Describes the root cause, using the names, terms, counts and times in the log. */
 function describeCause(
   episode: LogEpisode,
-): Pick<Etcd314IncidentSummary, "title" | "causeSummary" | "cause"> {
+): Pick<IncidentCaseStudySummary, "title" | "causeSummary" | "cause"> {
   const lines = listEpisodeLines(episode);
   const rejoiner = findMemberRestartedInEpisode(episode);
-  const ofKind = (kind: string): ExpectedLogLine[] => lines.filter((line) => line.kind === kind);
-  const causedByRejoiner = (kind: string): ExpectedLogLine[] =>
+  const ofKind = (kind: string): LogLineToReproduce[] => lines.filter((line) => line.kind === kind);
+  const causedByRejoiner = (kind: string): LogLineToReproduce[] =>
     ofKind(kind).filter((line) => getStringLogField(line, "from") === rejoiner?.id);
   const stepDowns = causedByRejoiner("higherTerm").filter(
     (line) => getStringLogField(line, "type") === "MsgAppResp",
@@ -110,7 +110,7 @@ function describeCause(
   if (!rejoiner || !winner || !first?.line.timestamp || !election?.line.timestamp) {
     throw new Error("the incident's log does not show a rejoin that deposes a leader");
   }
-  const timeOf = (expected: ExpectedLogLine | undefined): string =>
+  const timeOf = (expected: LogLineToReproduce | undefined): string =>
     formatTimeOfDay(expected?.line.timestamp ?? null) ?? "";
   const seconds = (election.line.timestamp.ms - first.line.timestamp.ms) / 1000;
   const lostElections = new Set(rejections.map((line) => getNumericLogField(line, "term"))).size;

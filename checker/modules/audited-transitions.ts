@@ -17,7 +17,7 @@ import type { NodeState } from "../../model/raft/node.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
 import { auditTermNormalization } from "./normalization-audit.ts";
-import { hasAllLogLineFields } from "./result-schema.ts";
+import { isRaftEventFormattable } from "./result-schema.ts";
 import type { TermAndIndexConstants } from "./source-constants.ts";
 import {
   callStepForAllTimeouts,
@@ -68,7 +68,7 @@ export function createCheckedVariantTransitions(
 
   function audit(call: StepFunctionCall, normalizedFromTerm: number | null, seed: number): void {
     const event = call.result.events.find(
-      (candidate) => !hasAllLogLineFields(candidate, call.rules),
+      (candidate) => !isRaftEventFormattable(candidate, call.rules),
     );
     if (event !== undefined) {
       throw new VariantModuleContractError(

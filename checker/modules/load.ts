@@ -11,7 +11,7 @@ import { basename } from "node:path";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 
 import { registerVariantModuleTransitions } from "../../model/cluster/variant-modules.ts";
-import { etcd34Rules } from "../../model/cluster/variants.ts";
+import { etcd3_4RaftRules } from "../../model/cluster/variants.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { UsageError } from "../usage-error.ts";
@@ -205,7 +205,7 @@ function loadLibrary(file: string, directory: string | undefined, preVote: boole
     description: isPatched
       ? "a patched copy of etcd's raft library 3.4"
       : "etcd's raft library 3.4; every transition is compared with the model",
-    rules: { ...etcd34Rules, preVote, module: hash },
+    rules: { ...etcd3_4RaftRules, preVote, module: hash },
     caughtBy: null,
   };
   ensureVariantModuleLoaded(variant);

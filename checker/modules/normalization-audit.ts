@@ -17,7 +17,7 @@
 
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { Message } from "../../model/raft/message.ts";
-import { asIndex, asTerm } from "../../model/raft/ids.ts";
+import { asLogIndex, asTerm } from "../../model/raft/ids.ts";
 import type { LogEntryRun, NodeState } from "../../model/raft/node.ts";
 import type { Term } from "../../model/raft/ids.ts";
 import { sampleDenormalizedTermsAndIndexes } from "./probes.ts";
@@ -136,7 +136,7 @@ function splitOldTerms(firstLiveTerm: number, boundary: number) {
   }
   function splitRuns(start: number, runs: readonly LogEntryRun[]): LogEntryRun[] {
     return runs.flatMap((run, i) => {
-      const head = { term: termAt(run.term, boundary), last: asIndex(boundary) };
+      const head = { term: termAt(run.term, boundary), last: asLogIndex(boundary) };
       const tail = { ...run, term: termAt(run.term, run.last) };
       return (runs[i - 1]?.last ?? start) < boundary && head.term !== tail.term
         ? [head, tail]

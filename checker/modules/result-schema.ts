@@ -23,7 +23,7 @@ import type {
   ReadIndexQueue,
 } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-import { formatRaftEvent, raftLineTemplates } from "../../traces/logs/etcd/raft-lines.ts";
+import { formatRaftEventAsLogLine, raftLineTemplates } from "../../traces/logs/etcd/raft-lines.ts";
 import { describeSchemaError } from "../../traces/schema/read.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 
@@ -242,9 +242,9 @@ function isScalar(value: unknown): boolean {
 }
 
 /** Tests whether an event has all the fields that its log line prints. */
-export function hasAllLogLineFields(event: RaftEvent, { wording }: RaftRules): boolean {
+export function isRaftEventFormattable(event: RaftEvent, { wording }: RaftRules): boolean {
   try {
-    return formatRaftEvent(event, wording, String)?.text.includes("undefined") !== true;
+    return formatRaftEventAsLogLine(event, wording, String)?.text.includes("undefined") !== true;
   } catch {
     return false;
   }

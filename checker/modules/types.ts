@@ -27,7 +27,7 @@ export type VariantStepInput = Unbranded<NodeInput> & { readonly draws: readonly
 export type VariantRules = Unbranded<RaftRules>;
 
 /** The next state of the member, the messages that it sends and the events that it logs. */
-export type VariantResult<Own = VariantModuleState> = {
+export type VariantStepResult<Own = VariantModuleState> = {
   readonly node: VariantNode<Own>;
 } & Unbranded<
   Pick<RaftStepResult, "sent" | "events"> &
@@ -70,6 +70,6 @@ export interface VariantModule<Own = VariantModuleState> {
       node: VariantNode<Own>,
       input: VariantStepInput,
       rules: VariantRules,
-    ) => VariantResult<Own>,
-  ): VariantResult<Own>;
+    ) => VariantStepResult<Own>,
+  ): VariantStepResult<Own>;
 }

@@ -4,10 +4,10 @@
  * state.
  */
 
-import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
+import type { ObservableEnvironmentState } from "../../model/cluster/environment.ts";
 import type { InvariantProperty } from "../explore/system.ts";
 import type { RaftLog } from "../../model/raft/node.ts";
-import type { Member, MemberObservation } from "../../model/cluster/member.ts";
+import type { Member, ObservableMemberState } from "../../model/cluster/member.ts";
 
 /**
  * Classifies an invariant by what it observes, which determines the reductions that are sound for
@@ -17,8 +17,8 @@ export type InvariantCategory = "safety" | "reads" | "counter" | "user";
 
 /** An invariant of a Raft cluster, which is checked on its states, its steps, or both. */
 export interface ClusterInvariant extends InvariantProperty<
-  MemberObservation,
-  EnvironmentObservation
+  ObservableMemberState,
+  ObservableEnvironmentState
 > {
   readonly kind: InvariantCategory;
   /**
@@ -35,12 +35,12 @@ export interface ClusterInvariant extends InvariantProperty<
   readonly bound?: { readonly counter: "campaigns" | "stepDowns"; readonly max: number };
 }
 
-const isLeader = ({ role, up }: MemberObservation): boolean => up && role === "leader";
+const isLeader = ({ role, up }: ObservableMemberState): boolean => up && role === "leader";
 
 /** Returns the first non-null result of `describe` over all ordered pairs of distinct members. */
 function findPairViolation(
-  members: readonly MemberObservation[],
-  describe: (a: MemberObservation, b: MemberObservation) => string | null,
+  members: readonly ObservableMemberState[],
+  describe: (a: ObservableMemberState, b: ObservableMemberState) => string | null,
 ): string | null {
   for (const member of members) {
     for (const other of members) {
@@ -52,8 +52,8 @@ function findPairViolation(
 }
 
 const hasPair = (
-  members: readonly MemberObservation[],
-  isPair: (a: MemberObservation, b: MemberObservation) => boolean,
+  members: readonly ObservableMemberState[],
+  isPair: (a: ObservableMemberState, b: ObservableMemberState) => boolean,
 ): boolean => findPairViolation(members, (a, b) => (isPair(a, b) ? "" : null)) !== null;
 
 export const electionSafetyInvariant: ClusterInvariant = {
@@ -99,8 +99,8 @@ export const leaderAppendOnlyInvariant: ClusterInvariant = {
  * none.
  */
 function describeLostEntries(
-  before: MemberObservation,
-  after: MemberObservation,
+  before: ObservableMemberState,
+  after: ObservableMemberState,
   to: number,
 ): string | null {
   const changed = findFirstLogConflict(before.log, after.log, to);
@@ -179,7 +179,10 @@ export const leaderCompletenessInvariant: ClusterInvariant = {
 };
 
 /** Describes a committed entry of `member` that the leader lacks, or returns null. */
-function describeMissingEntry(leader: MemberObservation, member: MemberObservation): string | null {
+function describeMissingEntry(
+  leader: ObservableMemberState,
+  member: ObservableMemberState,
+): string | null {
   const conflict = findFirstLogConflict(leader.log, member.log, member.commit);
   if (conflict !== undefined) {
     const [leaderTerm, committedTerm] = conflict.terms;
@@ -361,7 +364,7 @@ function listTermRanges({ base, runs }: RaftLog): readonly TermRange[] {
  * Returns the index ranges that both logs contain, in ascending order, up to and including index
  * `to`.
  */
-export function findLogOverlapsUpTo(a: RaftLog, b: RaftLog, to: number): readonly LogOverlap[] {
+export function findRaftLogOverlapsUpTo(a: RaftLog, b: RaftLog, to: number): readonly LogOverlap[] {
   const rangesOfB = listTermRanges(b);
   return listTermRanges(a).flatMap((rangeA) =>
     rangesOfB.flatMap((rangeB) => {
@@ -373,7 +376,7 @@ export function findLogOverlapsUpTo(a: RaftLog, b: RaftLog, to: number): readonl
 }
 
 const findLogOverlaps = (a: RaftLog, b: RaftLog): readonly LogOverlap[] =>
-  findLogOverlapsUpTo(a, b, Infinity);
+  findRaftLogOverlapsUpTo(a, b, Infinity);
 
 const hasEqualTerms = ({ terms }: LogOverlap): boolean => terms[0] === terms[1];
 
@@ -381,7 +384,7 @@ const hasEqualTerms = ({ terms }: LogOverlap): boolean => terms[0] === terms[1];
  * Returns the first range up to index `to` in which the logs differ, or undefined if there is none.
  */
 export const findFirstLogConflict = (a: RaftLog, b: RaftLog, to: number): LogOverlap | undefined =>
-  findLogOverlapsUpTo(a, b, to).find((overlap) => !hasEqualTerms(overlap));
+  findRaftLogOverlapsUpTo(a, b, to).find((overlap) => !hasEqualTerms(overlap));
 
 /* Predicates for progress properties. */
 

@@ -7,9 +7,9 @@ import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type {
   ClusterEnvironment,
   RemainingBudget,
-  EnvironmentObservation,
+  ObservableEnvironmentState,
 } from "../../model/cluster/environment.ts";
-import type { MemberObservation, Member } from "../../model/cluster/member.ts";
+import type { ObservableMemberState, Member } from "../../model/cluster/member.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { PeerProgress } from "../../model/raft/node.ts";
@@ -212,11 +212,11 @@ export const withFullStateObservation = (
   members: readonly MemberIdentity[] = defaultMemberIdentities(cluster.processCount),
 ): ClusterTransitionSystem => ({
   ...cluster,
-  observe: (processIndex, member): MemberObservation & WithView<MemberView> => ({
+  observe: (processIndex, member): ObservableMemberState & WithView<MemberView> => ({
     ...cluster.observe(processIndex, member),
     view: toUserPropertyMemberView(member, members),
   }),
-  observeShared: (environment): EnvironmentObservation & WithView<EnvironmentView> => ({
+  observeShared: (environment): ObservableEnvironmentState & WithView<EnvironmentView> => ({
     ...cluster.observeShared(environment),
     view: toUserPropertyEnvironmentView(environment),
   }),
@@ -232,7 +232,7 @@ function getView<View>(observation: object): View {
 const toStateView = ({
   localStates,
   shared,
-}: StateVisibleToProperties<MemberObservation, EnvironmentObservation>): StateView => ({
+}: StateVisibleToProperties<ObservableMemberState, ObservableEnvironmentState>): StateView => ({
   members: localStates.map((localState) => getView<MemberView>(localState)),
   environment: getView<EnvironmentView>(shared),
 });

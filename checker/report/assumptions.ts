@@ -20,7 +20,7 @@ import { createTransitionSystemForSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 
 /** A fault budget so large that no simulation exhausts it. Reports print it as unlimited. */
-export const unlimitedBudget = 1_000_000;
+export const unlimitedFaultBudget = 1_000_000;
 
 const budgetNouns: Readonly<
   Record<keyof FaultBudgets, readonly [singular: string, plural: string]>
@@ -203,7 +203,7 @@ function listFaults(setup: ModelSetup, names: readonly string[]): string[] {
   const counts: string[] = [];
   const unlimited: string[] = [];
   const add = (count: number, [singular, plural]: readonly [string, string]): void => {
-    if (count >= unlimitedBudget) unlimited.push(plural);
+    if (count >= unlimitedFaultBudget) unlimited.push(plural);
     else if (count > 0) counts.push(`${count} ${count === 1 ? singular : plural}`);
   };
   for (const [name, nouns] of Object.entries(budgetNouns)) {
@@ -213,7 +213,7 @@ function listFaults(setup: ModelSetup, names: readonly string[]): string[] {
       (name === "expiries" || name === "heartbeats" || unusable.has(name as keyof FaultBudgets))
     )
       continue;
-    add(isUnlimited ? unlimitedBudget : (budgets[name as keyof FaultBudgets] ?? 0), nouns);
+    add(isUnlimited ? unlimitedFaultBudget : (budgets[name as keyof FaultBudgets] ?? 0), nouns);
   }
   add(network.loss, ["lost message", "lost messages"]);
   add(network.dup, ["duplicated message", "duplicated messages"]);

@@ -38,7 +38,7 @@ import {
 } from "../modules/load.ts";
 
 /** A request for one analysis of one model. It is serializable, so any worker can run it. */
-export interface AnalysisJob {
+export interface ModelAnalysisJob {
   /** A hash of the setup, the limits and `analysis`. */
   readonly id: string;
   /**
@@ -60,11 +60,11 @@ const limitNames = ["maxStates", "maxSeconds"];
  *
  * @throws UsageError if the options are invalid or do not apply to `analysis`.
  */
-export function createAnalysisJob(
+export function createModelAnalysisJob(
   analysis: string,
   variant: string,
   options: ModelOptions & SearchLimitOptions,
-): AnalysisJob {
+): ModelAnalysisJob {
   const model = pickModelOptions(options);
   const limits: SearchLimitOptions = pickDefined(options, limitNames);
   const models = resolveJobModels(analysis, variant, model);
@@ -98,7 +98,7 @@ function resolveJobModels(
   analysis: string,
   variant: string,
   options: ModelOptions,
-): Pick<AnalysisJob, "setup" | "asyncSafety"> {
+): Pick<ModelAnalysisJob, "setup" | "asyncSafety"> {
   if (analysis === "odds") {
     const initialState = pickDefined(options, Object.keys(oddsOptionSchemas));
     const setup = resolveOddsModel(variant, initialState);
@@ -120,7 +120,7 @@ function resolveJobModels(
   );
 }
 
-export interface AnalysisJobOptions {
+export interface ModelAnalysisJobOptions {
   /** The directory for traces. If it is absent, none are written. */
   readonly out?: string | undefined;
   /** The fraction of this machine's memory that the search may use. */
@@ -128,10 +128,10 @@ export interface AnalysisJobOptions {
 }
 
 /** Runs a job and returns the document that the equivalent command prints with `--format json`. */
-export async function runAnalysisJob(
-  { analysis, setup, asyncSafety, limits }: AnalysisJob,
+export async function runModelAnalysisJob(
+  { analysis, setup, asyncSafety, limits }: ModelAnalysisJob,
   context: SearchContext,
-  { out, memoryFraction = 1 }: AnalysisJobOptions = {},
+  { out, memoryFraction = 1 }: ModelAnalysisJobOptions = {},
 ): Promise<SweepJobResult> {
   ensureVariantModuleLoaded(setup.variant);
   if (analysis === "odds") return computeRecoveryTimeOdds(setup, { maxStates: limits.maxStates });
@@ -188,7 +188,7 @@ export function cartesianProduct<Values extends Readonly<Record<string, readonly
 }
 
 /** A job that belongs to a sweep plan. */
-interface SweepJob extends AnalysisJob {
+interface SweepJob extends ModelAnalysisJob {
   /** The combination of parameter values, or "cell" of the plan's matrix, that the job runs. */
   readonly parameters: SweepParameters;
 }
@@ -240,7 +240,7 @@ export function expandSweepPlan(plan: SweepPlan, directory: string): readonly Sw
     const cellLimits =
       overrides.findLast(({ match }) => matchesFilter(parameters, match))?.limits ?? limits;
     return {
-      ...createAnalysisJob(analysis, resolvePath(variant), {
+      ...createModelAnalysisJob(analysis, resolvePath(variant), {
         ...options,
         ...cellLimits,
       } as ModelOptions),

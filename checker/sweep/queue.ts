@@ -12,7 +12,7 @@ import type * as BullMQ from "bullmq";
 
 import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { UsageError } from "../usage-error.ts";
-import type { AnalysisJob } from "./jobs.ts";
+import type { ModelAnalysisJob } from "./jobs.ts";
 import { isCacheableJobResult, parseJobResult } from "./store.ts";
 import { createJobThread } from "./threads.ts";
 import type { JobExecutor, JobOutcome } from "./threads.ts";
@@ -44,7 +44,7 @@ export const createRedisQueueExecutor =
   ({ url, sourceVersion, log }: QueueOptions): JobExecutor =>
   async (jobs, onOutcome, signal) => {
     const { Queue } = await loadBullMq(url);
-    const queue = new Queue<AnalysisJob, JobOutcome>(sourceVersion, connectionOptions(url));
+    const queue = new Queue<ModelAnalysisJob, JobOutcome>(sourceVersion, connectionOptions(url));
     logConnectionChanges(queue, log);
     let hasNoWorker = false;
     /**
@@ -52,14 +52,16 @@ export const createRedisQueueExecutor =
      * this set, its result comes from an earlier sweep. Such a job is run again if it failed, or if
      * it stopped early for a reason other than the state limit.
      */
-    const seenUnfinished = new Set<AnalysisJob>();
-    const poll = async (waiting: readonly AnalysisJob[]): Promise<readonly AnalysisJob[]> => {
+    const seenUnfinished = new Set<ModelAnalysisJob>();
+    const poll = async (
+      waiting: readonly ModelAnalysisJob[],
+    ): Promise<readonly ModelAnalysisJob[]> => {
       const queued = await Promise.all(waiting.map(({ id }) => queue.getJob(id)));
       const missing = waiting.filter((_, i) => queued[i] === undefined);
       await queue.addBulk(
         missing.map((data) => ({ name: "job", data, opts: { ...retention, jobId: data.id } })),
       );
-      const done: AnalysisJob[] = [];
+      const done: ModelAnalysisJob[] = [];
       for (const [i, job] of waiting.entries()) {
         const queuedJob = queued[i];
         if (queuedJob?.finishedOn === undefined) seenUnfinished.add(job);
@@ -102,7 +104,7 @@ export const createRedisQueueExecutor =
  * different variant than the job, an error outcome is returned.
  */
 export function validateJobOutcome(
-  { setup }: Pick<AnalysisJob, "setup">,
+  { setup }: Pick<ModelAnalysisJob, "setup">,
   returned: unknown,
 ): JobOutcome {
   const { result = null, error, isUsageError } = Object(returned) as Record<string, unknown>;
@@ -142,7 +144,9 @@ export async function runRedisQueueWorker(
     createJobThread({ memoryFraction: 1 / threadCount }),
   );
   const threads = [...idle];
-  const processJob = async ({ data }: BullMQ.Job<AnalysisJob, JobOutcome>): Promise<JobOutcome> => {
+  const processJob = async ({
+    data,
+  }: BullMQ.Job<ModelAnalysisJob, JobOutcome>): Promise<JobOutcome> => {
     const thread = idle.pop();
     if (thread === undefined) throw new Error("more jobs than threads");
     const outcome = await thread.run(data);
@@ -151,7 +155,7 @@ export async function runRedisQueueWorker(
     // and BullMQ reassigns the job.
     return signal.aborted ? new Promise(() => undefined) : outcome;
   };
-  const worker = new Worker<AnalysisJob, JobOutcome>(sourceVersion, processJob, {
+  const worker = new Worker<ModelAnalysisJob, JobOutcome>(sourceVersion, processJob, {
     ...connectionOptions(url),
     name: `${hostname()}:${process.pid}`,
     concurrency: threadCount,

@@ -4,8 +4,8 @@ import { parentPort, workerData } from "node:worker_threads";
 
 import { noSearchLimits } from "../explore/explore.ts";
 import { formatSearchProgress, createSilentSearchContext } from "../check/search-context.ts";
-import { runAnalysisJob } from "./jobs.ts";
-import type { AnalysisJob } from "./jobs.ts";
+import { runModelAnalysisJob } from "./jobs.ts";
+import type { ModelAnalysisJob } from "./jobs.ts";
 import type { JobThreadData } from "./threads.ts";
 
 const { interrupted, ...options } = workerData as JobThreadData;
@@ -22,6 +22,6 @@ const context = {
   isInterrupted: () => Atomics.load(interrupted, 0) === 1,
 };
 
-parentPort?.on("message", (job: AnalysisJob) => {
-  void runAnalysisJob(job, context, options).then((result) => parentPort?.postMessage(result));
+parentPort?.on("message", (job: ModelAnalysisJob) => {
+  void runModelAnalysisJob(job, context, options).then((result) => parentPort?.postMessage(result));
 });

@@ -6,8 +6,8 @@ import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { resolveWorkerUrl } from "./worker-entry.ts";
 import { computeWorkerResourceLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
-import { runAnalysisJob } from "./jobs.ts";
-import type { AnalysisJobOptions, AnalysisJob } from "./jobs.ts";
+import { runModelAnalysisJob } from "./jobs.ts";
+import type { ModelAnalysisJobOptions, ModelAnalysisJob } from "./jobs.ts";
 
 /** The result of a job, or the reason why it failed. */
 export interface JobOutcome {
@@ -21,8 +21,8 @@ export interface JobOutcome {
  * Runs jobs. The promise resolves when every job has an outcome, or soon after `signal` is aborted.
  */
 export type JobExecutor = (
-  jobs: Iterable<AnalysisJob>,
-  onOutcome: (job: AnalysisJob, outcome: JobOutcome, elapsedMs: number) => void,
+  jobs: Iterable<ModelAnalysisJob>,
+  onOutcome: (job: ModelAnalysisJob, outcome: JobOutcome, elapsedMs: number) => void,
   signal: AbortSignal,
 ) => Promise<void>;
 
@@ -34,13 +34,13 @@ export const createInlineExecutor =
       const startMs = performance.now();
       onOutcome(
         job,
-        { result: await runAnalysisJob(job, context, { out }) },
+        { result: await runModelAnalysisJob(job, context, { out }) },
         performance.now() - startMs,
       );
     }
   };
 
-interface ThreadOptions extends AnalysisJobOptions {
+interface ThreadOptions extends ModelAnalysisJobOptions {
   /** Receives progress messages. */
   readonly note?: (text: string) => void;
 }
@@ -55,7 +55,7 @@ export const createThreadPoolExecutor =
     const threads = Array.from({ length: count }, () =>
       createJobThread({ ...options, memoryFraction: 1 / count }),
     );
-    const waiting: Iterator<AnalysisJob> = jobs[Symbol.iterator]();
+    const waiting: Iterator<ModelAnalysisJob> = jobs[Symbol.iterator]();
     const drainJobs = async (thread: JobThread): Promise<void> => {
       for (
         let next = waiting.next();
@@ -83,7 +83,7 @@ interface JobThread {
    * Runs a job. Only one job may run at a time. If the thread dies, the job fails and a new thread
    * is started for the next job.
    */
-  readonly run: (job: AnalysisJob) => Promise<JobOutcome>;
+  readonly run: (job: ModelAnalysisJob) => Promise<JobOutcome>;
   /** Stops the current search, which returns a partial result. */
   readonly interrupt: () => void;
   /** Terminates the thread. */
@@ -91,7 +91,7 @@ interface JobThread {
 }
 
 /** The `workerData` of a job thread. The parent sets `interrupted[0]` to 1 to stop the search. */
-export interface JobThreadData extends AnalysisJobOptions {
+export interface JobThreadData extends ModelAnalysisJobOptions {
   readonly interrupted: Int32Array;
 }
 

@@ -11,19 +11,22 @@ import type { NodeInput } from "../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { parseMembershipLine, getNumericLogField, getStringLogField } from "./expected-lines.ts";
-import type { ExpectedLogLine } from "./expected-lines.ts";
+import type { LogLineToReproduce } from "./expected-lines.ts";
 
 /** An input to the member whose log is being matched. */
-export type MemberStepInput = Extract<NodeInput, { readonly kind: "tick" | "deliver" | "restart" }>;
+export type CandidateStepInput = Extract<
+  NodeInput,
+  { readonly kind: "tick" | "deliver" | "restart" }
+>;
 
 /** A step that may have printed a log line. "Candidate" does not refer to the Raft role here. */
 export interface CandidateStep {
-  readonly precondition: StepPrecondition;
-  readonly input: MemberStepInput;
+  readonly precondition: CandidateStepPrecondition;
+  readonly input: CandidateStepInput;
 }
 
 /** Constraints on a member's state just before a step. Absent fields are unknown. */
-export interface StepPrecondition {
+export interface CandidateStepPrecondition {
   readonly term?: number | undefined;
   /** An exclusive upper bound on the term. */
   readonly termBelow?: number;
@@ -63,7 +66,7 @@ export interface RaftLogPosition {
 }
 
 /** Identifies the member whose log is being matched, and resolves the IDs in its lines. */
-export interface CandidateStepContext {
+export interface LogLineMatchContext {
   readonly self: NodeId;
   readonly rules: RaftRules;
   /** Maps a hexadecimal ID to a member number. Returns 0 for "0" and for unknown IDs. */
@@ -75,9 +78,9 @@ export const nonLeaderRoles: readonly Role[] = ["follower", ...candidateRoles];
 
 /** Lists the steps whose first logged line could be `lines[lineIndex]`. */
 export function listCandidateStepsForLogLine(
-  lines: readonly ExpectedLogLine[],
+  lines: readonly LogLineToReproduce[],
   lineIndex: number,
-  context: CandidateStepContext,
+  context: LogLineMatchContext,
 ): readonly CandidateStep[] {
   const line = lines[lineIndex];
   if (line === undefined) return [];
@@ -105,7 +108,7 @@ const termlessKinds = new Set([
  * Returns the member's term at a line, using the following lines if that line does not contain it.
  * Returns undefined if the term cannot be inferred.
  */
-function inferTermAt(lines: readonly ExpectedLogLine[], lineIndex: number): number | undefined {
+function inferTermAt(lines: readonly LogLineToReproduce[], lineIndex: number): number | undefined {
   if (termlessKinds.has(lines[lineIndex]?.kind ?? "")) return undefined;
   const next = lines.slice(lineIndex, lineIndex + maxLinesPerStep);
   const lineWithTerm = next.find(
@@ -137,9 +140,9 @@ const leaderChangeKinds = new Set(["electedLeader", "changedLeader", "lostLeader
 
 /** Returns the lines from `lineIndex` on that a single step could have printed. */
 function takeStepLines(
-  lines: readonly ExpectedLogLine[],
+  lines: readonly LogLineToReproduce[],
   lineIndex: number,
-): readonly ExpectedLogLine[] {
+): readonly LogLineToReproduce[] {
   const rest = lines.slice(lineIndex, lineIndex + maxLinesPerStep);
   const end = rest.findIndex((line, offset) => {
     const isPeerVote = line.kind === "receivedVote" && line.fields["from"] !== line.fields["node"];
@@ -168,22 +171,22 @@ const maxLinesPerStep = 16;
 
 interface StepEvidence {
   /** The constraints that the step's lines place on the preceding state. */
-  readonly precondition: StepPrecondition;
-  readonly lead: ExpectedLogLine | undefined;
+  readonly precondition: CandidateStepPrecondition;
+  readonly lead: LogLineToReproduce | undefined;
   /** The member's response to a vote request. */
-  readonly voteResponse: ExpectedLogLine | undefined;
-  readonly tally: ExpectedLogLine | undefined;
-  readonly restart: ExpectedLogLine | undefined;
-  readonly follower: ExpectedLogLine | undefined;
-  readonly snapshot: ExpectedLogLine | undefined;
+  readonly voteResponse: LogLineToReproduce | undefined;
+  readonly tally: LogLineToReproduce | undefined;
+  readonly restart: LogLineToReproduce | undefined;
+  readonly follower: LogLineToReproduce | undefined;
+  readonly snapshot: LogLineToReproduce | undefined;
   readonly configuration: Membership | undefined;
 }
 
 function collectEvidence(
-  step: readonly ExpectedLogLine[],
-  { nodeOf }: CandidateStepContext,
+  step: readonly LogLineToReproduce[],
+  { nodeOf }: LogLineMatchContext,
 ): StepEvidence {
-  const find = (...kinds: readonly string[]): ExpectedLogLine | undefined =>
+  const find = (...kinds: readonly string[]): LogLineToReproduce | undefined =>
     step.find(({ kind }) => kinds.includes(kind));
   const lead = find("electedLeader", "changedLeader", "lostLeader");
   const voteResponse = find("castVote", "rejectedVote", "leaseNotExpired");
@@ -216,10 +219,10 @@ function collectEvidence(
 }
 
 function listStepsForLine(
-  line: ExpectedLogLine,
+  line: LogLineToReproduce,
   term: number,
   evidence: StepEvidence,
-  context: CandidateStepContext,
+  context: LogLineMatchContext,
 ): readonly CandidateStep[] {
   const { self, nodeOf } = context;
   const from = nodeOf(getStringLogField(line, "from"));
@@ -287,10 +290,10 @@ function listStepsForLine(
   }
 }
 
-const expiringTick: MemberStepInput = { kind: "tick", fires: true, draws: "open" };
+const expiringTick: CandidateStepInput = { kind: "tick", fires: true, draws: "open" };
 
 /** Returns the step in which the election timeout expires. */
-const createTimeoutStep = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
+const createTimeoutStep = (term: number, { rules }: LogLineMatchContext): CandidateStep => ({
   precondition: { term, roles: nonLeaderRoles, elapsed: rules.electionTick - 1 },
   input: expiringTick,
 });
@@ -300,14 +303,14 @@ const createTimeoutStep = (term: number, { rules }: CandidateStepContext): Candi
  */
 const listCandidacySteps = (
   term: number,
-  context: CandidateStepContext,
+  context: LogLineMatchContext,
 ): readonly CandidateStep[] => [
   createTimeoutStep(term - 1, context),
   ...listDecidingVoteSteps(undefined, term - 1, true, context),
 ];
 
 /** Returns the step in which a leader's quorum check fails. */
-const createQuorumLossStep = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
+const createQuorumLossStep = (term: number, { rules }: LogLineMatchContext): CandidateStep => ({
   precondition: { term, roles: ["leader"], elapsed: rules.electionTick - 1, hasNoActivePeer: true },
   input: expiringTick,
 });
@@ -316,10 +319,10 @@ const createQuorumLossStep = (term: number, { rules }: CandidateStepContext): Ca
 function listVoteResponseSteps(
   from: NodeId,
   isGranted: boolean,
-  tally: ExpectedLogLine | undefined,
+  tally: LogLineToReproduce | undefined,
   term: number,
   isPreVote: boolean,
-  context: CandidateStepContext,
+  context: LogLineMatchContext,
 ): readonly CandidateStep[] {
   const voteCounts =
     tally === undefined
@@ -342,10 +345,10 @@ function listVoteResponseSteps(
 
 /** Lists the steps in which a vote response from an unknown sender decides the campaign. */
 function listDecidingVoteSteps(
-  tally: ExpectedLogLine | undefined,
+  tally: LogLineToReproduce | undefined,
   term: number,
   isPreVote: boolean,
-  context: CandidateStepContext,
+  context: LogLineMatchContext,
 ): readonly CandidateStep[] {
   const { self, rules } = context;
   return rules.members
@@ -367,9 +370,9 @@ function listDecidingVoteSteps(
 }
 
 function listTermMismatchSteps(
-  line: ExpectedLogLine,
+  line: LogLineToReproduce,
   { voteResponse }: StepEvidence,
-  context: CandidateStepContext,
+  context: LogLineMatchContext,
 ): readonly CandidateStep[] {
   const { nodeOf } = context;
   const type = getStringLogField(line, "type") as MessageType;
@@ -394,22 +397,22 @@ function listTermMismatchSteps(
   ];
 }
 
-const parseRequestFields = (line: ExpectedLogLine): Partial<Message> => ({
+const parseRequestFields = (line: LogLineToReproduce): Partial<Message> => ({
   logTerm: getNumericLogField(line, "messageLogTerm") as Term,
   index: getNumericLogField(line, "messageIndex") as LogIndex,
 });
 
 /** Lists the steps that deliver a vote or pre-vote request. */
 function listVoteRequestSteps(
-  line: ExpectedLogLine,
-  context: CandidateStepContext,
+  line: LogLineToReproduce,
+  context: LogLineMatchContext,
 ): readonly CandidateStep[] {
   const { nodeOf, rules } = context;
   const type = getStringLogField(line, "type") as MessageType;
   const term = getNumericLogField(line, "term");
   const from = nodeOf(getStringLogField(line, "from"));
   const vote = nodeOf(getStringLogField(line, "vote"));
-  const deliverRequest = (messageTerm: number): MemberStepInput =>
+  const deliverRequest = (messageTerm: number): CandidateStepInput =>
     createDelivery(context, type, from, messageTerm, parseRequestFields(line));
   if (line.kind === "leaseNotExpired") {
     const elapsed = rules.electionTick - getNumericLogField(line, "remaining");
@@ -432,9 +435,9 @@ function listVoteRequestSteps(
 
 /** Lists the steps that switch the configuration: a restart, a snapshot or a membership change. */
 function listConfigurationSteps(
-  line: ExpectedLogLine,
+  line: LogLineToReproduce,
   evidence: StepEvidence,
-  context: CandidateStepContext,
+  context: LogLineMatchContext,
 ): readonly CandidateStep[] {
   const { restart, follower, configuration: membership } = evidence;
   if (membership === undefined) return [];
@@ -460,9 +463,9 @@ function listConfigurationSteps(
  * last entry.
  */
 function createSnapshotStep(
-  line: ExpectedLogLine,
+  line: LogLineToReproduce,
   evidence: StepEvidence,
-  context: CandidateStepContext,
+  context: LogLineMatchContext,
 ): CandidateStep {
   const { configuration, snapshot = line, lead } = evidence;
   const [index, logTerm] = [
@@ -481,9 +484,9 @@ function createSnapshotStep(
 }
 
 function createRestartStep(
-  line: ExpectedLogLine,
+  line: LogLineToReproduce,
   { configuration }: StepEvidence,
-  { rules }: CandidateStepContext,
+  { rules }: LogLineMatchContext,
 ): CandidateStep {
   const { electionTick, restartTicks } = rules;
   const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
@@ -506,9 +509,9 @@ function createRestartStep(
  * check, or a message whose receipt is not in the log.
  */
 function listBecomeFollowerSteps(
-  line: ExpectedLogLine,
+  line: LogLineToReproduce,
   evidence: StepEvidence,
-  context: CandidateStepContext,
+  context: LogLineMatchContext,
 ): readonly CandidateStep[] {
   const term = getNumericLogField(line, "term");
   const { restart, lead, voteResponse } = evidence;
@@ -555,9 +558,9 @@ function listBecomeFollowerSteps(
  * line shows the cause of the change.
  */
 function listLeaderChangeSteps(
-  line: ExpectedLogLine,
+  line: LogLineToReproduce,
   evidence: StepEvidence,
-  context: CandidateStepContext,
+  context: LogLineMatchContext,
 ): readonly CandidateStep[] {
   const { self, nodeOf } = context;
   const term = getNumericLogField(line, "term");
@@ -581,12 +584,12 @@ function listLeaderChangeSteps(
 }
 
 const createDelivery = (
-  { self }: CandidateStepContext,
+  { self }: LogLineMatchContext,
   type: MessageType,
   from: NodeId,
   term: number,
   fields: Partial<Message> = {},
-): MemberStepInput => ({
+): CandidateStepInput => ({
   kind: "deliver",
   draws: "open",
   message: {

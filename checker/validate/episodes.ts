@@ -8,7 +8,7 @@ import { asNodeId } from "../../model/raft/ids.ts";
 import type { LogHistory } from "../../traces/logs/history/history.ts";
 import { computeCausalOrder } from "../../traces/logs/history/causal-order.ts";
 import { getNumericLogField, getStringLogField, listMembersSeenInLogs } from "./expected-lines.ts";
-import type { ExpectedLogLine, MemberSeenInLogs } from "./expected-lines.ts";
+import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
 
 /** The kinds of log line that a trace must reproduce: those about terms, votes and leaders. */
 export const electionLineKinds: ReadonlySet<string> = new Set([
@@ -43,7 +43,7 @@ export interface LoggedMemberState {
   readonly lead?: string;
 }
 
-interface EpisodeLine extends ExpectedLogLine {
+interface EpisodeLine extends LogLineToReproduce {
   /** The line's position in the causal order of all members' lines. */
   readonly position: number;
 }
@@ -58,7 +58,7 @@ export interface EpisodeMember extends MemberSeenInLogs {
    * The Raft lines that this member logged when it restarted. The list is empty unless that restart
    * begins the episode.
    */
-  readonly restartLines: readonly ExpectedLogLine[];
+  readonly restartLines: readonly LogLineToReproduce[];
   /** What follows the episode in this member's log: more lines, a restart, or nothing. */
   readonly followedBy: "lines" | "restart" | "nothing";
   /**
@@ -132,7 +132,7 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
   // When a voter handles a pre-vote or ignores a request because of its lease, it does not log the
   // request's term. With coarse timestamps, that line can therefore be sorted before the campaign
   // that caused it. The episode must then begin at that line.
-  const precedesItsRequest = ({ kind, fields }: ExpectedLogLine, ms: number | null): boolean => {
+  const precedesItsRequest = ({ kind, fields }: LogLineToReproduce, ms: number | null): boolean => {
     if (ms === null || (fields["type"] !== "MsgPreVote" && kind !== "leaseNotExpired"))
       return false;
     const sender = cursors.find(({ member }) => member.id === fields["from"]);
@@ -148,7 +148,7 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
     cursors.map(({ state }) => ({
       stateBefore: state,
       lines: [] as EpisodeLine[],
-      restartLines: [] as ExpectedLogLine[],
+      restartLines: [] as LogLineToReproduce[],
     }));
 
   const episodes: LogEpisode[] = [];
@@ -238,7 +238,7 @@ export const listEpisodeLines = ({ members }: LogEpisode): EpisodeLine[] =>
 export function listLinesOutsideEpisodes(
   history: LogHistory,
   episodes: readonly LogEpisode[],
-): ExpectedLogLine[] {
+): LogLineToReproduce[] {
   const covered = new Set(
     episodes
       .flatMap(({ members }) => members)
@@ -261,7 +261,11 @@ const isBootstrap = (episode: LogEpisode): boolean =>
  * Returns true if `lines[i]` belongs to a restart. The Raft library prints "became follower" and
  * then "newRaft" when it starts, but an excerpt may omit the second line.
  */
-function isRestartLine(lines: readonly ExpectedLogLine[], i: number, history: LogHistory): boolean {
+function isRestartLine(
+  lines: readonly LogLineToReproduce[],
+  i: number,
+  history: LogHistory,
+): boolean {
   const expected = lines[i]!;
   if (expected.kind === "newRaft") return true;
   if (expected.kind !== "becameFollower") return false;
@@ -271,7 +275,7 @@ function isRestartLine(lines: readonly ExpectedLogLine[], i: number, history: Lo
 }
 
 /** Returns a member's state after it has printed a line. */
-function applyLine(state: LoggedMemberState, line: ExpectedLogLine): LoggedMemberState {
+function applyLine(state: LoggedMemberState, line: LogLineToReproduce): LoggedMemberState {
   const term = getNumericLogField(line, "term");
   const self = getStringLogField(line, "node");
   switch (line.kind) {

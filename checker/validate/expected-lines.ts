@@ -10,7 +10,7 @@ import type {
 } from "../../traces/logs/history/history.ts";
 
 /** A line of a real log, which the model must reproduce for validation to succeed. */
-export interface ExpectedLogLine {
+export interface LogLineToReproduce {
   readonly line: RaftLogLine;
   readonly kind: string;
   /** The parsed fields of the line. Fields that refer to a member hold its hexadecimal ID. */
@@ -30,7 +30,7 @@ export interface MemberSeenInLogs {
    * The lines to validate, or null if the log was not provided. In that case, the member's behavior
    * is unconstrained.
    */
-  readonly lines: readonly ExpectedLogLine[] | null;
+  readonly lines: readonly LogLineToReproduce[] | null;
   /** The number of Raft lines whose kind is not in `validatedLineKinds`. */
   readonly ignored: number;
 }
@@ -126,7 +126,7 @@ const toExpectedLine = (
   line: RaftLogLine,
   lineIndex: number,
   all: readonly RaftLogLine[],
-): ExpectedLogLine => ({
+): LogLineToReproduce => ({
   line,
   kind: line.parsed.kind,
   fields: line.parsed.fields,
@@ -135,7 +135,7 @@ const toExpectedLine = (
 
 /** Returns a numeric field of a line, or 0 if the line has no such field. */
 export const getNumericLogField = (
-  { fields }: Pick<ExpectedLogLine, "fields">,
+  { fields }: Pick<LogLineToReproduce, "fields">,
   name: string,
 ): number => {
   const value = fields[name];
@@ -144,7 +144,7 @@ export const getNumericLogField = (
 
 /** Returns a string field of a line, or "" if the line has no such field. */
 export const getStringLogField = (
-  { fields }: Pick<ExpectedLogLine, "fields">,
+  { fields }: Pick<LogLineToReproduce, "fields">,
   name: string,
 ): string => {
   const value = fields[name];
@@ -159,7 +159,7 @@ export const getStringLogField = (
 
 /** Returns the membership in a "switched to configuration" line. */
 export function parseMembershipLine(
-  { fields }: ExpectedLogLine,
+  { fields }: LogLineToReproduce,
   nodeOf: (id: string) => NodeId,
 ): Membership {
   const parseNodes = (name: string): readonly NodeId[] =>
@@ -211,7 +211,7 @@ export function listPossibleInitialMemberships(
  * `lineIndex`.
  */
 export function inferVotersFromCampaign(
-  lines: readonly ExpectedLogLine[],
+  lines: readonly LogLineToReproduce[],
   lineIndex: number,
   self: NodeId,
   nodeOf: (id: string) => NodeId,
@@ -229,7 +229,7 @@ export function inferVotersFromCampaign(
 
 const campaignStartKinds = new Set(["startingElection", "becamePreCandidate", "becameCandidate"]);
 
-const isConfiguration = (line: ExpectedLogLine | undefined): boolean =>
+const isConfiguration = (line: LogLineToReproduce | undefined): boolean =>
   line?.kind === "switchedConfiguration";
 
 /** Sets a node's membership and marks all committed entries as applied. */

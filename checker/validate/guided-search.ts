@@ -13,7 +13,7 @@
  */
 
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
-import type { MemberTransition } from "../../model/cluster/member-transition.ts";
+import type { ModelMemberTransition } from "../../model/cluster/member-transition.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import {
@@ -28,7 +28,7 @@ import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { memoizeByObject } from "../../model/memoize.ts";
 import { lastIndex } from "../../model/raft/log.ts";
-import type { RecordableClusterState } from "../../traces/trace/record.ts";
+import type { ModelClusterState } from "../../traces/trace/record.ts";
 import { eventMatchesLogLine } from "./match-member.ts";
 import { applyTransition } from "../explore/successors.ts";
 import { electionLineKinds, listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
@@ -41,7 +41,7 @@ import type { DifferenceBoundMatrix } from "./clock-zone.ts";
 export interface GuidedSearchNode extends EpisodeMatchProgress {
   /** The scenario whose initial state the execution starts from. */
   readonly scenario: Scenario;
-  readonly state: RecordableClusterState;
+  readonly state: ModelClusterState;
   readonly zone: DifferenceBoundMatrix;
   readonly matchedLines: number;
   /** The total number of ticks of all members since the last matched line. */
@@ -253,7 +253,7 @@ export class LogGuidedSearch {
 
   private expand(node: GuidedSearchNode, deviations: number): void {
     for (const [i, member] of node.state.localStates.entries()) {
-      const enqueueSuccessor = (transition: MemberTransition, cost: number | null): void => {
+      const enqueueSuccessor = (transition: ModelMemberTransition, cost: number | null): void => {
         const printed = cost === null ? null : this.countMatches(node, i, transition);
         if (cost === null || printed === null) return;
         // In the initial state, try crashes and partitions before other steps that print nothing.
@@ -276,7 +276,7 @@ export class LogGuidedSearch {
    * Returns the deliveries in which a message overtakes earlier ones from the same sender. This can
    * happen because etcd uses several streams per peer.
    */
-  private reorderedDeliveries(i: number, member: Member): MemberTransition[] {
+  private reorderedDeliveries(i: number, member: Member): ModelMemberTransition[] {
     const { inbox } = member;
     return inbox.flatMap((envelope, position) => {
       const { from, type } = envelope.message;
@@ -300,7 +300,7 @@ export class LogGuidedSearch {
   private countDeviations(
     node: GuidedSearchNode,
     i: number,
-    { kind }: MemberTransition,
+    { kind }: ModelMemberTransition,
   ): number | null {
     const { localStates } = node.state;
     const member = localStates[i]!;
@@ -375,7 +375,7 @@ export class LogGuidedSearch {
   private countMatches(
     node: GuidedSearchNode,
     i: number,
-    transition: MemberTransition,
+    transition: ModelMemberTransition,
   ): number | null {
     const { members } = this.episode;
     const { lines, followedBy } = members[i]!;
@@ -402,7 +402,7 @@ export class LogGuidedSearch {
   private createSuccessor(
     node: GuidedSearchNode,
     i: number,
-    transition: MemberTransition,
+    transition: ModelMemberTransition,
     printed: number,
   ): GuidedSearchNode | null {
     const ticked = transition.kind === "tick" ? 1 : 0;

@@ -18,15 +18,15 @@ import {
   listPossibleInitialMemberships,
   withMembership,
 } from "./expected-lines.ts";
-import type { ExpectedLogLine, MemberSeenInLogs } from "./expected-lines.ts";
+import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
 import { listCandidateStepsForLogLine } from "./candidate-steps.ts";
-import type { MemberStepInput, CandidateStepContext, CandidateStep } from "./candidate-steps.ts";
+import type { CandidateStepInput, LogLineMatchContext, CandidateStep } from "./candidate-steps.ts";
 
 /** A step that prints the lines from `from` (inclusive) to `to` (exclusive). */
 interface MatchedStep {
   readonly from: number;
   readonly to: number;
-  readonly input: MemberStepInput;
+  readonly input: CandidateStepInput;
   /** The member's state after the step. */
   readonly state: InferredMemberState;
   readonly previous: MatchedStep | null;
@@ -39,7 +39,7 @@ interface MatchedStep {
 
 /** A candidate step that does not print the logged lines. */
 export interface RejectedCandidateStep {
-  readonly input: MemberStepInput;
+  readonly input: CandidateStepInput;
   readonly node: NodeState;
   readonly from: number;
   /** The index of the first line at which the step disagrees with the log. */
@@ -171,7 +171,7 @@ function keepClosest(
 function createStepContext(
   { node }: MemberSeenInLogs,
   { rules, members }: LogMatchContext,
-): CandidateStepContext {
+): LogLineMatchContext {
   const byId = new Map(members.map((member) => [member.id, member.node]));
   const nodeOf = (id: string): NodeId => (id === "" ? undefined : byId.get(id)) ?? (0 as NodeId);
   return { self: node, rules, nodeOf };
@@ -225,7 +225,7 @@ function assumeMembershipChange(
 /** Matches the step in which a new member enters term 1 without any input (node.go `StartNode`). */
 function matchBootstrapStep(
   { state, lastStep }: SearchNode,
-  lines: readonly ExpectedLogLine[],
+  lines: readonly LogLineToReproduce[],
   lineIndex: number,
 ): MatchedStep | null {
   const [previousLine, line] = [lines[lineIndex - 1], lines[lineIndex]];
@@ -233,7 +233,7 @@ function matchBootstrapStep(
   if (!isStartup || getNumericLogField(previousLine, "term") !== 0) return null;
   if (line?.kind !== "becameFollower" || getNumericLogField(line, "term") !== 1) return null;
   const after = { ...state.node, term: 1 as Term };
-  const input: MemberStepInput = { kind: "restart", advance: 0, draws: "open" };
+  const input: CandidateStepInput = { kind: "restart", advance: 0, draws: "open" };
   const next = { ...state, node: after };
   return {
     from: lineIndex,
@@ -259,7 +259,7 @@ function tryStep(
   { state, lastStep, isUnpersisted }: SearchNode,
   { precondition, input }: CandidateStep,
   lineIndex: number,
-  lines: readonly ExpectedLogLine[],
+  lines: readonly LogLineToReproduce[],
   { rules, members }: LogMatchContext,
 ): MatchedStep | RejectedCandidateStep {
   const isRestart = input.kind === "restart";
@@ -325,7 +325,7 @@ const resetVolatileState = ({
 /**
  * Fills in the message fields that the log does not show, so that the member accepts the message.
  */
-function completeInput(input: MemberStepInput, node: NodeState): MemberStepInput {
+function completeInput(input: CandidateStepInput, node: NodeState): CandidateStepInput {
   if (input.kind !== "deliver") return input;
   const { message } = input;
   if (message.type === "MsgSnap") {
@@ -355,7 +355,7 @@ const maxMissingLinesPerStep = 2;
  */
 export function matchEventsToLines(
   events: readonly RaftEvent[],
-  lines: readonly ExpectedLogLine[],
+  lines: readonly LogLineToReproduce[],
   lineIndex: number,
   members: readonly MemberSeenInLogs[],
 ): LineMatch {
@@ -412,7 +412,7 @@ export const unmodelledLogFields: ReadonlySet<string> = new Set([
 /** Tests whether an event of the model prints exactly this log line. */
 export function eventMatchesLogLine(
   event: RaftEvent,
-  { kind, fields }: ExpectedLogLine,
+  { kind, fields }: LogLineToReproduce,
   members: readonly MemberSeenInLogs[],
 ): boolean {
   if (event.kind !== kind) return false;

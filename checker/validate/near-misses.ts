@@ -6,7 +6,7 @@
 import { stepNode } from "../../model/raft/step.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
-import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
+import { formatRaftEventAsLogLine } from "../../traces/logs/etcd/raft-lines.ts";
 import {
   matchEventsToLines,
   unmodelledLogFields,
@@ -14,8 +14,8 @@ import {
   getEventFieldAsLogged,
 } from "./match-member.ts";
 import type { RejectedCandidateStep, LogMatchContext } from "./match-member.ts";
-import type { ExpectedLogLine, MemberSeenInLogs } from "./expected-lines.ts";
-import type { MemberStepInput } from "./candidate-steps.ts";
+import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
+import type { CandidateStepInput } from "./candidate-steps.ts";
 import { isLeaderMessageType } from "../../traces/logs/history/message-edges.ts";
 import { getNumericLogField, getStringLogField } from "./expected-lines.ts";
 
@@ -30,9 +30,9 @@ export interface NearMissModelStep {
 const maxNearMisses = 6;
 
 /** Describes rejected steps, starting with those that are possible but print a different line. */
-export function describeNearMissSteps(
+export function describeRejectedCandidateSteps(
   rejected: readonly RejectedCandidateStep[],
-  lines: readonly ExpectedLogLine[],
+  lines: readonly LogLineToReproduce[],
   context: LogMatchContext,
 ): readonly NearMissModelStep[] {
   const misses = new Map<string, NearMissModelStep>();
@@ -47,14 +47,15 @@ export function describeNearMissSteps(
 
 function describeGuard(
   rejected: RejectedCandidateStep,
-  lines: readonly ExpectedLogLine[],
+  lines: readonly LogLineToReproduce[],
   context: LogMatchContext,
 ): string {
   const { mismatchedEvent, to } = rejected;
   if (mismatchedEvent === null) return "the member does not log anything in this step";
   const idOf = (node: number): string => context.members[node - 1]?.id ?? "0";
   const printed =
-    formatRaftEvent(mismatchedEvent, context.rules.wording, idOf)?.text ?? mismatchedEvent.kind;
+    formatRaftEventAsLogLine(mismatchedEvent, context.rules.wording, idOf)?.text ??
+    mismatchedEvent.kind;
   const rule = findBlockingRule(rejected, lines, context);
   const explanation = rule ?? describeFieldDifferences(mismatchedEvent, lines[to], idOf);
   return `${explanation === null ? "" : `${explanation}, so `}the member logs "${printed}" instead`;
@@ -79,7 +80,7 @@ const ruleAlternatives: Readonly<
 
 function findBlockingRule(
   { input, node, from, to }: RejectedCandidateStep,
-  lines: readonly ExpectedLogLine[],
+  lines: readonly LogLineToReproduce[],
   { rules, members }: LogMatchContext,
 ): string | null {
   for (const [rule, values] of Object.entries(ruleAlternatives)) {
@@ -97,7 +98,7 @@ function findBlockingRule(
 /** Lists the fields in which an event differs from a line of the same kind, or returns null. */
 function describeFieldDifferences(
   event: RaftEvent,
-  line: ExpectedLogLine | undefined,
+  line: LogLineToReproduce | undefined,
   idOf: (node: number) => string,
 ): string | null {
   if (line?.kind !== event.kind) return null;
@@ -110,7 +111,7 @@ function describeFieldDifferences(
   return differences.length === 0 ? null : differences.join(", ");
 }
 
-function describeInput(members: readonly MemberSeenInLogs[], input: MemberStepInput): string {
+function describeInput(members: readonly MemberSeenInLogs[], input: CandidateStepInput): string {
   const nameOf = (node: number): string => members[node - 1]?.name ?? "none";
   switch (input.kind) {
     case "tick":
@@ -140,9 +141,9 @@ export function findCrossLogContradictions(
   members: readonly MemberSeenInLogs[],
 ): readonly Contradiction[] {
   const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
-  const votes = new Map<string, Map<string, ExpectedLogLine>>();
-  const requests = new Map<string, Map<string, ExpectedLogLine>>();
-  const leaders = new Map<number, Map<string, ExpectedLogLine>>();
+  const votes = new Map<string, Map<string, LogLineToReproduce>>();
+  const requests = new Map<string, Map<string, LogLineToReproduce>>();
+  const leaders = new Map<number, Map<string, LogLineToReproduce>>();
   for (const { id, lines } of members) {
     for (const line of lines ?? []) {
       const term = getNumericLogField(line, "term");
@@ -155,20 +156,20 @@ export function findCrossLogContradictions(
       if (line.kind === "becameLeader") recordFirstLine(leaders, term, id, line);
     }
   }
-  const findContradiction = (id: string, line: ExpectedLogLine): string | null => {
+  const findContradiction = (id: string, line: LogLineToReproduce): string | null => {
     const [from, type, term] = [
       getStringLogField(line, "from"),
       getStringLogField(line, "type"),
       getNumericLogField(line, "term"),
     ];
     if (line.kind === "receivedVote" && type === "MsgVoteResp" && from !== id) {
-      const votesCast = votes.get(`${from} ${term}`) ?? new Map<string, ExpectedLogLine>();
+      const votesCast = votes.get(`${from} ${term}`) ?? new Map<string, LogLineToReproduce>();
       const [conflicting] = votesCast;
       if (conflicting === undefined || votesCast.has(id)) return null;
       return `${nameOf(from)} voted for ${nameOf(conflicting[0])} in term ${term} (${formatLocation(conflicting[1])})`;
     }
     if ((line.kind === "castVote" || line.kind === "rejectedVote") && type === "MsgVote") {
-      const sent = requests.get(`${from} ${term}`) ?? new Map<string, ExpectedLogLine>();
+      const sent = requests.get(`${from} ${term}`) ?? new Map<string, LogLineToReproduce>();
       const [conflicting] = sent;
       if (
         conflicting === undefined ||
@@ -199,20 +200,20 @@ export function findCrossLogContradictions(
   );
 }
 
-const formatLogEnd = (line: ExpectedLogLine, termField: string, indexField: string): string =>
+const formatLogEnd = (line: LogLineToReproduce, termField: string, indexField: string): string =>
   `[logterm: ${getNumericLogField(line, termField)}, index: ${getNumericLogField(line, indexField)}]`;
 
 function recordFirstLine<Key>(
-  index: Map<Key, Map<string, ExpectedLogLine>>,
+  index: Map<Key, Map<string, LogLineToReproduce>>,
   key: Key,
   value: string,
-  line: ExpectedLogLine,
+  line: LogLineToReproduce,
 ): void {
-  const linesByValue = index.get(key) ?? new Map<string, ExpectedLogLine>();
+  const linesByValue = index.get(key) ?? new Map<string, LogLineToReproduce>();
   index.set(key, linesByValue.set(value, linesByValue.get(value) ?? line));
 }
 
-const timestampMsOf = ({ line }: ExpectedLogLine): number => line.timestamp?.ms ?? 0;
+const timestampMsOf = ({ line }: LogLineToReproduce): number => line.timestamp?.ms ?? 0;
 
-const formatLocation = ({ line }: ExpectedLogLine): string =>
+const formatLocation = ({ line }: LogLineToReproduce): string =>
   `${line.location.file}:${line.location.line}`;

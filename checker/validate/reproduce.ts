@@ -12,7 +12,7 @@ import type { EpisodeMatchSummary, Trace } from "../../traces/schema/documents.t
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import type { RecordableClusterModel, ClusterStepWithOutputs } from "../../traces/trace/record.ts";
-import type { ExpectedLogLine } from "./expected-lines.ts";
+import type { LogLineToReproduce } from "./expected-lines.ts";
 import { createUnreducedStateMachine, describeStepViolation } from "../check/concretize.ts";
 import { createTransitionSystemForSetup } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
@@ -80,7 +80,7 @@ export function reproduceEpisode(
           path,
         );
 
-  const citeLine = ({ fields, line }: ExpectedLogLine): EpisodeMatchSummary["firstLine"] => ({
+  const citeLine = ({ fields, line }: LogLineToReproduce): EpisodeMatchSummary["firstLine"] => ({
     member: episode.members.find(({ id }) => id === fields["node"])?.name ?? "unknown",
     ...line.location,
     text: line.text,

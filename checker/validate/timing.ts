@@ -7,7 +7,7 @@
  * zone, and is represented by a {@link DifferenceBoundMatrix}. All times are integer milliseconds.
  */
 
-import type { ExpectedLogLine } from "./expected-lines.ts";
+import type { LogLineToReproduce } from "./expected-lines.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { DifferenceBoundMatrix } from "./clock-zone.ts";
 
@@ -148,7 +148,9 @@ export class EpisodeTimingConstraints {
    * Returns the interval, on the member's local clock, in which the step that printed a line may
    * have happened.
    */
-  private timeWindowOf(expected: ExpectedLogLine | undefined): [earliest: number, latest: number] {
+  private timeWindowOf(
+    expected: LogLineToReproduce | undefined,
+  ): [earliest: number, latest: number] {
     const timestamp = expected?.line.timestamp ?? null;
     if (timestamp === null) return [-Infinity, Infinity];
     const ms = Math.floor(timestamp.ms);

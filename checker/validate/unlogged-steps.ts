@@ -17,7 +17,7 @@ import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { withPendingConfChange, withMembership } from "./expected-lines.ts";
 import { nonLeaderRoles } from "./candidate-steps.ts";
-import type { StepPrecondition, RaftLogPosition } from "./candidate-steps.ts";
+import type { CandidateStepPrecondition, RaftLogPosition } from "./candidate-steps.ts";
 
 /**
  * Describes how much of a member's state is known.
@@ -76,7 +76,7 @@ export const createUnknownMemberState = (
  */
 export function advanceToSatisfyPrecondition(
   state: InferredMemberState,
-  precondition: StepPrecondition,
+  precondition: CandidateStepPrecondition,
   isRestart: boolean,
   rules: RaftRules,
 ): InferredMemberState | string {
@@ -111,7 +111,7 @@ export function advanceToSatisfyPrecondition(
 
 function inferTerm(
   { node, knowledge }: InferredMemberState,
-  { term, termBelow }: StepPrecondition,
+  { term, termBelow }: CandidateStepPrecondition,
 ): number | string {
   const isFirst = knowledge === "sinceLogStart" && node.term === 0;
   if (termBelow !== undefined) {
@@ -155,7 +155,7 @@ function advanceToTerm(
  */
 function inferLog(
   node: NodeState,
-  { end, commit }: StepPrecondition,
+  { end, commit }: CandidateStepPrecondition,
   isRestart: boolean,
 ): Pick<NodeState, "log" | "commit"> | string {
   const currentEnd = logEndOf(node);
@@ -195,7 +195,7 @@ type InferredLoggedFields = { readonly node: NodeState; readonly changed: boolea
 /** Infers the role, vote, leader and received votes. etcd logs every change to these fields. */
 function inferLoggedFields(
   { node, knowledge }: InferredMemberState,
-  precondition: StepPrecondition,
+  precondition: CandidateStepPrecondition,
   rules: RaftRules,
 ): InferredLoggedFields | string {
   const role = inferRole(node, knowledge, precondition);
@@ -233,7 +233,7 @@ const nextRolesInTerm: Readonly<Record<Role, readonly Role[]>> = {
 function inferRole(
   { role, vote, id }: NodeState,
   knowledge: StateKnowledge,
-  precondition: StepPrecondition,
+  precondition: CandidateStepPrecondition,
 ): Role | null {
   // Only a leader records itself as the leader.
   let rolesForLead: readonly Role[] = [role];
@@ -254,7 +254,7 @@ function inferRole(
 function inferLeader(
   node: NodeState,
   isLeaderCertain: boolean,
-  { lead, hasLead }: StepPrecondition,
+  { lead, hasLead }: CandidateStepPrecondition,
 ): NodeId | null {
   const { id, role, vote } = node;
   if (role === "leader") return lead === undefined || lead === id ? id : null;
@@ -274,7 +274,7 @@ function inferLeader(
  */
 function inferVotes(
   { id, role, votes, log }: NodeState,
-  { voteCounts: loggedCounts, responder, needsOneMoreVote }: StepPrecondition,
+  { voteCounts: loggedCounts, responder, needsOneMoreVote }: CandidateStepPrecondition,
   { members }: RaftRules,
 ): readonly ReceivedVote[] {
   if (role !== "candidate" && role !== "preCandidate") return votes;
@@ -304,7 +304,7 @@ function inferVotes(
  */
 function withTimers(
   node: NodeState,
-  precondition: StepPrecondition,
+  precondition: CandidateStepPrecondition,
   { electionTick, members }: RaftRules,
 ): NodeState {
   const { voters, learners } = node.log.base.membership ?? { voters: members, learners: [] };

@@ -10,7 +10,7 @@ import type { LogValidationReport } from "../../traces/schema/documents.ts";
 import { estimateClockSkew } from "../../traces/logs/history/clock-skew.ts";
 import type { ClockSkewEstimate } from "../../traces/logs/history/clock-skew.ts";
 import type { LogHistory, MemberHistory } from "../../traces/logs/history/history.ts";
-import { findCrossLogContradictions, describeNearMissSteps } from "./near-misses.ts";
+import { findCrossLogContradictions, describeRejectedCandidateSteps } from "./near-misses.ts";
 import { listMembersSeenInLogs } from "./expected-lines.ts";
 import type { MemberSeenInLogs } from "./expected-lines.ts";
 import { matchMemberLogAgainstModel } from "./match-member.ts";
@@ -113,7 +113,7 @@ function matchMemberLogs(
         };
       }
       if (match.outcome !== "nonconforming") return { member, match, mismatch: null };
-      const nearMisses = describeNearMissSteps(
+      const nearMisses = describeRejectedCandidateSteps(
         match.closestRejections,
         member.lines ?? [],
         context,

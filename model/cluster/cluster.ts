@@ -6,7 +6,7 @@ import {
   sharedEffectKey,
   environmentKey,
   applySharedEffect,
-  observeEnvironment,
+  toObservableEnvironmentState,
 } from "./environment.ts";
 import { clusterActionKinds } from "./actions.ts";
 import { createEmptySharedEffect } from "./member-transition.ts";
@@ -18,13 +18,13 @@ import {
   createInternedMemberKeyFunction,
   messageKey,
   createStateInterners,
-  observeMember,
+  toObservableMemberState,
   enqueueMessage,
 } from "./member.ts";
 import type { Member } from "./member.ts";
 import { hasHeardLeaderOrCandidate } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
-import { listMemberTransitions } from "./transitions.ts";
+import { listEnabledMemberTransitions } from "./transitions.ts";
 import { createStepCache } from "./step-cache.ts";
 import type { AmpleTransitionSelector, TransitionContext } from "./transitions.ts";
 import type {
@@ -96,8 +96,8 @@ export function createUnreducedCluster(
     view: () => 0,
     receive: (_processIndex, member, message) => receive(member, message, searchConfig),
     canonical: null,
-    observe: (_processIndex, member) => observeMember(member),
-    observeShared: observeEnvironment,
+    observe: (_processIndex, member) => toObservableMemberState(member),
+    observeShared: toObservableEnvironmentState,
     actionKinds: listActionKinds(scenario),
     bounds:
       hasClients || searchConfig.network.timers === "free"
@@ -118,7 +118,7 @@ function createTransitionLister(
 ): (member: Member) => EnabledMemberTransitions {
   const alwaysAttachesEffect = context.searchConfig.reductions.abstraction === "reads";
   return (member) => {
-    const enabled = listMemberTransitions(member.node.id - 1, member, context);
+    const enabled = listEnabledMemberTransitions(member.node.id - 1, member, context);
     return hasClients ? attachClientReadEffects(enabled, member, alwaysAttachesEffect) : enabled;
   };
 }

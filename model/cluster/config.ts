@@ -217,5 +217,5 @@ export const defaultSearchConfig: SearchConfig = {
  * accept it. The new member is added either as a voter, or as a learner that is promoted once it
  * has caught up. The old member is removed.
  */
-export const memberReplacementSteps = ["add", "learner", "promote", "remove"] as const;
-export type MemberReplacementStep = (typeof memberReplacementSteps)[number];
+export const memberReplacementStepNames = ["add", "learner", "promote", "remove"] as const;
+export type MemberReplacementStep = (typeof memberReplacementStepNames)[number];

@@ -311,7 +311,9 @@ export function permuteEnvironment(
 }
 
 /** Returns the part of the environment that properties can observe. */
-export const observeEnvironment = (environment: ClusterEnvironment): EnvironmentObservation => {
+export const toObservableEnvironmentState = (
+  environment: ClusterEnvironment,
+): ObservableEnvironmentState => {
   const { campaigns, stepDowns, clients, remainingBudget } = environment;
   if (clients === undefined) return { campaigns, stepDowns };
   const hasRead = remainingBudget.reads === 0 || clients.floors.some((floor) => floor > noIndex);
@@ -319,7 +321,7 @@ export const observeEnvironment = (environment: ClusterEnvironment): Environment
 };
 
 /** The part of the environment that properties can observe. */
-export interface EnvironmentObservation {
+export interface ObservableEnvironmentState {
   /**
    * The number of campaigns since the initial state. It is counted only if `maxCampaigns` is set.
    */

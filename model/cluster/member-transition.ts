@@ -13,7 +13,7 @@ import { isLinkUp } from "./member.ts";
 import type { Member } from "./member.ts";
 
 /** A transition of one member. `messages` excludes those that a partition drops. */
-export interface MemberTransition {
+export interface ModelMemberTransition {
   readonly action: ClusterAction;
   readonly kind: ClusterAction["kind"];
   readonly localState: Member;
@@ -49,7 +49,7 @@ export const noEnvironmentEffects: StepEnvironmentEffects = {
 export interface RaftStepEffects {
   /** The node after the step, or null after a panic. */
   readonly node: NodeState | null;
-  readonly messages: MemberTransition["messages"];
+  readonly messages: ModelMemberTransition["messages"];
   readonly campaigns: number;
   readonly isElected: boolean;
   /** Whether a leader stepped down for a reason other than a failed quorum check. */
@@ -96,7 +96,7 @@ const appliesOwnRemoval = ({ applied = noIndex }: NodeState, node: NodeState): b
   );
 
 /** Creates the transition for an action from the Raft step that it caused. */
-export function createMemberTransition(
+export function createTransitionFromRaftStep(
   action: ClusterAction,
   processIndex: number,
   member: Member,
@@ -105,7 +105,7 @@ export function createMemberTransition(
     result,
   }: { readonly step: RaftStepResult; readonly result: RaftStepEffects },
   { clock, spends, sender, removedMessages }: StepEnvironmentEffects,
-): MemberTransition {
+): ModelMemberTransition {
   const { kind } = action;
   const { node, campaigns, isElected, isDeposed, isRemoved } = result;
   if (node === null || isRemoved) {
@@ -151,8 +151,8 @@ export function createMemberTransition(
 /** Removes the messages that would travel over a cut link. */
 const filterDeliverable = (
   member: Member,
-  messages: MemberTransition["messages"],
-): MemberTransition["messages"] =>
+  messages: ModelMemberTransition["messages"],
+): ModelMemberTransition["messages"] =>
   member.isolated || member.broken !== undefined
     ? messages.filter(({ message }) => isLinkUp(member, member.node.id, message.to))
     : messages;
@@ -184,7 +184,7 @@ export const createTransitionWithoutRaftStep = (
   action: ClusterAction,
   localState: Member,
   sharedEffect: SharedEffect | null,
-): MemberTransition => ({
+): ModelMemberTransition => ({
   action,
   kind: action.kind,
   localState,

@@ -198,7 +198,7 @@ export interface Member {
   readonly peerWaitTicks: number;
   readonly panic: string | null;
   /** The server's read state, which is absent before its first read. */
-  readonly serverReads?: ServerReadState | undefined;
+  readonly serverReads?: ReadIndexLoopState | undefined;
   /**
    * The messages in flight to this member, sorted by sender. Messages from the same sender are in
    * send order if channels are FIFO, and are otherwise sorted by age and then by `messageKey`.
@@ -207,7 +207,7 @@ export interface Member {
 }
 
 /** The state of a server's read loop (see reads.ts). */
-export interface ServerReadState {
+export interface ReadIndexLoopState {
   /** The number of ReadIndex requests sent, used to generate their IDs. */
   readonly count: number;
   /**
@@ -216,7 +216,7 @@ export interface ServerReadState {
   readonly waiting: readonly string[];
 }
 
-const readStateKey = ({ count, waiting }: ServerReadState): string =>
+const readStateKey = ({ count, waiting }: ReadIndexLoopState): string =>
   `reading ${count} ${waiting.join()}`;
 
 /** Builds a key function for members from key functions for nodes and messages. */
@@ -402,7 +402,7 @@ function bySenderAndKey(a: InFlightMessage, b: InFlightMessage): number {
 const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
 
 /** The part of a member that properties can observe. */
-export interface MemberObservation {
+export interface ObservableMemberState {
   readonly id: NodeId;
   readonly up: boolean;
   readonly role: Role;
@@ -414,7 +414,7 @@ export interface MemberObservation {
   readonly panic: string | null;
 }
 
-export const observeMember = ({ node, up, panic }: Member): MemberObservation => ({
+export const toObservableMemberState = ({ node, up, panic }: Member): ObservableMemberState => ({
   id: node.id,
   up,
   role: node.role,

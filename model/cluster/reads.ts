@@ -12,9 +12,9 @@
 
 import type { ClientReadEffect } from "./environment.ts";
 import { createEmptySharedEffect } from "./member-transition.ts";
-import type { MemberTransition } from "./member-transition.ts";
+import type { ModelMemberTransition } from "./member-transition.ts";
 import { knowsLeader } from "./member.ts";
-import type { Member, ServerReadState } from "./member.ts";
+import type { Member, ReadIndexLoopState } from "./member.ts";
 import type { EnabledMemberTransitions } from "./system.ts";
 import { noNode } from "../raft/ids.ts";
 import type { LogIndex } from "../raft/ids.ts";
@@ -27,7 +27,7 @@ interface ServerReadRequest {
   readonly member: Member;
 }
 
-const noServerReads: ServerReadState = { count: 0, waiting: [] };
+const noServerReads: ReadIndexLoopState = { count: 0, waiting: [] };
 
 /**
  * Returns the next ReadIndex request that the server can send, or null if it cannot send one. At
@@ -72,10 +72,10 @@ export const attachClientReadEffects = (
 });
 
 function applyReadResult(
-  transition: MemberTransition,
+  transition: ModelMemberTransition,
   before: Member,
   alwaysAttachesEffect: boolean,
-): MemberTransition {
+): ModelMemberTransition {
   const { localState, kind, readStates = [] } = transition;
   const { serverReads = noServerReads, node } = localState;
   const hasNewLead = node.lead !== noNode && node.lead !== before.node.lead;

@@ -7,7 +7,7 @@
 import { createInitialEnvironment } from "./environment.ts";
 import type { ClusterEnvironment } from "./environment.ts";
 import { createNode } from "../raft/restart.ts";
-import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../raft/ids.ts";
+import { asLogIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../raft/ids.ts";
 import type { ConfChange, RaftLog, Membership, NodeState, PeerProgress } from "../raft/node.ts";
 import type { LogIndex, NodeId, Term } from "../raft/ids.ts";
 import { createMember, setLinkBroken } from "./member.ts";
@@ -20,7 +20,7 @@ import * as peers from "../raft/progress.ts";
 import type { PersistentState } from "../raft/restart.ts";
 import { lastIndex } from "../raft/log.ts";
 import { compactLog, membershipOf } from "../raft/membership.ts";
-import { findVariantModuleTransitions } from "./variant-modules.ts";
+import { getVariantModuleTransitions } from "./variant-modules.ts";
 
 /** A member's number in the model, its name, and its ID in etcd's logs. */
 export interface MemberIdentity {
@@ -293,7 +293,7 @@ export function createInitialState(
     );
   });
   const up = localStates.map((member) => member.up);
-  const committed = asIndex(Math.max(...localStates.map(({ node }) => node.commit)));
+  const committed = asLogIndex(Math.max(...localStates.map(({ node }) => node.commit)));
   return {
     localStates,
     shared: createInitialEnvironment(up, scenario.budgets, searchConfig, committed),
@@ -466,7 +466,11 @@ const resetLeaderProgress = (member: Member): Member => {
   const toProbing = (peer: PeerProgress): PeerProgress =>
     peer.id === id
       ? peer
-      : { ...createReplicatingProgress(peer.id, noIndex, true), next: asIndex(2), state: "probe" };
+      : {
+          ...createReplicatingProgress(peer.id, noIndex, true),
+          next: asLogIndex(2),
+          state: "probe",
+        };
   return { ...member, node: { ...member.node, progress: progress.map(toProbing) } };
 };
 
@@ -543,8 +547,8 @@ function createMembers(
     const disk: PersistentState = {
       term: asTerm(spec.term),
       vote: asNodeId(spec.vote),
-      commit: asIndex(spec.commit),
-      log: spec.compacted === undefined ? log : compactLog(log, asIndex(spec.compacted)),
+      commit: asLogIndex(spec.commit),
+      log: spec.compacted === undefined ? log : compactLog(log, asLogIndex(spec.compacted)),
     };
     const id = asNodeId(processIndex + 1);
     if (spec.condition === "restarted") return createRestartedMember(id, disk, rules);
@@ -567,7 +571,7 @@ const emptyBase = { term: noTerm, last: noIndex };
 
 const logOf = ({ log }: MemberSpec): RaftLog => ({
   base: emptyBase,
-  runs: log.map((run) => ({ ...run, term: asTerm(run.term), last: asIndex(run.last) })),
+  runs: log.map((run) => ({ ...run, term: asTerm(run.term), last: asLogIndex(run.last) })),
 });
 
 function createInitialProgress(
@@ -594,7 +598,7 @@ function findCommonPrefixEnd(a: RaftLog, b: RaftLog): LogIndex {
   for (const [i, run] of a.runs.entries()) {
     const same = b.runs[i];
     if (same === undefined || same.term !== run.term) break;
-    agreed = asIndex(Math.min(run.last, same.last));
+    agreed = asLogIndex(Math.min(run.last, same.last));
     if (run.last !== same.last) break;
   }
   return agreed;
@@ -613,7 +617,7 @@ function createRestartedMember(id: NodeId, disk: PersistentState, rules: RaftRul
     electionElapsed: advancesAtOnce ? electionTick - 1 : 0,
   };
   const restarted =
-    findVariantModuleTransitions(rules)?.restart(node, node.electionElapsed, rules) ?? node;
+    getVariantModuleTransitions(rules)?.restart(node, node.electionElapsed, rules) ?? node;
   return { ...createMember(restarted), pendingAdvanceTicks: advancesLater ? electionTick - 2 : 0 };
 }
 

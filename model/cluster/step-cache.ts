@@ -9,7 +9,7 @@ import type { RaftRules } from "../raft/rules.ts";
 import type { NodeState } from "../raft/node.ts";
 import { stepNode } from "../raft/step.ts";
 import {
-  findVariantModuleTransitions,
+  getVariantModuleTransitions,
   filterTickOutcomesByTimeoutExpiry,
   computeElectionStartProbability,
 } from "./variant-modules.ts";
@@ -59,7 +59,7 @@ export function createStepCache(
     runs += 1;
     return stepNode(node, { ...input, draws }, rulesOf(node));
   };
-  const module = findVariantModuleTransitions(rulesForMember(memberRules, 0));
+  const module = getVariantModuleTransitions(rulesForMember(memberRules, 0));
   const options = { timeouts, normalizedFromTerm };
   const expiryByNode: number[] = [];
   function branchesOf(

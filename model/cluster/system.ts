@@ -5,16 +5,16 @@ import type {
   applySharedEffect,
   SharedEffect,
   ClusterEnvironment,
-  EnvironmentObservation,
+  ObservableEnvironmentState,
 } from "./environment.ts";
-import type { Member, MemberObservation, isLinkUp } from "./member.ts";
+import type { Member, ObservableMemberState, isLinkUp } from "./member.ts";
 import type { hasHeardLeaderOrCandidate } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
 import type { StepCache } from "./step-cache.ts";
 import type { SearchConfig } from "./config.ts";
 import type { MemberIdentity } from "./scenarios.ts";
 import type { RaftRules } from "../raft/rules.ts";
-import type { MemberTransition } from "./member-transition.ts";
+import type { ModelMemberTransition } from "./member-transition.ts";
 
 /**
  * A cluster with its rules, scenario and search configuration. It implements `TransitionSystem` in
@@ -31,8 +31,8 @@ export interface ClusterTransitionSystem {
     readonly action: ClusterAction;
     readonly message: Message;
     readonly sharedEffect: SharedEffect;
-    readonly observation: MemberObservation;
-    readonly sharedObservation: EnvironmentObservation;
+    readonly observation: ObservableMemberState;
+    readonly sharedObservation: ObservableEnvironmentState;
   };
   readonly name: string;
   readonly processCount: number;
@@ -57,8 +57,8 @@ export interface ClusterTransitionSystem {
    * states applies.
    */
   readonly canonical: ClusterCanonicalizer | null;
-  readonly observe: (processIndex: number, member: Member) => MemberObservation;
-  readonly observeShared: (environment: ClusterEnvironment) => EnvironmentObservation;
+  readonly observe: (processIndex: number, member: Member) => ObservableMemberState;
+  readonly observeShared: (environment: ClusterEnvironment) => ObservableEnvironmentState;
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];
   readonly steps: StepCache;
@@ -115,7 +115,7 @@ export interface ClusterCanonicalizer {
 
 /** The transitions that are enabled at one member. */
 export interface EnabledMemberTransitions {
-  readonly transitions: readonly MemberTransition[];
+  readonly transitions: readonly ModelMemberTransition[];
   /**
    * The index of the only transition that partial-order reduction needs to explore (see
    * reductions/partial-order.ts), or null if all must be explored.

@@ -4,14 +4,14 @@ import { edgeLabelFlags } from "./edge-labels.ts";
 import type { SharedEffect, BudgetKind } from "./environment.ts";
 import type { ClusterAction } from "./actions.ts";
 import {
-  createMemberTransition,
+  createTransitionFromRaftStep,
   crashMember,
   createEmptySharedEffect,
   noEnvironmentEffects,
   createBudgetSpendingEffect,
   createTransitionWithoutRaftStep,
 } from "./member-transition.ts";
-import type { StepEnvironmentEffects, MemberTransition } from "./member-transition.ts";
+import type { StepEnvironmentEffects, ModelMemberTransition } from "./member-transition.ts";
 import { listFreeTimerExpiryChoices } from "./free-timers.ts";
 import {
   ageInboxMessages,
@@ -64,12 +64,12 @@ export interface TransitionContext {
 export type AmpleTransitionSelector = (
   processIndex: number,
   member: Member,
-  transitions: readonly MemberTransition[],
+  transitions: readonly ModelMemberTransition[],
   context: TransitionContext,
 ) => number | null;
 
 /** Lists a member's transitions in a deterministic order. */
-export function listMemberTransitions(
+export function listEnabledMemberTransitions(
   processIndex: number,
   member: Member,
   context: TransitionContext,
@@ -112,11 +112,11 @@ function expandStep(
   effects: StepEnvironmentEffects,
   { steps }: TransitionContext,
   action: WithoutTimeoutDraws<ClusterAction>,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   return steps
     .outcomes(member.node, input)
     .map((outcome) =>
-      createMemberTransition(
+      createTransitionFromRaftStep(
         { ...action, draws: outcome.draws },
         processIndex,
         member,
@@ -130,7 +130,7 @@ function listTicks(
   processIndex: number,
   member: Member,
   context: TransitionContext,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   if (context.searchConfig.network.timers === "free")
     return listFreeTimerTicks(processIndex, member, context);
   const aged = ageInboxMessages(member, context.searchConfig);
@@ -150,7 +150,7 @@ function listFreeTimerTicks(
   processIndex: number,
   member: Member,
   context: TransitionContext,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   const all = listFreeTimerExpiryChoices(member, rulesForMember(context.memberRules, processIndex));
   return all
     .filter(({ spends }) => context.hasBudget(spends))
@@ -173,7 +173,7 @@ function listFreeTimerTicks(
 /**
  * Charges an isolated member's campaign to the `soloCampaigns` budget. Pre-votes are not counted.
  */
-function chargeSoloCampaign(transition: MemberTransition): MemberTransition {
+function chargeSoloCampaign(transition: ModelMemberTransition): ModelMemberTransition {
   const { sharedEffect } = transition;
   if (sharedEffect === null || sharedEffect.campaigns === 0) return transition;
   return { ...transition, sharedEffect: { ...sharedEffect, spends: "soloCampaigns" } };
@@ -187,7 +187,7 @@ function listTickAdvances(
   processIndex: number,
   member: Member,
   context: TransitionContext,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   const pendingAdvanceTicks = member.pendingAdvanceTicks - 1;
   const next = { ...member, pendingAdvanceTicks, advancing: pendingAdvanceTicks > 0 };
   return listExpiryChoices(member, context).flatMap((fires) =>
@@ -223,7 +223,7 @@ function listDeliveries(
   processIndex: number,
   member: Member,
   context: TransitionContext,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   const mayDuplicate = context.hasBudget("dups");
   const kinds = mayDuplicate ? (["deliver", "duplicate"] as const) : (["deliver"] as const);
   return kinds.flatMap((kind) =>
@@ -239,7 +239,7 @@ function expandDelivery(
   position: number,
   kind: "deliver" | "duplicate",
   context: TransitionContext,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   const message = messageAt(member, position);
   const isDuplicate = kind === "duplicate";
   const rest = isDuplicate ? member : dequeueMessage(member, position);
@@ -257,7 +257,7 @@ function listLosses(
   processIndex: number,
   member: Member,
   context: TransitionContext,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   if (!context.hasBudget("losses")) return [];
   const sharedEffect = createBudgetSpendingEffect(processIndex, "losses", 1);
   return findDeliverableInboxPositions(member, context.searchConfig).map((position) => {
@@ -277,7 +277,7 @@ function listClientRequests(
   processIndex: number,
   member: Member,
   context: TransitionContext,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   const { node } = member;
   const rules = rulesForMember(context.memberRules, processIndex);
   const isModule = rules.module !== undefined;
@@ -326,7 +326,7 @@ function listReadRequests(
   processIndex: number,
   member: Member,
   context: TransitionContext,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   if (!context.hasBudget("reads")) return [];
   const request = createNextReadIndexRequest(
     member,
@@ -377,12 +377,12 @@ function listFaults(
   processIndex: number,
   member: Member,
   context: TransitionContext,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   const fault = (
     kind: "crash" | "isolate" | "heal" | "peersConnect",
     localState: Member,
     sharedEffect: SharedEffect | null,
-  ): MemberTransition =>
+  ): ModelMemberTransition =>
     createTransitionWithoutRaftStep({ kind, member: member.node.id }, localState, sharedEffect);
   const { pauseTicks, flappingLinks, unlimitedFaults } = context.faultConfig;
   const isAllowed = (spends: BudgetKind): boolean =>
@@ -441,7 +441,7 @@ function listLinkFaults(
   processIndex: number,
   member: Member,
   context: TransitionContext,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   const { flappingLinks = [], unlimitedFaults } = context.faultConfig;
   const links = flappingLinks.filter(({ from }) => from === member.node.id);
   return links.flatMap(({ to, oneWay }) => {
@@ -473,7 +473,7 @@ function listPausedTransitions(
   ticks: number,
 ): EnabledMemberTransitions {
   const resumed = { ...member, paused: undefined };
-  const [kind, localState, sharedEffect]: [MemberTransition["kind"], Member, SharedEffect] =
+  const [kind, localState, sharedEffect]: [ModelMemberTransition["kind"], Member, SharedEffect] =
     ticks > 0
       ? [
           "pause",
@@ -497,7 +497,7 @@ function listRestarts(
   processIndex: number,
   member: Member,
   context: TransitionContext,
-): readonly MemberTransition[] {
+): readonly ModelMemberTransition[] {
   // A member that has never run may start at any time.
   const isFirstStart = member.node.applied === noIndex;
   if (!isFirstStart && !(context.isTarget(processIndex) && context.hasBudget("restarts")))

@@ -59,7 +59,7 @@ export function registerVariantModuleTransitions(
  *
  * @throws If the module has not been loaded.
  */
-export function findVariantModuleTransitions(rules: VersionRules): VariantModuleTransitions | null {
+export function getVariantModuleTransitions(rules: VersionRules): VariantModuleTransitions | null {
   if (rules.module === undefined) return null;
   const transitions = modulesByHash.get(rules.module);
   if (transitions === undefined) throw new Error(`variant module ${rules.module} is not loaded`);

@@ -12,7 +12,7 @@ import type { ScenarioName } from "./scenarios.ts";
  */
 
 /** The rules of etcd 3.1.4, whose server always enables CheckQuorum and never enables PreVote. */
-export const etcd314Rules: VersionRules = {
+export const etcd3_1_4RaftRules: VersionRules = {
   checkQuorum: true,
   preVote: false,
   higherTermLead: "sender",
@@ -32,7 +32,7 @@ export const etcd314Rules: VersionRules = {
 };
 
 /** The rules of etcd 3.4.23 with its default options. */
-export const etcd34Rules: VersionRules = {
+export const etcd3_4RaftRules: VersionRules = {
   checkQuorum: true,
   preVote: false,
   higherTermLead: "leadersOnly",
@@ -53,8 +53,8 @@ export const etcd34Rules: VersionRules = {
  * The rules of etcd 3.5.33 with its default options. Apart from reads, they are unchanged since
  * 3.5.0.
  */
-export const etcd35Rules: VersionRules = {
-  ...etcd34Rules,
+export const etcd3_5RaftRules: VersionRules = {
+  ...etcd3_4RaftRules,
   preVote: true,
   rejectionHint: "byTerm",
   timeoutNow: "asTimeout",
@@ -63,8 +63,8 @@ export const etcd35Rules: VersionRules = {
 };
 
 /** The rules of etcd 3.6, whose library is go.etcd.io/raft 3.6.0. */
-export const etcd36Rules: VersionRules = {
-  ...etcd35Rules,
+export const etcd3_6RaftRules: VersionRules = {
+  ...etcd3_5RaftRules,
   newLeader: "3.6",
   ownVote: "afterRequests",
   commitUpdate: "ifCommitAdvances",
@@ -79,7 +79,7 @@ export const etcd36Rules: VersionRules = {
  * model omits some executions of that library. See checker/README.md for the differences.
  */
 const hashicorp13Rules: VersionRules = {
-  ...etcd34Rules,
+  ...etcd3_4RaftRules,
   answersOldLeader: "always",
   voteNeeds: "noVote",
   restartTicks: "none",
@@ -113,31 +113,31 @@ export const etcdVariants: readonly RaftVariant[] = [
   variant(
     "etcd-3.1.4",
     "The default options: CheckQuorum without PreVote. This is the release reported in etcd#9464.",
-    etcd314Rules,
+    etcd3_1_4RaftRules,
   ),
   variant(
     "etcd-3.1.4+lead-fix",
     "Only the sender of an append, heartbeat or snapshot is assumed to be the leader (58b98c6a1, first in 3.3.0).",
-    { ...etcd314Rules, higherTermLead: "leadersOnly" },
+    { ...etcd3_1_4RaftRules, higherTermLead: "leadersOnly" },
   ),
   variant(
     "etcd-3.1.4+no-tick-advance",
     "The election timer of a restarted member is not advanced.",
     {
-      ...etcd314Rules,
+      ...etcd3_1_4RaftRules,
       restartTicks: "none",
     },
   ),
   variant(
     "etcd-3.1.4+late-tick-advance",
     "A restarted member's timer is advanced only once its peers connect (9680b8a15).",
-    { ...etcd314Rules, restartTicks: "electionTickLess2OncePeersConnect" },
+    { ...etcd3_1_4RaftRules, restartTicks: "electionTickLess2OncePeersConnect" },
   ),
   variant(
     "etcd-3.1.4+no-check-quorum",
     "Without CheckQuorum, and therefore without the leader lease.",
     {
-      ...etcd314Rules,
+      ...etcd3_1_4RaftRules,
       checkQuorum: false,
     },
   ),
@@ -145,43 +145,43 @@ export const etcdVariants: readonly RaftVariant[] = [
     "etcd-3.1.4+prevote",
     "With the PreVote implementation of the 3.1.4 Raft library, which the etcd 3.1.4 server never enabled.",
     {
-      ...etcd314Rules,
+      ...etcd3_1_4RaftRules,
       preVote: true,
     },
   ),
   variant(
     "etcd-3.4",
     "The default options: CheckQuorum without PreVote. Reads behave as in 3.4.42 and later.",
-    etcd34Rules,
+    etcd3_4RaftRules,
   ),
   variant("etcd-3.4+prevote", "With --pre-vote.", {
-    ...etcd34Rules,
+    ...etcd3_4RaftRules,
     preVote: true,
   }),
   variant("etcd-3.4+no-tick-advance", "With --initial-election-tick-advance=false.", {
-    ...etcd34Rules,
+    ...etcd3_4RaftRules,
     restartTicks: "none",
   }),
   variant(
     "etcd-3.4+prevote+no-tick-advance",
     "With --pre-vote and --initial-election-tick-advance=false.",
-    { ...etcd34Rules, preVote: true, restartTicks: "none" },
+    { ...etcd3_4RaftRules, preVote: true, restartTicks: "none" },
   ),
   ...withOptions(
     "etcd-3.5",
     "The default options: CheckQuorum and PreVote. Reads behave as in 3.5.28 and later.",
-    etcd35Rules,
+    etcd3_5RaftRules,
   ),
   ...withOptions(
     "etcd-3.6",
     "The default options: CheckQuorum and PreVote. Reads behave as in 3.6.9 and later.",
-    etcd36Rules,
+    etcd3_6RaftRules,
   ),
   variant(
     "raft-basic",
     "Raft as in the paper, without CheckQuorum, PreVote or a tick advance after a restart.",
     {
-      ...etcd34Rules,
+      ...etcd3_4RaftRules,
       checkQuorum: false,
       preVote: false,
       answersOldLeader: "always",
@@ -344,7 +344,11 @@ interface MutantVariant extends RaftVariant {
  * The rules on which most mutants are based. CheckQuorum and the initial tick advance are disabled,
  * so that neither can mask the bug.
  */
-const mutantBaseRules: VersionRules = { ...etcd34Rules, checkQuorum: false, restartTicks: "none" };
+const mutantBaseRules: VersionRules = {
+  ...etcd3_4RaftRules,
+  checkQuorum: false,
+  restartTicks: "none",
+};
 
 function mutant(
   bug: MutationName,
@@ -384,7 +388,7 @@ export const mutantVariants: readonly MutantVariant[] = [
     "A vote is granted to a candidate with a stale log.",
     "LeaderCompleteness",
     "rejoin",
-    etcd314Rules,
+    etcd3_1_4RaftRules,
   ),
   mutant(
     "minorityQuorum",
@@ -412,7 +416,7 @@ export const mutantVariants: readonly MutantVariant[] = [
     "A follower truncates its log on every append, and removes one entry too many.",
     "CommittedEntriesSurvive",
     "rejoin",
-    etcd314Rules,
+    etcd3_1_4RaftRules,
   ),
   /**
    * Raising the term violates no safety property, but it defeats PreVote: a partitioned member
@@ -423,7 +427,7 @@ export const mutantVariants: readonly MutantVariant[] = [
     "A pre-candidate increments its term before it requests pre-votes.",
     "StepDowns:0",
     "partition",
-    { ...etcd34Rules, preVote: true },
+    { ...etcd3_4RaftRules, preVote: true },
   ),
   mutant(
     "leaderOverwritesItsLog",

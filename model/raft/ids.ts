@@ -6,18 +6,18 @@ export type LogIndex = number & { readonly __brand: "Index" };
 export type NodeId = number & { readonly __brand: "NodeId" };
 
 export const asTerm = (value: number): Term => value as Term;
-export const asIndex = (value: number): LogIndex => value as LogIndex;
+export const asLogIndex = (value: number): LogIndex => value as LogIndex;
 export const asNodeId = (value: number): NodeId => value as NodeId;
 
 export const noNode = asNodeId(0);
 /** The term of a local message, which does not come from a peer (see `Step` in raft.go). */
 export const noTerm = asTerm(0);
-export const noIndex = asIndex(0);
+export const noIndex = asLogIndex(0);
 
 export const incrementTerm = (value: Term): Term => asTerm(value + 1);
-export const incrementIndex = (value: LogIndex): LogIndex => asIndex(value + 1);
-export const decrementIndex = (value: LogIndex): LogIndex => asIndex(value - 1);
-export const addToIndex = (value: LogIndex, count: number): LogIndex => asIndex(value + count);
+export const incrementIndex = (value: LogIndex): LogIndex => asLogIndex(value + 1);
+export const decrementIndex = (value: LogIndex): LogIndex => asLogIndex(value - 1);
+export const addToIndex = (value: LogIndex, count: number): LogIndex => asLogIndex(value + count);
 /** Returns the number of entries after index `before`, up to and including `last`. */
 export const countEntriesBetween = (before: LogIndex, last: LogIndex): number => last - before;
 export const minIndex = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);

@@ -31,7 +31,7 @@
 
 import { permuteEnvironment } from "../cluster/environment.ts";
 import type { ClusterEnvironment } from "../cluster/environment.ts";
-import { asIndex, noIndex, asTerm } from "../raft/ids.ts";
+import { asLogIndex, noIndex, asTerm } from "../raft/ids.ts";
 import type {
   RaftLog,
   NodeState,
@@ -414,12 +414,12 @@ function renumberClients(
   const { clients } = environment;
   if (clients === undefined) return environment;
   const ceiling = (index: LogIndex): LogIndex =>
-    index === noIndex ? index : asIndex(ceilingOf(index));
+    index === noIndex ? index : asLogIndex(ceilingOf(index));
   const { committed, floors, stale } = clients;
   return {
     ...environment,
     clients: {
-      committed: asIndex(indexOf(committed)),
+      committed: asLogIndex(indexOf(committed)),
       floors: floors.map(ceiling),
       stale: stale && { ...stale, index: noIndex, floor: ceiling(stale.floor) },
     },
@@ -525,6 +525,6 @@ const mapTerm = (numbering: TermIndexRenumbering, value: Term): Term =>
 const mapEntryTerm = (numbering: TermIndexRenumbering, value: Term): Term =>
   asTerm(numbering.entryTermOf(value));
 const mapCommit = (numbering: TermIndexRenumbering, value: LogIndex): LogIndex =>
-  asIndex(numbering.commitOf(value));
+  asLogIndex(numbering.commitOf(value));
 const mapIndex = (numbering: TermIndexRenumbering, value: LogIndex): LogIndex =>
-  asIndex(numbering.indexOf(value));
+  asLogIndex(numbering.indexOf(value));

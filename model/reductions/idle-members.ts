@@ -42,7 +42,7 @@ import type { Message } from "../raft/message.ts";
 import { lastIndex, lastTerm, termAt } from "../raft/log.ts";
 import type { RaftLog } from "../raft/node.ts";
 import { voterQuorumSize } from "../raft/membership.ts";
-import { asIndex, noIndex, noNode, noTerm, asTerm } from "../raft/ids.ts";
+import { asLogIndex, noIndex, noNode, noTerm, asTerm } from "../raft/ids.ts";
 import { createNode } from "../raft/restart.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import { stepNode } from "../raft/step.ts";
@@ -187,7 +187,7 @@ export function rejectsPreVotesForShorterLogs(rules: RaftRules): boolean {
   if (voter === undefined || preCandidate === undefined || !rules.preVote) return false;
   const log = {
     base: { term: noTerm, last: noIndex },
-    runs: [{ term: asTerm(1), last: asIndex(2) }],
+    runs: [{ term: asTerm(1), last: asLogIndex(2) }],
   };
   const node = createNode(
     voter,
@@ -196,7 +196,7 @@ export function rejectsPreVotesForShorterLogs(rules: RaftRules): boolean {
     "open",
   );
   if (voterQuorumSize(node, rules) < 2) return false;
-  const request = { term: asTerm(2), logTerm: asTerm(1), index: asIndex(1) };
+  const request = { term: asTerm(2), logTerm: asTerm(1), index: asLogIndex(1) };
   const message = createMessage(voter, "MsgPreVote", { ...node, id: preCandidate }, request);
   return stepNode(node, { kind: "deliver", message, draws: "open" }, rules).sent.every(
     ({ reject }) => reject,

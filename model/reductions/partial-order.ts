@@ -34,7 +34,7 @@ import { produce } from "immer";
 import { getMaxMessageDelayTicks } from "../cluster/config.ts";
 import type { RaftStepResult } from "../raft/inputs.ts";
 import type { Message, MessageType } from "../raft/message.ts";
-import type { MemberTransition } from "../cluster/member-transition.ts";
+import type { ModelMemberTransition } from "../cluster/member-transition.ts";
 import { nodeStateKey } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
 import type { TransitionContext } from "../cluster/transitions.ts";
@@ -58,7 +58,7 @@ export interface AmpleConditions {
 export function findAmpleTransition(
   processIndex: number,
   member: Member,
-  transitions: readonly MemberTransition[],
+  transitions: readonly ModelMemberTransition[],
   { searchConfig, hasBudget, isTarget, steps, changes, faultConfig }: TransitionContext,
 ): number | null {
   // Nothing else can happen to a member during its tick advance, so a tick without effect is ample.

@@ -28,7 +28,7 @@
 
 import { getMaxMessageDelayTicks } from "../cluster/config.ts";
 import { quorumSize } from "../raft/node.ts";
-import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../raft/ids.ts";
+import { asLogIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../raft/ids.ts";
 import { isLogAtLeastAsUpToDate } from "../raft/log.ts";
 import type { Message } from "../raft/message.ts";
 import type { RaftRules } from "../raft/rules.ts";
@@ -268,7 +268,7 @@ function createRepresentativeMember(
   leader: number,
   rules: RaftRules,
 ): Member {
-  const [id, lead, last] = [asNodeId(processIndex + 1), asNodeId(leader), asIndex(1)];
+  const [id, lead, last] = [asNodeId(processIndex + 1), asNodeId(leader), asLogIndex(1)];
   const log = { base: { term: noTerm, last: noIndex }, runs: [{ term: asTerm(1), last }] };
   if (id !== lead) return createMember(createFollowerNode(id, asTerm(1), lead, log, last, rules));
   return createMember(

@@ -4,7 +4,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { asIndex, addToIndex, incrementIndex, asTerm } from "../../model/raft/ids.ts";
+import { asLogIndex, addToIndex, incrementIndex, asTerm } from "../../model/raft/ids.ts";
 import type { RaftLog, LogEntryRun } from "../../model/raft/node.ts";
 import type { LogIndex, Term } from "../../model/raft/ids.ts";
 import * as logs from "../../model/raft/log.ts";
@@ -28,12 +28,12 @@ const listLogs: fc.Arbitrary<ListLog> = fc
 
 const runsOf = (terms: readonly number[], after: number): readonly LogEntryRun[] =>
   logs.appendEntryRuns(
-    { base: { term: asTerm(0), last: asIndex(after) }, runs: [] },
-    terms.map((value, i) => ({ term: asTerm(value), last: asIndex(after + i + 1) })),
+    { base: { term: asTerm(0), last: asLogIndex(after) }, runs: [] },
+    terms.map((value, i) => ({ term: asTerm(value), last: asLogIndex(after + i + 1) })),
   ).runs;
 
 const logOf = ({ base, terms }: ListLog): RaftLog => ({
-  base: { term: asTerm(terms[0] ?? 0), last: asIndex(base) },
+  base: { term: asTerm(terms[0] ?? 0), last: asLogIndex(base) },
   runs: runsOf(terms.slice(1), base),
 });
 
@@ -44,11 +44,11 @@ test("a run-length encoded log has the same terms as a list", (context) => {
   const property = fc.property(listLogs, fc.nat({ max: 14 }), (list, index) => {
     const log = logOf(list);
     const expected = index < list.base ? 0 : (list.terms[index - list.base] ?? 0);
-    assert.equal(logs.termAt(log, asIndex(index)), expected);
+    assert.equal(logs.termAt(log, asLogIndex(index)), expected);
     assert.equal(logs.lastIndex(log), list.base + list.terms.length - 1);
     assert.equal(logs.lastTerm(log), list.terms.at(-1));
     const from = Math.max(index, list.base);
-    assert.deepEqual(termsAfter(log, asIndex(from)), list.terms.slice(from - list.base + 1));
+    assert.deepEqual(termsAfter(log, asLogIndex(from)), list.terms.slice(from - list.base + 1));
   });
   fc.assert(property, createSeededFastCheckOptions(context, 100));
 });
@@ -57,7 +57,7 @@ test("truncating and appending give the same results as on a list", (context) =>
   const [keptCounts, addedCounts] = [fc.nat({ max: 9 }), fc.nat({ max: 3 })];
   const property = fc.property(listLogs, keptCounts, addedCounts, (list, kept, addedCount) => {
     const log = logOf(list);
-    const to = asIndex(list.base + Math.min(kept, list.terms.length - 1));
+    const to = asLogIndex(list.base + Math.min(kept, list.terms.length - 1));
     const truncated = logs.truncateLog(log, to);
     const terms = list.terms.slice(0, to - list.base + 1);
     assert.deepEqual(truncated, logOf({ ...list, terms }));
@@ -72,7 +72,7 @@ test("truncating and appending give the same results as on a list", (context) =>
 test("findFirstConflictIndex finds the first entry with a different term", (context) => {
   const property = fc.property(listLogs, listLogs, (existing, offered) => {
     const log = logOf(existing);
-    const after = asIndex(existing.base);
+    const after = asLogIndex(existing.base);
     const entries = runsOf(offered.terms, existing.base);
     const expected = offered.terms.findIndex((value, i) => value !== existing.terms[i + 1]);
     assert.equal(
@@ -85,10 +85,10 @@ test("findFirstConflictIndex finds the first entry with a different term", (cont
 
 test("limitToFirstLogEntry returns the first entry of a list of runs, and lastIndexOfEntries returns the last index", () => {
   const entries = runsOf([1, 1, 2], 4);
-  assert.deepEqual(logs.limitToFirstLogEntry(entries, asIndex(4)), [{ term: 1, last: 5 }]);
-  assert.equal(logs.lastIndexOfEntries(entries, asIndex(4)), 7);
-  assert.equal(logs.lastIndexOfEntries([], asIndex(4)), 4);
-  assert.equal(incrementIndex(logs.lastIndexOfEntries([], asIndex(4))), 5);
+  assert.deepEqual(logs.limitToFirstLogEntry(entries, asLogIndex(4)), [{ term: 1, last: 5 }]);
+  assert.equal(logs.lastIndexOfEntries(entries, asLogIndex(4)), 7);
+  assert.equal(logs.lastIndexOfEntries([], asLogIndex(4)), 4);
+  assert.equal(incrementIndex(logs.lastIndexOfEntries([], asLogIndex(4))), 5);
 });
 
 test("isLogAtLeastAsUpToDate compares logs by last term, then by length", () => {
@@ -100,7 +100,7 @@ test("isLogAtLeastAsUpToDate compares logs by last term, then by length", () => 
     [2, 9, false],
     [4, 1, true],
   ] as const) {
-    const found = logs.isLogAtLeastAsUpToDate(log, asTerm(endTerm), asIndex(endIndex));
+    const found = logs.isLogAtLeastAsUpToDate(log, asTerm(endTerm), asLogIndex(endIndex));
     assert.equal(found, isAsUpToDate, `${endTerm} ${endIndex}`);
   }
 });
@@ -115,7 +115,7 @@ test("entriesAfter returns the runs after an index, even if the index is at a ru
     [5, [second]],
     [6, []],
   ] as const) {
-    assert.deepEqual(logs.entriesAfter(log, asIndex(after)), runs, String(after));
+    assert.deepEqual(logs.entriesAfter(log, asLogIndex(after)), runs, String(after));
   }
 });
 

@@ -17,12 +17,12 @@ import { mutationNames } from "../../model/raft/rules.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
-import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
-import type { MemberObservation } from "../../model/cluster/member.ts";
+import type { ObservableEnvironmentState } from "../../model/cluster/environment.ts";
+import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import { exploreWithTestDefaults } from "../checker/searches/search-helpers.ts";
 import { isSlowSuite, slowTest } from "../support/suite.ts";
 
-type ObservedInvariant = InvariantProperty<MemberObservation, EnvironmentObservation>;
+type ObservedInvariant = InvariantProperty<ObservableMemberState, ObservableEnvironmentState>;
 type State = ClusterTransitionSystem["initial"][number];
 
 function getInvariant(name: string): ObservedInvariant {
@@ -60,7 +60,7 @@ function assertCounterexample(
   property: ObservedInvariant,
   path: readonly State[],
 ): void {
-  const observeMembers = ({ localStates }: State): readonly MemberObservation[] =>
+  const observeMembers = ({ localStates }: State): readonly ObservableMemberState[] =>
     localStates.map((localState, processIndex) => system.observe(processIndex, localState));
   path.slice(1).forEach((to, i) => {
     assert.ok(stepsBetween(system, path[i] ?? to, to).length > 0, `no step to state ${i + 1}`);

@@ -8,7 +8,7 @@ import {
   createInitialEnvironment,
 } from "../../model/cluster/environment.ts";
 import type { SharedEffect, ClusterEnvironment } from "../../model/cluster/environment.ts";
-import { asIndex, asNodeId, asTerm } from "../../model/raft/ids.ts";
+import { asLogIndex, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import {
   memberKey,
   createInternedMemberKeyFunction,
@@ -24,12 +24,12 @@ import { defaultSearchConfig, zeroFaultBudgets } from "../../model/cluster/confi
 
 const peer: PeerProgress = {
   id: asNodeId(1),
-  match: asIndex(2),
-  next: asIndex(3),
+  match: asLogIndex(2),
+  next: asLogIndex(3),
   state: "probe",
   paused: false,
   recentActive: false,
-  inflights: [asIndex(2)],
+  inflights: [asLogIndex(2)],
 };
 
 const node: NodeState = {
@@ -44,16 +44,22 @@ const node: NodeState = {
   timeoutOpen: true,
   votes: [],
   leadTransferee: asNodeId(0),
-  pendingConfIndex: asIndex(0),
-  commit: asIndex(1),
+  pendingConfIndex: asLogIndex(0),
+  commit: asLogIndex(1),
   log: {
-    base: { term: asTerm(0), last: asIndex(0) },
-    runs: [{ term: asTerm(1), last: asIndex(2) }],
+    base: { term: asTerm(0), last: asLogIndex(0) },
+    runs: [{ term: asTerm(1), last: asLogIndex(2) }],
   },
   progress: [peer],
 };
 
-const read = { context: "a", from: asNodeId(1), index: asIndex(1), acks: [asNodeId(1)], number: 0 };
+const read = {
+  context: "a",
+  from: asNodeId(1),
+  index: asLogIndex(1),
+  acks: [asNodeId(1)],
+  number: 0,
+};
 
 /** Copies of the node that each differ from it in one field. */
 const otherNodes: readonly NodeState[] = [
@@ -69,39 +75,42 @@ const otherNodes: readonly NodeState[] = [
   { leadTransferee: asNodeId(2) },
   ...[true, false].map((granted) => ({ votes: [{ from: asNodeId(1), granted }] })),
   { votes: [1, 2].map((from) => ({ from: asNodeId(from), granted: true })) },
-  { pendingConfIndex: asIndex(1) },
-  { commit: asIndex(2) },
-  { applied: asIndex(0) },
+  { pendingConfIndex: asLogIndex(1) },
+  { commit: asLogIndex(2) },
+  { applied: asLogIndex(0) },
   { maxTimeout: 4 },
   { own: { losses: 1 } },
   { own: { losses: 2 } },
-  { log: { ...node.log, base: { term: asTerm(1), last: asIndex(0) } } },
-  { log: { ...node.log, base: { term: asTerm(0), last: asIndex(1) } } },
-  { log: { ...node.log, runs: [{ term: asTerm(1), last: asIndex(3) }] } },
+  { log: { ...node.log, base: { term: asTerm(1), last: asLogIndex(0) } } },
+  { log: { ...node.log, base: { term: asTerm(0), last: asLogIndex(1) } } },
+  { log: { ...node.log, runs: [{ term: asTerm(1), last: asLogIndex(3) }] } },
   { log: { ...node.log, runs: [] } },
   { progress: [] },
   { progress: [peer, peer] },
   ...[
     { id: asNodeId(2) },
-    { match: asIndex(1) },
-    { next: asIndex(4) },
+    { match: asLogIndex(1) },
+    { next: asLogIndex(4) },
     { state: "replicate" as const },
-    { sentCommit: asIndex(1) },
-    { pendingSnapshot: asIndex(1) },
+    { sentCommit: asLogIndex(1) },
+    { pendingSnapshot: asLogIndex(1) },
   ].map((change) => ({ progress: [{ ...peer, ...change }] })),
   { reads: { pending: [read], postponed: [], count: 0 } },
   ...[
     { context: "b" },
     { from: asNodeId(2) },
-    { index: asIndex(2) },
+    { index: asLogIndex(2) },
     { acks: [] },
     { number: 1 },
   ].map((change) => ({ reads: { pending: [{ ...read, ...change }], postponed: [], count: 0 } })),
   { reads: { pending: [], postponed: [read], count: 0 } },
   { reads: { pending: [], postponed: [], count: 1 } },
-  ...[{ paused: true }, { recentActive: true }, { inflights: [] }, { inflights: [asIndex(9)] }].map(
-    (change) => ({ progress: [{ ...peer, ...change }] }),
-  ),
+  ...[
+    { paused: true },
+    { recentActive: true },
+    { inflights: [] },
+    { inflights: [asLogIndex(9)] },
+  ].map((change) => ({ progress: [{ ...peer, ...change }] })),
 ].map((change) => ({ ...node, ...change }));
 
 const message: Message = {
@@ -110,11 +119,11 @@ const message: Message = {
   to: asNodeId(2),
   term: asTerm(1),
   logTerm: asTerm(1),
-  index: asIndex(1),
-  commit: asIndex(1),
+  index: asLogIndex(1),
+  commit: asLogIndex(1),
   reject: false,
-  rejectHint: asIndex(0),
-  entries: [{ term: asTerm(1), last: asIndex(2) }],
+  rejectHint: asLogIndex(0),
+  entries: [{ term: asTerm(1), last: asLogIndex(2) }],
   context: "",
 };
 
@@ -124,13 +133,13 @@ const otherMessages: readonly Message[] = [
   { to: asNodeId(1) },
   { term: asTerm(2) },
   { logTerm: asTerm(2) },
-  { index: asIndex(2) },
-  { commit: asIndex(2) },
+  { index: asLogIndex(2) },
+  { commit: asLogIndex(2) },
   { reject: true },
-  { rejectHint: asIndex(1) },
+  { rejectHint: asLogIndex(1) },
   { entries: [] },
   { context: "CampaignTransfer" as const },
-  { entries: [1, 2].map((term) => ({ term: asTerm(term), last: asIndex(term + 1) })) },
+  { entries: [1, 2].map((term) => ({ term: asTerm(term), last: asLogIndex(term + 1) })) },
 ].map((change) => ({ ...message, ...change }));
 
 test("nodes and messages that differ in any field have different keys", () => {
@@ -176,8 +185,8 @@ const budgets = {
 };
 const environment = createInitialEnvironment([true, true, false], budgets, defaultSearchConfig);
 
-const stale = { processIndex: 0, index: asIndex(1), floor: asIndex(2) };
-const noClients = { committed: asIndex(0), floors: [0, 0, 0].map(asIndex), stale: null };
+const stale = { processIndex: 0, index: asLogIndex(1), floor: asLogIndex(2) };
+const noClients = { committed: asLogIndex(0), floors: [0, 0, 0].map(asLogIndex), stale: null };
 
 const otherEnvironments: readonly ClusterEnvironment[] = [
   { clocks: [0, 1, -1] },
@@ -186,7 +195,7 @@ const otherEnvironments: readonly ClusterEnvironment[] = [
   { campaigns: 1 },
   { stepDowns: 1 },
   { inFlight: 1 },
-  ...[{}, { committed: asIndex(1) }, { floors: [0, 1, 0].map(asIndex) }, { stale }].map(
+  ...[{}, { committed: asLogIndex(1) }, { floors: [0, 1, 0].map(asLogIndex) }, { stale }].map(
     (change) => ({
       clients: { ...noClients, ...change },
     }),
@@ -206,7 +215,7 @@ const sharedEffect: SharedEffect = {
 };
 
 const emptyReadEffect = {
-  committed: asIndex(0),
+  committed: asLogIndex(0),
   isInvoked: false,
   servedIndex: null,
   isFinished: false,
@@ -220,9 +229,9 @@ const otherEffects: readonly SharedEffect[] = [
   { inFlight: -1 },
   ...[
     {},
-    { committed: asIndex(1) },
+    { committed: asLogIndex(1) },
     { isInvoked: true },
-    { servedIndex: asIndex(0) },
+    { servedIndex: asLogIndex(0) },
     { isFinished: true },
   ].map((change) => ({ read: { ...emptyReadEffect, ...change } })),
   ...(["ticks", "stops", "starts"] as const).map((clock) => ({ clock })),

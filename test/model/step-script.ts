@@ -21,7 +21,7 @@
  */
 
 import { createNode } from "../../model/raft/restart.ts";
-import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../model/raft/ids.ts";
+import { asLogIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import type { RaftLog, NodeState } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
@@ -29,8 +29,12 @@ import type { Message, MessageType } from "../../model/raft/message.ts";
 import { appendEntryRuns, expandEntryTerms } from "../../model/raft/log.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { stepNode } from "../../model/raft/step.ts";
-import { etcd314Rules, etcd34Rules, nonEtcdVariants } from "../../model/cluster/variants.ts";
-import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
+import {
+  etcd3_1_4RaftRules,
+  etcd3_4RaftRules,
+  nonEtcdVariants,
+} from "../../model/cluster/variants.ts";
+import { formatRaftEventAsLogLine } from "../../traces/logs/etcd/raft-lines.ts";
 
 /**
  * Runs a script, and returns it with the expected output of each block replaced by the actual
@@ -112,7 +116,7 @@ function parseRules(version: string, fields: Readonly<Record<string, string>>): 
   const { members = 3, ...rules } = Object.fromEntries(values) as { members?: number };
   const nonEtcdRules = nonEtcdVariants.find(({ name }) => name === version)?.rules;
   return {
-    ...(nonEtcdRules ?? (version === "3.1" ? etcd314Rules : etcd34Rules)),
+    ...(nonEtcdRules ?? (version === "3.1" ? etcd3_1_4RaftRules : etcd3_4RaftRules)),
     electionTick: 3,
     heartbeatTick: 1,
     maxInflight: 256,
@@ -143,11 +147,11 @@ function setPersistentState(
 ): readonly string[] {
   const number = (name: string): number => Number(fields[name] ?? "0");
   const terms = (fields["log"] ?? "").split(",").filter((text) => text !== "");
-  const runs = terms.map((text, i) => ({ term: asTerm(Number(text)), last: asIndex(i + 1) }));
+  const runs = terms.map((text, i) => ({ term: asTerm(Number(text)), last: asLogIndex(i + 1) }));
   const persistent = {
     term: asTerm(number("term")),
     vote: asNodeId(number("vote")),
-    commit: asIndex(number("commit")),
+    commit: asLogIndex(number("commit")),
     log: appendEntryRuns(emptyLog, runs),
   };
   cluster.nodes.set(id, createNode(id, persistent, cluster.rules, cluster.rules.electionTick));
@@ -177,7 +181,9 @@ function apply(cluster: ScriptCluster, id: NodeId, input: NodeInput): readonly s
 
 function formatStep(result: RaftStepResult, { wording }: RaftRules): readonly string[] {
   const { events, sent, error, panic, readStates = [] } = result;
-  const lines = events.flatMap((event) => formatRaftEvent(event, wording, String)?.text ?? []);
+  const lines = events.flatMap(
+    (event) => formatRaftEventAsLogLine(event, wording, String)?.text ?? [],
+  );
   return [
     ...lines,
     ...sent.map((message) => `send ${formatMessage(message)}`),

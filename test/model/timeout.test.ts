@@ -8,14 +8,14 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { createNode } from "../../model/raft/restart.ts";
-import { asIndex, noNode, asNodeId, asTerm } from "../../model/raft/ids.ts";
+import { asLogIndex, noNode, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import { nodeStateKey } from "../../model/cluster/member.ts";
 import { createMessage } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { stepNode } from "../../model/raft/step.ts";
-import { etcd314Rules, etcd34Rules } from "../../model/cluster/variants.ts";
+import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "../../model/cluster/variants.ts";
 import { createSeededFastCheckOptions } from "../support/seeded.ts";
 
 const settings = {
@@ -26,7 +26,7 @@ const settings = {
   oneEntryPerAppend: false,
 };
 
-const variants: readonly RaftRules[] = [etcd314Rules, etcd34Rules].flatMap((version) =>
+const variants: readonly RaftRules[] = [etcd3_1_4RaftRules, etcd3_4RaftRules].flatMap((version) =>
   [false, true].map((preVote) => ({ ...version, ...settings, preVote })),
 );
 
@@ -83,8 +83,8 @@ test("a lazily drawn timeout produces the same steps as an eagerly drawn one", (
     const persistent = {
       term: asTerm(1),
       vote: noNode,
-      commit: asIndex(0),
-      log: { base: { term: asTerm(0), last: asIndex(0) }, runs: [] },
+      commit: asLogIndex(0),
+      log: { base: { term: asTerm(0), last: asLogIndex(0) }, runs: [] },
     };
     let drawn = createNode(asNodeId(1), persistent, rules, 4);
     let open = createNode(asNodeId(1), persistent, rules, "open");
@@ -114,11 +114,11 @@ test("a lazily drawn timeout produces the same steps as an eagerly drawn one", (
 });
 
 test("a lazily drawn timeout is fixed once only the maximum value remains", () => {
-  const rules: RaftRules = { ...etcd314Rules, ...settings };
+  const rules: RaftRules = { ...etcd3_1_4RaftRules, ...settings };
   const tick = (node: NodeState): NodeState =>
     stepNode(node, { kind: "tick", fires: false, draws: "open" }, rules).node;
-  const log = { base: { term: asTerm(0), last: asIndex(0) }, runs: [] };
-  const persistent = { term: asTerm(1), vote: noNode, commit: asIndex(0), log };
+  const log = { base: { term: asTerm(0), last: asLogIndex(0) }, runs: [] };
+  const persistent = { term: asTerm(1), vote: noNode, commit: asLogIndex(0), log };
   const start = createNode(asNodeId(1), persistent, rules, "open");
   assert.deepEqual([start.timeout, start.timeoutOpen], [3, true]);
   const after3 = tick(tick(tick(start)));

@@ -13,7 +13,7 @@ import { createMember } from "../../model/cluster/member.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
-import { etcd34Rules } from "../../model/cluster/variants.ts";
+import { etcd3_4RaftRules } from "../../model/cluster/variants.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import type { RaftLog, NodeState, PeerProgress } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
@@ -25,7 +25,7 @@ export type FixtureOverrides<T> = Partial<Unbranded<T>>;
 
 export const buildRules = (fields: FixtureOverrides<RaftRules> = {}) =>
   ({
-    ...etcd34Rules,
+    ...etcd3_4RaftRules,
     members: [1, 2, 3],
     electionTick: 5,
     heartbeatTick: 1,

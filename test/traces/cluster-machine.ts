@@ -9,7 +9,7 @@ import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type {
   RecordableClusterModel,
-  RecordableClusterState,
+  ModelClusterState,
   ClusterStepWithOutputs,
 } from "../../traces/trace/record.ts";
 
@@ -19,9 +19,9 @@ type Transition = ReturnType<ClusterTransitionSystem["transitions"]>["transition
 export function adaptClusterToStateMachine(
   cluster: ClusterTransitionSystem,
 ): RecordableClusterModel {
-  const serializeState = ({ localStates, shared }: RecordableClusterState): string =>
+  const serializeState = ({ localStates, shared }: ModelClusterState): string =>
     JSON.stringify([...localStates.map(cluster.localStateKey), cluster.sharedKey(shared)]);
-  const outcomes = (state: RecordableClusterState): readonly Outcome[] =>
+  const outcomes = (state: ModelClusterState): readonly Outcome[] =>
     state.localStates.flatMap((localState, processIndex) => {
       const { transitions, refused } = cluster.transitions(processIndex, localState);
       return [
@@ -44,7 +44,7 @@ export function adaptClusterToStateMachine(
 
 function tryTransition(
   cluster: ClusterTransitionSystem,
-  state: RecordableClusterState,
+  state: ModelClusterState,
   processIndex: number,
   transition: Transition,
 ): Outcome {

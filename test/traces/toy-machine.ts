@@ -8,7 +8,7 @@ import { createHash } from "node:crypto";
 
 import type { RaftEvent } from "../../model/raft/events.ts";
 import {
-  asIndex,
+  asLogIndex,
   incrementTerm,
   noIndex,
   noNode,
@@ -22,7 +22,7 @@ import type { Member } from "../../model/cluster/member.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import type {
   RecordableClusterModel,
-  RecordableClusterState,
+  ModelClusterState,
   ClusterStepWithOutputs,
 } from "../../traces/trace/record.ts";
 
@@ -87,11 +87,11 @@ function createMember(id: NodeId): Member {
     votes: [],
     leadTransferee: noNode,
     pendingConfIndex: noIndex,
-    commit: asIndex(7),
+    commit: asLogIndex(7),
     progress: [],
     log: {
       base: { term: asTerm(0), last: noIndex },
-      runs: [{ term: asTerm(150), last: asIndex(7) }],
+      runs: [{ term: asTerm(150), last: asLogIndex(7) }],
     },
   };
   const server = {
@@ -105,7 +105,7 @@ function createMember(id: NodeId): Member {
   return { node, ...server, inbox: [] };
 }
 
-const hasNoMessages = ({ localStates }: RecordableClusterState): boolean =>
+const hasNoMessages = ({ localStates }: ModelClusterState): boolean =>
   localStates.every(({ inbox }) => inbox.length === 0);
 
 interface NodeResult {
@@ -119,7 +119,7 @@ interface NodeResult {
  * member's clock.
  */
 function listTicks(
-  state: RecordableClusterState,
+  state: ModelClusterState,
   processIndex: number,
 ): readonly ClusterStepWithOutputs[] {
   const localState = memberAt(state, processIndex);
@@ -168,7 +168,7 @@ function tick(node: NodeState): NodeResult {
 }
 
 function listDeliveries(
-  state: RecordableClusterState,
+  state: ModelClusterState,
   processIndex: number,
 ): readonly ClusterStepWithOutputs[] {
   const localState = memberAt(state, processIndex);
@@ -230,7 +230,7 @@ const createMessage = (type: MessageType, { id, term }: NodeState, to: NodeId): 
 });
 
 function createStep(
-  state: RecordableClusterState,
+  state: ModelClusterState,
   processIndex: number,
   localState: Member,
   { node, events, sent }: NodeResult,
@@ -247,7 +247,7 @@ function createStep(
   return { action, events, sent, after: { ...state, localStates } };
 }
 
-function memberAt({ localStates }: RecordableClusterState, processIndex: number): Member {
+function memberAt({ localStates }: ModelClusterState, processIndex: number): Member {
   const localState = localStates[processIndex];
   if (localState === undefined) throw new Error(`no member has index ${processIndex}`);
   return localState;

@@ -7,17 +7,17 @@ import { defaultSearchConfig } from "../../model/cluster/config.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
-import { etcd314Rules } from "../../model/cluster/variants.ts";
+import { etcd3_1_4RaftRules } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import type {
-  RecordableClusterState,
+  ModelClusterState,
   ClusterStepWithOutputs,
   TraceHeader,
 } from "../../traces/trace/record.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { toyMachine } from "./toy-machine.ts";
 
-const rules: VersionRules = { ...etcd314Rules, checkQuorum: false };
+const rules: VersionRules = { ...etcd3_1_4RaftRules, checkQuorum: false };
 
 function getRejoinScenario(): Scenario {
   const found = builtInScenarios.find(({ name }) => name === "rejoin");
@@ -43,7 +43,7 @@ export function walkToyMachine(
   choose: (count: number, stepIndex: number) => number,
 ): readonly ClusterStepWithOutputs[] {
   const path: ClusterStepWithOutputs[] = [];
-  let state: RecordableClusterState = toyMachine.initial;
+  let state: ModelClusterState = toyMachine.initial;
   for (let i = 0; i < steps; i += 1) {
     const successors = toyMachine.successors(state);
     const step = successors[choose(successors.length, i)];

@@ -14,7 +14,7 @@ import type { Message } from "../../model/raft/message.ts";
 import type { RaftLog, PeerProgress, LogEntryRun } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
-import { formatRaftEvent } from "../logs/etcd/raft-lines.ts";
+import { formatRaftEventAsLogLine } from "../logs/etcd/raft-lines.ts";
 import type {
   FieldChanges,
   TraceStateChanges,
@@ -34,20 +34,20 @@ import { isJsonEqual } from "../util/json-diff.ts";
 export interface RecordableClusterModel {
   /** The members, in the same order as their local states. */
   readonly members: readonly MemberIdentity[];
-  readonly initial: RecordableClusterState;
-  readonly successors: (state: RecordableClusterState) => readonly ClusterStepWithOutputs[];
+  readonly initial: ModelClusterState;
+  readonly successors: (state: ModelClusterState) => readonly ClusterStepWithOutputs[];
   /** Hashes the entire state to 12 hexadecimal digits. */
-  readonly hashOf: (state: RecordableClusterState) => string;
+  readonly hashOf: (state: ModelClusterState) => string;
   /**
    * Returns a key that is equal for states that differ only by a shift of terms and log indexes.
    */
-  readonly canonicalKey: (state: RecordableClusterState) => string;
+  readonly canonicalKey: (state: ModelClusterState) => string;
   /** Returns the names of the bounds that disable steps in this state. */
-  readonly limitingBounds: (state: RecordableClusterState) => readonly string[];
+  readonly limitingBounds: (state: ModelClusterState) => readonly string[];
 }
 
 /** The state of the whole cluster. */
-export interface RecordableClusterState {
+export interface ModelClusterState {
   readonly localStates: readonly Member[];
   readonly shared: ClusterEnvironment;
 }
@@ -57,7 +57,7 @@ export interface ClusterStepWithOutputs {
   readonly action: ClusterAction;
   readonly events: readonly RaftEvent[];
   readonly sent: readonly Message[];
-  readonly after: RecordableClusterState;
+  readonly after: ModelClusterState;
 }
 
 /**
@@ -99,16 +99,16 @@ export function recordTrace(
     property,
     reason,
     members: machine.members,
-    initial: recordInitialState(machine),
+    initial: toTraceInitialState(machine),
     steps: path.map((step, i) =>
-      recordStep(path[i - 1]?.after ?? machine.initial, step, machine, wording),
+      toTraceStep(path[i - 1]?.after ?? machine.initial, step, machine, wording),
     ),
     ...(loop === null ? {} : { loop, loopIterations: 2 }),
   };
 }
 
 /** Converts the model's initial state to the trace format. */
-export function recordInitialState({
+export function toTraceInitialState({
   members,
   initial,
   hashOf,
@@ -126,15 +126,15 @@ export function recordInitialState({
 }
 
 /** Converts a step to the trace format. `wording` selects the etcd version of the log lines. */
-export function recordStep(
-  before: RecordableClusterState,
+export function toTraceStep(
+  before: ModelClusterState,
   { action, events, sent, after }: ClusterStepWithOutputs,
   { members, hashOf }: RecordableClusterModel,
   wording: VersionRules["wording"],
 ): TraceStep {
   const nameOf = createNameLookupByNodeNumber(members);
   const idOf = (node: NodeId): string => (node === 0 ? "0" : identityOf(members, node).id);
-  const lines = events.flatMap((event) => formatRaftEvent(event, wording, idOf) ?? []);
+  const lines = events.flatMap((event) => formatRaftEventAsLogLine(event, wording, idOf) ?? []);
   return {
     action,
     member: nameOf(action.member),
@@ -146,8 +146,8 @@ export function recordStep(
 }
 
 function diffStates(
-  before: RecordableClusterState,
-  after: RecordableClusterState,
+  before: ModelClusterState,
+  after: ModelClusterState,
   nameOf: MemberNameLookup,
 ): TraceStateChanges {
   const diffMember = (localState: Member, processIndex: number): readonly [string, object][] => {

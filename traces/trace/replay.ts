@@ -8,17 +8,17 @@ import type { Trace, TraceStep } from "../schema/documents.ts";
 import { findJsonDifference, isJsonEqual } from "../util/json-diff.ts";
 import type {
   RecordableClusterModel,
-  RecordableClusterState,
+  ModelClusterState,
   ClusterStepWithOutputs,
 } from "./record.ts";
-import { recordInitialState, recordStep } from "./record.ts";
+import { toTraceInitialState, toTraceStep } from "./record.ts";
 
 export type TraceReplayResult =
   /** The replay succeeded. `states` holds the initial state and the state after each step. */
   | {
       readonly ok: true;
       readonly steps: number;
-      readonly states: readonly RecordableClusterState[];
+      readonly states: readonly ModelClusterState[];
     }
   | ({ readonly ok: false } & ReplayMismatch);
 
@@ -85,13 +85,13 @@ function findInitialStateMismatch(
   const computed = {
     scenario: name,
     members: machine.members,
-    initial: recordInitialState(machine),
+    initial: toTraceInitialState(machine),
   };
   return describeDifference({ scenario, members, initial }, computed)?.slice(1) ?? null;
 }
 
 type StepResult =
-  | { readonly ok: true; readonly after: RecordableClusterState }
+  | { readonly ok: true; readonly after: ModelClusterState }
   | { readonly ok: false; readonly error: string };
 
 /**
@@ -100,7 +100,7 @@ type StepResult =
  */
 function replayStep(
   recorded: TraceStep,
-  before: RecordableClusterState,
+  before: ModelClusterState,
   machine: RecordableClusterModel,
   wording: Trace["rules"]["wording"],
 ): StepResult {
@@ -114,7 +114,7 @@ function replayStep(
       error: `.action: ${describeDisabledAction(recorded, successors, limitingBounds)}`,
     };
   }
-  const error = describeDifference(recorded, recordStep(before, step, machine, wording));
+  const error = describeDifference(recorded, toTraceStep(before, step, machine, wording));
   return error === null ? { ok: true, after: step.after } : { ok: false, error };
 }
 
@@ -125,7 +125,7 @@ function replayStep(
 function findCycleError(
   trace: Trace,
   machine: RecordableClusterModel,
-  states: readonly RecordableClusterState[],
+  states: readonly ModelClusterState[],
 ): ReplayMismatch | null {
   const { kind, loop, loopIterations, steps } = trace;
   if (kind !== "lasso" && loop === undefined) return null;
@@ -167,7 +167,7 @@ function findCycleError(
 function findMemberWithoutTick(
   { steps }: Trace,
   { members }: RecordableClusterModel,
-  state: RecordableClusterState,
+  state: ModelClusterState,
   from: number,
   to: number,
 ): string | null {

@@ -15,14 +15,14 @@ import {
   useStepInUrl,
 } from "./page-helpers.tsx";
 import { OverviewChart } from "./chart.tsx";
-import { ExplanationPanel } from "./explanation-panel.tsx";
+import { LogDiagnosisPanel } from "./explanation-panel.tsx";
 import { CopyMarkdownButton } from "./export-buttons.tsx";
 import {
   InteractiveExplorationPanel,
   buildBranchedTrace,
   useInteractiveExploration,
 } from "./exploration-panel.tsx";
-import { buildPageHeader, findStepForLogLine } from "./page-data.ts";
+import { buildPageHeaderData, findStepForLogLine } from "./page-data.ts";
 import type { ExecutionPageData } from "./page-data.ts";
 import { StepDetailsPanel, TraceSummaryPanel } from "./step-panel.tsx";
 import { StepListView, buildStepListRows } from "./step-list.tsx";
@@ -66,7 +66,7 @@ export function ExecutionViewer({ data, tools }: ViewProps) {
         <StepDetailsPanel timeline={timeline} firstStep={row.firstStep} lastStep={row.lastStep} />
       );
     if (data.kind === "logs")
-      return <ExplanationPanel explanation={data.explanation} timeline={timeline} />;
+      return <LogDiagnosisPanel explanation={data.explanation} timeline={timeline} />;
     if (tab === "Summary")
       return (
         <TraceSummaryPanel
@@ -86,7 +86,7 @@ export function ExecutionViewer({ data, tools }: ViewProps) {
   };
   return (
     <PageLayout
-      {...buildPageHeader(data)}
+      {...buildPageHeaderData(data)}
       {...(exploration.state !== null && branchHeader)}
       tools={[explanation && <CopyMarkdownButton key="copy" {...{ explanation }} />, tools]}
       fillsViewport

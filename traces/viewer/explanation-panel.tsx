@@ -27,7 +27,7 @@ const maxExpandedEpisodes = 3;
  * Renders the diagnosis. The episode that contains the root cause comes first, and the others
  * follow in order of severity. Only the first few are expanded.
  */
-export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
+export function LogDiagnosisPanel({ explanation, timeline }: ExplanationProps) {
   const steps: StepsByLocation = new Map(
     timeline.steps.flatMap(({ index, lines }) =>
       lines.map(({ location }) => [`${location?.file}:${location?.line}`, index]),

@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import type { Explanation } from "../schema/explanation.ts";
 import { renderExplanationMarkdown } from "../logs/diagnosis/render.ts";
 import type { ExecutionPageData } from "./page-data.ts";
-import { buildPageHeader } from "./page-data.ts";
+import { buildPageHeaderData } from "./page-data.ts";
 import { ToolbarButton } from "./page-helpers.tsx";
 
 /**
@@ -67,7 +67,7 @@ async function clonePageWithData(data: ExecutionPageData): Promise<string> {
   if (data.kind === "logs") findBlock("engine")?.remove();
   findBlock("page")?.replaceChildren();
   findBlock("data")?.replaceChildren(await encodeBlock(JSON.stringify(data)));
-  page.querySelector("title")?.replaceChildren(buildPageHeader(data).title);
+  page.querySelector("title")?.replaceChildren(buildPageHeaderData(data).title);
   return `<!doctype html>${page.outerHTML}\n`;
 }
 

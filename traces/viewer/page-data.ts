@@ -102,7 +102,7 @@ export interface PageHeaderData {
 }
 
 /** Returns the title and summary that are shown at the top of the page. */
-export const buildPageHeader = (data: ExecutionPageData): PageHeaderData =>
+export const buildPageHeaderData = (data: ExecutionPageData): PageHeaderData =>
   data.kind === "trace"
     ? buildTraceHeader(data.trace, data.options)
     : { ...buildLogHeader(data.explanation), links: data.options?.links ?? [] };

@@ -20,7 +20,7 @@ import { IncidentReportView } from "./incident-report.tsx";
 import type { IncidentReport } from "./incident-report.tsx";
 import { ViewerApp, fileDropPageHeader } from "./file-drop-view.tsx";
 import type { EmbeddedPageData } from "./file-drop-view.tsx";
-import { buildLogPageData, buildPageHeader } from "./page-data.ts";
+import { buildLogPageData, buildPageHeaderData } from "./page-data.ts";
 import type { ReportPageOptions } from "./page-data.ts";
 import { buildTermColorCss } from "./icons.tsx";
 
@@ -40,7 +40,7 @@ export const renderExplanationPage = (
  *
  * @returns The path of index.html, or the error of the first file that could not be written.
  */
-export async function writeIncidentReport(
+export async function writeIncidentCaseStudyReport(
   directory: string,
   report: IncidentReport,
 ): Promise<Result<string>> {
@@ -83,7 +83,7 @@ async function renderInteractivePage(
   data: EmbeddedPageData,
   workers: readonly EmbeddedWorkerName[],
 ): Promise<string> {
-  const { title } = data.kind === "open" ? fileDropPageHeader : buildPageHeader(data);
+  const { title } = data.kind === "open" ? fileDropPageHeader : buildPageHeaderData(data);
   const embedded = await Promise.all(
     workers.map(async (name) => embedBlock(name, await loadBundle(name))),
   );

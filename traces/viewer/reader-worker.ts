@@ -5,7 +5,7 @@
 
 import { sumBy } from "es-toolkit";
 
-import { explainHistory } from "../logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../logs/diagnosis/explain.ts";
 import type { Trace } from "../schema/documents.ts";
 import { err } from "../util/result.ts";
 import type { Result } from "../util/result.ts";
@@ -32,7 +32,10 @@ async function read(files: readonly FileWithRelativePath[]): Promise<Result<Exec
   if (!history.ok) return history;
   return {
     ok: true,
-    value: buildLogPageData(history.value, explainHistory(history.value, { remedyModel: null })),
+    value: buildLogPageData(
+      history.value,
+      diagnoseLogHistory(history.value, { remedyModel: null }),
+    ),
   };
 }
 

@@ -19,7 +19,7 @@ export interface SparseRecoveryDistribution {
 export const probabilityTolerance = 1e-9;
 
 /** Returns the uniform mixture of several distributions. */
-export function mixDistributions(
+export function averageDistributions(
   cases: readonly LastElectionDistribution[],
 ): LastElectionDistribution {
   const longest = Math.max(...cases.map(({ distribution }) => distribution.length));

@@ -9,11 +9,11 @@ import { findWorstCasePath } from "../worst-case.ts";
 import { propagateFlagsToPredecessors, flagStatesWithEdge, findSccsCached } from "../scc.ts";
 import {
   RandomTickOrderExplorer,
-  stableStateId,
+  mergedStableStatesId,
   createTickTransitionTable,
 } from "./random-tick-order.ts";
 import type {
-  StabilityPredicate,
+  StableClusterPredicate,
   TickRoundGraph,
   ElectionTimersRoundOutcome,
 } from "./random-tick-order.ts";
@@ -24,7 +24,7 @@ import {
   createUntimedStateSpace,
   electionTimerOf,
 } from "./timer-abstraction.ts";
-import type { ClusterForTimeoutFactory, ElectionTimer } from "./timer-abstraction.ts";
+import type { ClusterForTimeoutFactory, ElectionTimerState } from "./timer-abstraction.ts";
 import { isGraphFullyExplored } from "../paths.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
@@ -173,10 +173,10 @@ function computeDistribution({
       for (let edge = starts[state]!; edge < starts[state + 1]!; edge += 1) {
         const to = targets[edge]!;
         const flow = stateMass * probabilities[edge]!;
-        const isTransient = to < states && to !== stableStateId && mayStabilize[to] === 1;
+        const isTransient = to < states && to !== mergedStableStatesId && mayStabilize[to] === 1;
         if (isTransient) next[to] = next[to]! + flow;
         else unabsorbed -= flow;
-        if (to === stableStateId)
+        if (to === mergedStableStatesId)
           stabilizedAt[arrivalRound] = (stabilizedAt[arrivalRound] ?? 0) + flow;
         else if (to >= states) truncatedProbability += flow;
         else if (!isTransient) neverStableProbability += flow;
@@ -198,7 +198,7 @@ function findStatesThatMayStabilize(graph: TickRoundGraph["graph"]): Uint8Array 
   const flags = flagStatesWithEdge(
     graph,
     0,
-    (_labels, to) => to === stableStateId || to >= graph.states,
+    (_labels, to) => to === mergedStableStatesId || to >= graph.states,
   );
   propagateFlagsToPredecessors(graph, findSccsCached(graph, 0), 0, flags);
   return flags;
@@ -255,9 +255,9 @@ export function markMembersCutOffFromQuorumDown(members: readonly Member[]): rea
  */
 export function createStabilityPredicate(
   membersOf: (untimed: number) => readonly Member[],
-  timerAt: (code: number) => ElectionTimer,
+  timerAt: (code: number) => ElectionTimerState,
   { electionTick }: RaftRules,
-): StabilityPredicate {
+): StableClusterPredicate {
   const cache = new Map<number, LeaderGroup | null>();
   const leaderGroupOf = (untimed: number): LeaderGroup | null => {
     const cached = cache.get(untimed);
@@ -270,7 +270,7 @@ export function createStabilityPredicate(
     const group = leaderGroupOf(untimed);
     if (group === null) return false;
     const { leader, followers, hasActiveQuorum } = group;
-    const timerOf = (processIndex: number): ElectionTimer => timerAt(codes[processIndex]!);
+    const timerOf = (processIndex: number): ElectionTimerState => timerAt(codes[processIndex]!);
     const hasTicked = (processIndex: number): number => (ticked >> processIndex) & 1;
     const passesQuorumCheck = hasActiveQuorum || timerOf(leader).elapsed + 1 < electionTick;
     return (

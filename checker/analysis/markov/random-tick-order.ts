@@ -13,11 +13,11 @@ import {
   classifyTimerRegion,
   representativeTimerByRegion,
 } from "./timer-abstraction.ts";
-import type { UntimedStateSpace, TimerRegion, ElectionTimer } from "./timer-abstraction.ts";
+import type { UntimedStateSpace, TimerRegion, ElectionTimerState } from "./timer-abstraction.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 
 /** The ID that represents all stable states. State 0 is an artificial initial state. */
-export const stableStateId = 1;
+export const mergedStableStatesId = 1;
 /** The target of edges to unexplored states. */
 const unexploredStateId = 2 ** 31 - 1;
 
@@ -32,7 +32,7 @@ export interface TickRoundGraph {
 
 /** The members' timers at the end of a round, with their probability. */
 export interface ElectionTimersRoundOutcome {
-  readonly timers: readonly ElectionTimer[];
+  readonly timers: readonly ElectionTimerState[];
   readonly probability: number;
 }
 
@@ -40,7 +40,7 @@ export interface ElectionTimersRoundOutcome {
  * Tests whether a cluster is stable, given its untimed state, each member's encoded timer (see
  * `TickTransitionTable.codeOf`), and the bit set of members that have ticked in this round.
  */
-export type StabilityPredicate = (
+export type StableClusterPredicate = (
   untimed: number,
   codes: readonly number[],
   ticked: number,
@@ -60,7 +60,7 @@ function addProbability(distribution: StateDistribution, state: number, probabil
 export class RandomTickOrderExplorer {
   readonly #abstraction: UntimedStateSpace;
   readonly #table: TickTransitionTable;
-  readonly #isStable: StabilityPredicate;
+  readonly #isStable: StableClusterPredicate;
   /** The indexes of the running members. `#allRunning` is the same set as a bit mask. */
   readonly #running: readonly number[];
   readonly #allRunning: number;
@@ -79,7 +79,7 @@ export class RandomTickOrderExplorer {
   constructor(
     abstraction: UntimedStateSpace,
     tickTable: TickTransitionTable,
-    isStable: StabilityPredicate,
+    isStable: StableClusterPredicate,
     processIndexes: readonly number[],
   ) {
     this.#abstraction = abstraction;
@@ -187,7 +187,7 @@ export class RandomTickOrderExplorer {
         const weight = (probability * outcomeProbability) / waiting.length;
         if (next === outOfBoundsStateId) addProbability(successors, unexploredStateId, weight);
         else if (this.#isStable(next, nextCodes, inRound))
-          addProbability(successors, stableStateId, weight);
+          addProbability(successors, mergedStableStatesId, weight);
         else addProbability(this.#partialRounds[after]!, pack(next, nextCodes), weight);
       });
     }
@@ -195,7 +195,7 @@ export class RandomTickOrderExplorer {
 
   /** Returns the ID of a state at the end of a round. Symmetric states have the same ID. */
   #internState(untimed: number, codes: readonly number[]): number {
-    if (this.#isStable(untimed, codes, 0)) return stableStateId;
+    if (this.#isStable(untimed, codes, 0)) return mergedStableStatesId;
     const { pack } = this.#table;
     let canonical = pack(untimed, codes);
     const permutedCodes: number[] = [];
@@ -213,8 +213,8 @@ export class RandomTickOrderExplorer {
 
 /** Encodes timers and states as numbers, and caches the effect of each tick on them. */
 interface TickTransitionTable {
-  readonly codeOf: (timer: ElectionTimer) => number;
-  readonly timerAt: (code: number) => ElectionTimer;
+  readonly codeOf: (timer: ElectionTimerState) => number;
+  readonly timerAt: (code: number) => ElectionTimerState;
   /** Packs an untimed state and each member's timer code into one number. */
   readonly pack: (untimed: number, codes: readonly number[]) => number;
   /** Reverses `pack`: writes the timer codes to `codes` and returns the untimed state. */
@@ -325,10 +325,10 @@ const createPacking = (
  */
 function enumerateTimers(
   electionTick: number,
-): Pick<TickTransitionTable, "codeOf"> & { readonly timers: readonly ElectionTimer[] } {
-  const timers: ElectionTimer[] = [];
+): Pick<TickTransitionTable, "codeOf"> & { readonly timers: readonly ElectionTimerState[] } {
+  const timers: ElectionTimerState[] = [];
   const codes = new Map<number, number>();
-  const keyOf = ({ elapsed, timeout, isOpen }: ElectionTimer): number =>
+  const keyOf = ({ elapsed, timeout, isOpen }: ElectionTimerState): number =>
     (timeout * 2 * electionTick + elapsed) * 2 + (isOpen ? 1 : 0);
   for (let timeout = electionTick; timeout < 2 * electionTick; timeout += 1) {
     for (let elapsed = 0; elapsed < timeout; elapsed += 1) {
@@ -356,11 +356,11 @@ function createOutcomeCache(
   abstraction: UntimedStateSpace,
   processCount: number,
   electionTick: number,
-  timers: readonly ElectionTimer[],
+  timers: readonly ElectionTimerState[],
   codeOf: TickTransitionTable["codeOf"],
 ): (untimed: number, processIndex: number, regionBits: number) => readonly EncodedTickOutcome[] {
   const codeMaps = new Map<string, Int32Array>();
-  const codeMapFor = (after: ElectionTimer, region: TimerRegion): Int32Array => {
+  const codeMapFor = (after: ElectionTimerState, region: TimerRegion): Int32Array => {
     const key = `${after.elapsed} ${after.timeout} ${after.isOpen} ${region}`;
     const cached = codeMaps.get(key);
     if (cached !== undefined) return cached;

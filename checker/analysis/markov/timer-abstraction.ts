@@ -21,7 +21,7 @@ import { memoizeByObject } from "../../../model/memoize.ts";
  * A member's election timer. If `isOpen` is true, the timeout has not been drawn yet, and `timeout`
  * is its lower bound.
  */
-export interface ElectionTimer {
+export interface ElectionTimerState {
   readonly elapsed: number;
   readonly timeout: number;
   readonly isOpen: boolean;
@@ -30,7 +30,7 @@ export interface ElectionTimer {
 interface AbstractTickOutcome {
   /** The resulting untimed state, or `outOfBoundsStateId` if a bound was hit. */
   readonly untimed: number;
-  readonly timers: readonly ElectionTimer[];
+  readonly timers: readonly ElectionTimerState[];
   readonly probability: number;
 }
 
@@ -60,7 +60,7 @@ interface MemberSymmetry {
 
 /** The value of `electionTick` for which the representatives are defined. */
 const referenceElectionTick = 8;
-const resetTimer: ElectionTimer = { elapsed: 0, timeout: referenceElectionTick, isOpen: true };
+const resetTimer: ElectionTimerState = { elapsed: 0, timeout: referenceElectionTick, isOpen: true };
 /** One representative timer for each region. */
 export const representativeTimerByRegion = {
   /** The timer stays below `electionTick`, even after one more tick. */
@@ -185,7 +185,7 @@ function findSymmetries(
 
 /** Returns the probability that a non-leader's timeout expires on its next tick. */
 export function computeNextTickExpiryProbability(
-  { elapsed, timeout, isOpen }: ElectionTimer,
+  { elapsed, timeout, isOpen }: ElectionTimerState,
   electionTick: number,
 ): number {
   if (elapsed + 1 < timeout) return 0;
@@ -197,7 +197,7 @@ export function computeNextTickExpiryProbability(
  * next.
  */
 export function classifyTimerRegion(
-  { elapsed }: ElectionTimer,
+  { elapsed }: ElectionTimerState,
   electionTick: number,
   isTicking: boolean,
 ): TimerRegion {
@@ -210,11 +210,11 @@ export function classifyTimerRegion(
  * `representative` into `after`.
  */
 export function applyAbstractTickToTimer(
-  after: ElectionTimer,
-  representative: ElectionTimer,
-  before: ElectionTimer,
+  after: ElectionTimerState,
+  representative: ElectionTimerState,
+  before: ElectionTimerState,
   electionTick: number,
-): ElectionTimer {
+): ElectionTimerState {
   const elapsed = after.elapsed === 0 ? 0 : before.elapsed + after.elapsed - representative.elapsed;
   if (after.timeout === referenceElectionTick)
     return createUndrawnTimer(electionTick, elapsed, electionTick);
@@ -230,7 +230,7 @@ const createUndrawnTimer = (
   timeout: number,
   elapsed: number,
   electionTick: number,
-): ElectionTimer => ({
+): ElectionTimerState => ({
   elapsed,
   timeout,
   isOpen: timeout < 2 * electionTick - 1,
@@ -241,13 +241,13 @@ export const electionTimerOf = ({
   electionElapsed,
   timeout,
   timeoutOpen,
-}: Member["node"]): ElectionTimer => ({
+}: Member["node"]): ElectionTimerState => ({
   elapsed: electionElapsed,
   timeout,
   isOpen: timeoutOpen,
 });
 
-const withTimer = (member: Member, { elapsed, timeout, isOpen }: ElectionTimer): Member => ({
+const withTimer = (member: Member, { elapsed, timeout, isOpen }: ElectionTimerState): Member => ({
   ...member,
   node: { ...member.node, electionElapsed: elapsed, timeout, timeoutOpen: isOpen },
 });

@@ -7,12 +7,12 @@ import type { RaftEvent } from "../../../model/raft/events.ts";
 import type { ReadIndexResult, RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import { etcd34Rules } from "../../../model/cluster/variants.ts";
+import { etcd3_4RaftRules } from "../../../model/cluster/variants.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import type { RaftRules, VersionRules } from "../../../model/raft/rules.ts";
 import { stepNode as modelStep } from "../../../model/raft/step.ts";
 import {
-  formatRaftEvent,
+  formatRaftEventAsLogLine,
   parseRaftLine,
   raftLineTemplates,
 } from "../../../traces/logs/etcd/raft-lines.ts";
@@ -116,7 +116,7 @@ const configurableRules = ["checkQuorum", "preVote", "readOnly", "restartTicks",
 function rejectOtherRules(name: string, rules: RaftRules): void {
   for (const rule of Object.keys({ ...requiredRuleDefinitions, ...optionalRuleDefinitions })) {
     const key = rule as keyof VersionRules;
-    if (configurableRules.includes(key) || rules[key] === etcd34Rules[key]) continue;
+    if (configurableRules.includes(key) || rules[key] === etcd3_4RaftRules[key]) continue;
     throw new UsageError(
       `${name}: the rule ${rule} cannot be changed in the library; the configurable rules are ${configurableRules.join(", ")}.`,
     );
@@ -148,7 +148,7 @@ function withLogLines({ events, ...result }: RaftStepResult, { wording }: RaftRu
   if (result.panic !== null) return { panic: result.panic };
   return {
     ...result,
-    log: events.flatMap((event) => formatRaftEvent(event, wording, String)?.text ?? []),
+    log: events.flatMap((event) => formatRaftEventAsLogLine(event, wording, String)?.text ?? []),
   };
 }
 

@@ -7,7 +7,7 @@ import {
   computeLastElectionDistribution,
   computeMeanTicks,
   computeQuantileTicks,
-  mixDistributions,
+  averageDistributions,
   computeTailProbability,
   probabilityTolerance,
   computeRelativeDifferenceOfMeans,
@@ -48,9 +48,9 @@ const solve = (...transitions: MarkovTransition[][]) =>
     isGoal: transitions.map((_, i) => i === transitions.length - 1),
   });
 
-test("mixDistributions averages distributions with equal weights", () => {
+test("averageDistributions mixes distributions with equal weights", () => {
   assert.deepEqual(
-    mixDistributions([
+    averageDistributions([
       buildDistribution([1], { campaigns: 1 }),
       buildDistribution([0, 0.25], {
         campaigns: 3,

@@ -36,7 +36,7 @@ import {
 } from "../../../checker/analysis/markov/timer-abstraction.ts";
 import type {
   ClusterForTimeoutFactory,
-  ElectionTimer,
+  ElectionTimerState,
   UntimedStateSpace,
 } from "../../../checker/analysis/markov/timer-abstraction.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
@@ -272,7 +272,7 @@ test("the tick transition table yields the same outcomes as ticking the full mod
     );
     const table = createTickTransitionTable(abstraction, 3, buildRules());
     const cluster = createCluster([], { preVote });
-    const compare = (second: MemberFixtureOverrides, state: ElectionTimer[]) => {
+    const compare = (second: MemberFixtureOverrides, state: ElectionTimerState[]) => {
       const members = buildMembers(
         [{ lead: 3 }, second, down].map((fields, i) => ({
           ...fields,
@@ -498,7 +498,7 @@ test("an outcome whose ID is too large to be packed exactly counts as out of bou
       listTickOutcomes: () =>
         [largestId, largestId + 1].map((id) => ({
           untimed: id,
-          timers: Array<ElectionTimer>(5).fill(representativeTimerByRegion.pastElectionTick),
+          timers: Array<ElectionTimerState>(5).fill(representativeTimerByRegion.pastElectionTick),
           probability: 0.5,
         })),
     },

@@ -33,7 +33,7 @@ import {
 } from "../../../checker/analysis/paths.ts";
 import type { EdgeVisitor } from "../../../checker/analysis/paths.ts";
 import {
-  createEdgeWeightsForLabels,
+  createEdgeLabelCountTable,
   findWorstCasePath,
 } from "../../../checker/analysis/worst-case.ts";
 import type { WorstCasePath, WorstCaseOptions } from "../../../checker/analysis/worst-case.ts";
@@ -223,7 +223,7 @@ const countLabels = (
   bits: number,
   overrides: Partial<WorstCaseOptions> = {},
 ): WorstCaseOptions => ({
-  weights: createEdgeWeightsForLabels(bits),
+  weights: createEdgeLabelCountTable(bits),
   until: null,
   endsWith: 0,
   ...overrides,
@@ -434,7 +434,7 @@ const arbitraryCase = arbitraryStateGraph(7, [campaign, election, time]).chain((
   );
   const options = fc.record({
     weights: fc.oneof(
-      fc.constantFrom(createEdgeWeightsForLabels(time), createEdgeWeightsForLabels(campaign)),
+      fc.constantFrom(createEdgeLabelCountTable(time), createEdgeLabelCountTable(campaign)),
       perEdge,
       singleEdge,
     ),

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { etcd34Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
+import { etcd3_4RaftRules, etcd3_6RaftRules } from "../../../model/cluster/variants.ts";
 import { runInteractionTest } from "./interaction.ts";
 
 /** Returns a test in which member 3 receives no message until member 1 has compacted its log. */
@@ -49,8 +49,8 @@ status 1
 
 test("in etcd 3.6 and later, sending a snapshot advances the follower's next index", () => {
   for (const [version, next, wrongNext] of [
-    [etcd36Rules, 7, 6],
-    [etcd34Rules, 6, 7],
+    [etcd3_6RaftRules, 7, 6],
+    [etcd3_4RaftRules, 6, 7],
   ] as const) {
     assert.equal(runInteractionTest(createSnapshotTest(next), version).difference, null);
     assert.match(

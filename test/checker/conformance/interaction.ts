@@ -14,7 +14,7 @@ import { lastIndex, termAt } from "../../../model/raft/log.ts";
 import { compactLog, membershipOf } from "../../../model/raft/membership.ts";
 import { createMessage, buildSnapshotMessageFields } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../../model/raft/ids.ts";
+import { asLogIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../../model/raft/ids.ts";
 import type {
   ConfChange,
   RaftLog,
@@ -31,7 +31,7 @@ import {
 import { createNode } from "../../../model/raft/restart.ts";
 import type { RaftRules, VersionRules } from "../../../model/raft/rules.ts";
 import { stepNode } from "../../../model/raft/step.ts";
-import { formatRaftEvent } from "../../../traces/logs/etcd/raft-lines.ts";
+import { formatRaftEventAsLogLine } from "../../../traces/logs/etcd/raft-lines.ts";
 
 /** Output lines, keyed by member or by command. */
 type OutputLines = Map<string, string[]>;
@@ -270,7 +270,7 @@ class SimulatedCluster {
       this.#printCommandOutput(command, formatLog(this.#getServer(id).node.log)),
     compact: (command, id, to) => {
       const server = this.#getServer(id);
-      server.node = { ...server.node, log: compactLog(server.node.log, asIndex(to)) };
+      server.node = { ...server.node, log: compactLog(server.node.log, asLogIndex(to)) };
       this.#printCommandOutput(command, formatLog(server.node.log));
     },
     "send-snapshot": (_, id, to) => {
@@ -308,7 +308,7 @@ class SimulatedCluster {
 
   #printEvents(member: string, events: readonly RaftEvent[]): void {
     for (const event of events) {
-      const line = formatRaftEvent(event, this.#version.wording, (id) => id.toString(16));
+      const line = formatRaftEventAsLogLine(event, this.#version.wording, (id) => id.toString(16));
       if (line?.source !== "raft") continue;
       const level = logLevelsByLetter[line.level as keyof typeof logLevelsByLetter];
       this.#print(`${member} log`, `${logLevels[level]} ${line.text}`, level);
@@ -467,7 +467,7 @@ function createServer(
     oneEntryPerAppend: false,
     members: list("voters"),
   };
-  const last = asIndex(Number(options["index"]?.[0] ?? 0));
+  const last = asLogIndex(Number(options["index"]?.[0] ?? 0));
   const membership = { voters: list("voters"), learners: list("learners") };
   const log: RaftLog = {
     base: { term: asTerm(last === noIndex ? 0 : 1), last, membership },
@@ -557,7 +557,7 @@ const formatMembership = (
 
 const formatEntries = (log: RaftLog): readonly string[] =>
   Array.from({ length: lastIndex(log) - log.base.last }, (_, offset) => {
-    const index = asIndex(log.base.last + 1 + offset);
+    const index = asLogIndex(log.base.last + 1 + offset);
     return `${termAt(log, index)}/${index}`;
   });
 

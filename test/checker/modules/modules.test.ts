@@ -19,7 +19,7 @@ import {
   buildModelSetup,
   resolveVariant,
 } from "../../../checker/check/setup.ts";
-import { createAnalysisJob } from "../../../checker/sweep/jobs.ts";
+import { createModelAnalysisJob } from "../../../checker/sweep/jobs.ts";
 import { createJobThread } from "../../../checker/sweep/threads.ts";
 import { slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
@@ -287,7 +287,7 @@ test("changes a sweep job's ID when a file imported by its module changes", () =
   );
   const [first, changed, restored] = [true, false, true].map((value) => {
     writeFile(`export const isMute: boolean = ${value};`, "flag.ts");
-    return createAnalysisJob("odds", file, {}).id;
+    return createModelAnalysisJob("odds", file, {}).id;
   });
   assert.notEqual(first, changed);
   assert.equal(first, restored);
@@ -335,7 +335,7 @@ test("replay requires the module that recorded a trace, and never loads it impli
 slowTest(
   "a worker thread rejects a job whose module has not already been loaded",
   async (context) => {
-    const job = createAnalysisJob("odds", writeModule(""), { electionTick: 2 });
+    const job = createModelAnalysisJob("odds", writeModule(""), { electionTick: 2 });
     const thread = createJobThread({});
     context.after(thread.end);
     assert.equal((await thread.run(job)).result?.format, "quorate-odds");

@@ -32,8 +32,8 @@ import {
   safetyProperties,
   worstCaseMetrics,
 } from "../../../checker/properties/properties.ts";
-import type { EnvironmentObservation } from "../../../model/cluster/environment.ts";
-import { observeMember } from "../../../model/cluster/member.ts";
+import type { ObservableEnvironmentState } from "../../../model/cluster/environment.ts";
+import { toObservableMemberState } from "../../../model/cluster/member.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
   buildSearchConfig,
@@ -49,10 +49,10 @@ import type { FixtureOverrides, MemberFixtureOverrides } from "../../support/bui
 const leader = buildLeader();
 const observe = (
   members: MemberFixtureOverrides[],
-  shared: FixtureOverrides<EnvironmentObservation> = {},
+  shared: FixtureOverrides<ObservableEnvironmentState> = {},
 ) => ({
-  localStates: buildMembers(members).map(observeMember),
-  shared: { campaigns: 0, stepDowns: 0, ...shared } as EnvironmentObservation,
+  localStates: buildMembers(members).map(toObservableMemberState),
+  shared: { campaigns: 0, stepDowns: 0, ...shared } as ObservableEnvironmentState,
 });
 const withLog = (log: string, commit = 0) => ({ log: buildLog(log), commit });
 
@@ -217,8 +217,8 @@ test("the violation message of a state invariant names the members and entries i
 test("the violation message of a transition invariant includes the old and new values", () => {
   const check = ({ checkTransition }: ClusterInvariant, after: MemberFixtureOverrides) =>
     checkTransition!(
-      observeMember(buildMember(leader)),
-      observeMember(buildMember({ ...leader, ...after })),
+      toObservableMemberState(buildMember(leader)),
+      toObservableMemberState(buildMember({ ...leader, ...after })),
     ) ?? "holds";
   for (const property of [leaderAppendOnlyInvariant, committedEntriesSurviveInvariant]) {
     assert.match(check(property, withLog("44455")), /member 1.*last index decreased from 6 to 5/);

@@ -10,7 +10,7 @@ import {
 import type { MemberView, StateView } from "../../../checker/properties/user-property.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
-import { observeMember } from "../../../model/cluster/member.ts";
+import { toObservableMemberState } from "../../../model/cluster/member.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
   buildSearchConfig,
@@ -60,7 +60,10 @@ test("passes a user property a frozen state that has member names and omits time
     },
   ]);
   assert.ok(Object.isFrozen(views[0]!.members[0]!.progress[0]));
-  assertFieldsEqual(state, { localStates: members.map(observeMember), shared: { campaigns: 0 } });
+  assertFieldsEqual(state, {
+    localStates: members.map(toObservableMemberState),
+    shared: { campaigns: 0 },
+  });
 });
 
 test("returns the results of the user's functions, and uses neutral defaults for missing ones", () => {
@@ -73,7 +76,10 @@ test("returns the results of the user's functions, and uses neutral defaults for
     checkTransition: (a: MemberView, b: MemberView) => `${a.term} to ${b.term}`,
   });
   assert.equal(checkTransition!(state.localStates[0]!, state.localStates[1]!), "5 to 6");
-  assert.throws(() => checkTransition!(observeMember(members[0]!), state.localStates[1]!), /state/);
+  assert.throws(
+    () => checkTransition!(toObservableMemberState(members[0]!), state.localStates[1]!),
+    /state/,
+  );
 });
 
 test("throws a usage error that describes the value when a check returns an invalid result", () => {

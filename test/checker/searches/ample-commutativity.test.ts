@@ -15,7 +15,7 @@ import { createTransitionSystemForSetup } from "../../../checker/check/setup.ts"
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import type { MemberTransition } from "../../../model/cluster/member-transition.ts";
+import type { ModelMemberTransition } from "../../../model/cluster/member-transition.ts";
 import { arbitraryModelSetup } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { isSlowSuite } from "../../support/suite.ts";
@@ -30,7 +30,7 @@ interface Step {
 
 const listSteps = (system: ClusterTransitionSystem, state: State): readonly Step[] =>
   computeSuccessors(system, state).steps.map(({ transition, after }) => {
-    const { action } = transition as MemberTransition;
+    const { action } = transition as ModelMemberTransition;
     return { action: JSON.stringify(action), kind: action.kind, after };
   });
 

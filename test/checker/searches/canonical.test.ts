@@ -17,7 +17,7 @@ import {
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import { asIndex, asNodeId } from "../../../model/raft/ids.ts";
+import { asLogIndex, asNodeId } from "../../../model/raft/ids.ts";
 import { enqueueMessage } from "../../../model/cluster/member.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";
@@ -116,7 +116,7 @@ test("the canonical order of unordered messages is the same for small and large 
   const system = createTransitionSystemForSetup({ variant, ...setup });
   const [initial] = system.initial;
   const buildResponse = (from: NodeState, index: number): Message =>
-    createMessage(asNodeId(3), "MsgAppResp", from, { index: asIndex(index) });
+    createMessage(asNodeId(3), "MsgAppResp", from, { index: asLogIndex(index) });
   const forms = [9, 99, 2000].map((index) => {
     const localStates = initial.localStates.map((localState, processIndex) => {
       const from = initial.localStates[0]?.node;

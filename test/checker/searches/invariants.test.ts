@@ -13,31 +13,31 @@ import type { ClusterInvariant } from "../../../checker/properties/invariants.ts
 import {
   findFirstLogConflict,
   lastEntryIndexOfLog,
-  findLogOverlapsUpTo,
+  findRaftLogOverlapsUpTo,
 } from "../../../checker/properties/invariants.ts";
 import {
   propertyCatalog,
   findInvariant,
   safetyProperties,
 } from "../../../checker/properties/properties.ts";
-import { asIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
+import { asLogIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
 import type { RaftLog } from "../../../model/raft/node.ts";
-import type { MemberObservation } from "../../../model/cluster/member.ts";
+import type { ObservableMemberState } from "../../../model/cluster/member.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
 /** Builds a log that is compacted up to index `base` and has one entry for each of `terms`. */
 function buildLog(terms: readonly number[], base = 0, baseTerm = 0): RaftLog {
   const entries = terms.map((term, offset) => ({
     term: asTerm(term),
-    last: asIndex(base + offset + 1),
+    last: asLogIndex(base + offset + 1),
   }));
   return {
-    base: { term: asTerm(baseTerm), last: asIndex(base) },
+    base: { term: asTerm(baseTerm), last: asLogIndex(base) },
     runs: entries.filter((entry, index) => entries[index + 1]?.term !== entry.term),
   };
 }
 
-type MemberOverrides = Partial<Omit<MemberObservation, "id" | "term" | "vote" | "commit">> & {
+type MemberOverrides = Partial<Omit<ObservableMemberState, "id" | "term" | "vote" | "commit">> & {
   readonly term?: number;
   readonly vote?: number;
   readonly commit?: number;
@@ -46,13 +46,13 @@ type MemberOverrides = Partial<Omit<MemberObservation, "id" | "term" | "vote" | 
 const buildObservation = (
   id: number,
   { term = 1, vote = 0, commit = 0, ...rest }: MemberOverrides,
-): MemberObservation => ({
+): ObservableMemberState => ({
   id: asNodeId(id),
   up: true,
   role: "follower",
   term: asTerm(term),
   vote: asNodeId(vote),
-  commit: asIndex(commit),
+  commit: asLogIndex(commit),
   log: buildLog([]),
   panic: null,
   ...rest,
@@ -327,7 +327,7 @@ test("two logs are compared at exactly the indexes that both contain", (context)
       .filter(([index]) => termsOfB.has(index) && index <= to)
       .sort(([x], [y]) => x - y);
     const expected = both.map(([index, termInA]) => [index, termInA, termsOfB.get(index)]);
-    const actual = findLogOverlapsUpTo(a, b, to).flatMap(({ first, last, terms }) =>
+    const actual = findRaftLogOverlapsUpTo(a, b, to).flatMap(({ first, last, terms }) =>
       Array.from({ length: last - first + 1 }, (_, offset) => [first + offset, ...terms]),
     );
     assert.deepEqual(actual, expected);

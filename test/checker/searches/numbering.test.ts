@@ -10,7 +10,7 @@ import test from "node:test";
 import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import { asIndex, noTerm, asTerm } from "../../../model/raft/ids.ts";
+import { asLogIndex, noTerm, asTerm } from "../../../model/raft/ids.ts";
 import { enqueueMessage } from "../../../model/cluster/member.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import {
@@ -146,7 +146,11 @@ test("renumbering preserves the order of a peer's next index and the leader's la
   const withNextIndex = (next: number): State =>
     updateNode(initial, leader, (node) => ({
       ...node,
-      progress: node.progress.map((peer) => ({ ...peer, match: asIndex(0), next: asIndex(next) })),
+      progress: node.progress.map((peer) => ({
+        ...peer,
+        match: asLogIndex(0),
+        next: asLogIndex(next),
+      })),
     }));
   const keys = [1000, 1001, 500_000].map((next) =>
     globalStateKey(system, canonicalizeState(system, withNextIndex(next))),

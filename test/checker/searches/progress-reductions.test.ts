@@ -28,7 +28,7 @@ import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
 import { findProgressProperty, safetyProperties } from "../../../checker/properties/properties.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
-import type { RecordableClusterState } from "../../../traces/trace/record.ts";
+import type { ModelClusterState } from "../../../traces/trace/record.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
 import type { MutationName } from "../../../model/raft/rules.ts";
@@ -89,7 +89,7 @@ function createStabilityDetector({
   variant,
   scenario,
   searchConfig,
-}: ModelSetup): (state: RecordableClusterState) => boolean {
+}: ModelSetup): (state: ModelClusterState) => boolean {
   const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
   const reduction = createStableLeaderReduction(rules, searchConfig, scenario.budgets);
   return ({ localStates }) =>

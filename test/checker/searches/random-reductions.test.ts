@@ -13,13 +13,13 @@ import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import type { EnvironmentObservation } from "../../../model/cluster/environment.ts";
-import type { MemberObservation } from "../../../model/cluster/member.ts";
+import type { ObservableEnvironmentState } from "../../../model/cluster/environment.ts";
+import type { ObservableMemberState } from "../../../model/cluster/member.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import { exploreWithTestDefaults, pickProgressVerdicts } from "./search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-type ClusterProperty = InvariantProperty<MemberObservation, EnvironmentObservation>;
+type ClusterProperty = InvariantProperty<ObservableMemberState, ObservableEnvironmentState>;
 type State = ClusterTransitionSystem["initial"][number];
 
 const scaleRuns = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
@@ -37,7 +37,7 @@ function getInvariant(name: string): ClusterProperty {
  */
 const forbid = (
   name: string,
-  isForbidden: (members: readonly MemberObservation[]) => boolean,
+  isForbidden: (members: readonly ObservableMemberState[]) => boolean,
 ): ClusterProperty => ({
   name,
   description: "",

@@ -40,7 +40,7 @@ import {
   listSymmetryPermutations,
   createMemberPermuter,
 } from "../../../model/reductions/symmetry.ts";
-import type { MemberObservation } from "../../../model/cluster/member.ts";
+import type { ObservableMemberState } from "../../../model/cluster/member.ts";
 import { replayTraceSteps } from "../../../traces/trace/replay.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
@@ -220,23 +220,26 @@ const arbitraryObservation = fc.record({
   panic: fc.constantFrom(null, null, "a panic"),
 });
 
-const permuteObservation = (member: MemberObservation, to: readonly number[]): MemberObservation =>
+const permuteObservation = (
+  member: ObservableMemberState,
+  to: readonly number[],
+): ObservableMemberState =>
   ({
     ...member,
     id: to[member.id - 1],
     vote: member.vote === 0 ? 0 : to[member.vote - 1],
-  }) as MemberObservation;
+  }) as ObservableMemberState;
 
 /** Tests whether a property gives the same results for a step and for its permutation. */
 function isPermutationInvariant(
   { checkState, checkTransition, relevant }: ClusterInvariant,
-  [before, after]: readonly [readonly MemberObservation[], readonly MemberObservation[]],
+  [before, after]: readonly [readonly ObservableMemberState[], readonly ObservableMemberState[]],
   to: readonly number[],
 ): boolean {
   const shared = { campaigns: 1, stepDowns: 1 };
   const evaluate = (
-    members: readonly MemberObservation[],
-    next: readonly MemberObservation[],
+    members: readonly ObservableMemberState[],
+    next: readonly ObservableMemberState[],
   ): unknown => [
     checkState === null || checkState({ localStates: members, shared }) === null,
     relevant({ localStates: members, shared }),
@@ -246,7 +249,7 @@ function isPermutationInvariant(
       )
       .sort(),
   ];
-  const permuted = (members: readonly MemberObservation[]): readonly MemberObservation[] =>
+  const permuted = (members: readonly ObservableMemberState[]): readonly ObservableMemberState[] =>
     members.map((member) => permuteObservation(member, to)).sort((a, b) => a.id - b.id);
   return (
     JSON.stringify(evaluate(before, after)) ===
@@ -260,9 +263,9 @@ const arbitraryObservedStep = fc
     fc.tuple(arbitraryObservation, arbitraryObservation, arbitraryObservation),
   )
   .map(([before, after]) => {
-    const asMembers = (observations: readonly object[]): readonly MemberObservation[] =>
+    const asMembers = (observations: readonly object[]): readonly ObservableMemberState[] =>
       observations.map(
-        (fields, processIndex) => ({ ...fields, id: processIndex + 1 }) as MemberObservation,
+        (fields, processIndex) => ({ ...fields, id: processIndex + 1 }) as ObservableMemberState,
       );
     return [asMembers(before), asMembers(after)] as const;
   });

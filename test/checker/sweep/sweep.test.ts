@@ -10,7 +10,11 @@ import type { TestContext } from "node:test";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { buildSweepTable } from "../../../checker/commands/sweep.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import { runAnalysisJob, expandSweepPlan, readSweepPlan } from "../../../checker/sweep/jobs.ts";
+import {
+  runModelAnalysisJob,
+  expandSweepPlan,
+  readSweepPlan,
+} from "../../../checker/sweep/jobs.ts";
 import { validateJobOutcome } from "../../../checker/sweep/queue.ts";
 import { openResultCache } from "../../../checker/sweep/store.ts";
 import type { SweepReport, SweepPlan } from "../../../traces/schema/sweep.ts";
@@ -75,7 +79,7 @@ test("the result cache does not reuse a corrupt or timed-out result", async (con
   const store = openResultCache(directory, "rules");
   const [cell, other] = plan.cells;
   assert.ok(cell !== undefined && other !== undefined);
-  const result = await runAnalysisJob(
+  const result = await runModelAnalysisJob(
     { ...cell, analysis: "odds" },
     createSilentSearchContext(noSearchLimits),
   );
@@ -115,7 +119,7 @@ test("the result cache does not reuse a corrupt or timed-out result", async (con
 test("rejects a result from Redis that is invalid or belongs to another variant", async () => {
   const [cell] = plan.cells;
   assert.ok(cell !== undefined);
-  const result = await runAnalysisJob(
+  const result = await runModelAnalysisJob(
     { ...cell, analysis: "odds" },
     createSilentSearchContext(noSearchLimits),
   );
@@ -162,7 +166,7 @@ test("two cells of the stored sweep match freshly computed results", async () =>
   assert.equal(cheapCells.length, 2);
   for (const cell of cheapCells) {
     const { id, parameters, command } = cell;
-    const result = await runAnalysisJob(cell, createSilentSearchContext(noSearchLimits));
+    const result = await runModelAnalysisJob(cell, createSilentSearchContext(noSearchLimits));
     const cells = [{ id, parameters, command, result }];
     const report = {
       format: "quorate-sweep",

@@ -1,7 +1,7 @@
 /** Generates Raft logs from seeded random executions of the model. */
 
 import { createNode } from "../../../model/raft/restart.ts";
-import { asIndex, noNode, asNodeId, asTerm } from "../../../model/raft/ids.ts";
+import { asLogIndex, noNode, asNodeId, asTerm } from "../../../model/raft/ids.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import type { NodeInput } from "../../../model/raft/inputs.ts";
@@ -9,7 +9,7 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { compactLog } from "../../../model/raft/membership.ts";
 import { createSnapshotStatusMessage, stepNode } from "../../../model/raft/step.ts";
-import { formatRaftEvent, parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
+import { formatRaftEventAsLogLine, parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
 import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
 import { getVariantByName } from "./helpers.ts";
 
@@ -141,15 +141,15 @@ function createCluster(variant: string, size: 3 | 5): SimulatedCluster {
     maxInflight: 256,
     oneEntryPerAppend: false,
   };
-  const start = { term: asTerm(0), last: asIndex(0) };
+  const start = { term: asTerm(0), last: asLogIndex(0) };
   const base =
     size === 3 ? start : { ...start, membership: { voters: members.slice(0, 3), learners: [] } };
-  const log = { base, runs: [{ term: asTerm(1), last: asIndex(3) }] };
-  const initialVoterState = { term: asTerm(1), vote: noNode, commit: asIndex(3), log };
+  const log = { base, runs: [{ term: asTerm(1), last: asLogIndex(3) }] };
+  const initialVoterState = { term: asTerm(1), vote: noNode, commit: asLogIndex(3), log };
   const joiningMemberState = {
     term: asTerm(0),
     vote: noNode,
-    commit: asIndex(0),
+    commit: asLogIndex(0),
     log: { base, runs: [] },
   };
   const advance = rules.restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
@@ -222,7 +222,7 @@ function applyInput(
     cluster.restarts[processIndex] = (cluster.restarts[processIndex] ?? 0) + 1;
   const idOf = (id: NodeId): string => ids[id - 1] ?? "0";
   for (const event of result.events) {
-    const line = formatRaftEvent(event, rules.wording, idOf);
+    const line = formatRaftEventAsLogLine(event, rules.wording, idOf);
     if (line !== null && line.level !== "D") appendLogLine(cluster, processIndex, line.text);
   }
   for (const message of result.sent) {

@@ -13,7 +13,7 @@ import { resolveCheckRequests, resolveModelOptions } from "../../../checker/chec
 import { resolveVariant } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { computeCheckExitCode } from "../../../checker/report/expectations.ts";
-import { createAnalysisJob } from "../../../checker/sweep/jobs.ts";
+import { createModelAnalysisJob } from "../../../checker/sweep/jobs.ts";
 import { reductionRegistry } from "../../../model/reductions/registry.ts";
 import { slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
@@ -119,7 +119,7 @@ test("commands other than check also reject options that cannot take effect", as
     assert.match(err, expected);
   }
   assert.throws(
-    () => createAnalysisJob("odds", "etcd-3.5", { maxSeconds: 1 }),
+    () => createModelAnalysisJob("odds", "etcd-3.5", { maxSeconds: 1 }),
     isUsageError(/maxSeconds has no effect/),
   );
 });

@@ -13,10 +13,7 @@ import { createUnreducedStateMachine } from "../../../checker/check/concretize.t
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { recordTrace } from "../../../traces/trace/record.ts";
-import type {
-  RecordableClusterState,
-  ClusterStepWithOutputs,
-} from "../../../traces/trace/record.ts";
+import type { ModelClusterState, ClusterStepWithOutputs } from "../../../traces/trace/record.ts";
 import {
   computeMaxSamplingError,
   computeKsDistance,
@@ -239,7 +236,7 @@ function forgeLasso(property: string, reason: string): Trace {
   const startsNoElection = ({ events }: ClusterStepWithOutputs): boolean =>
     !events.some(({ kind }) => kind === "startingElection");
   const path: ClusterStepWithOutputs[] = [];
-  const state = (): RecordableClusterState => path.at(-1)?.after ?? machine.initial;
+  const state = (): ModelClusterState => path.at(-1)?.after ?? machine.initial;
   const keys: string[] = [];
   while (!keys.includes(machine.canonicalKey(state()))) {
     keys.push(machine.canonicalKey(state()));

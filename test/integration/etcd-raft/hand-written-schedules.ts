@@ -4,8 +4,8 @@
  * step has a name, and "name.N" refers to the Nth message that the step sent, counting from 0.
  */
 
-import { etcd34Rules } from "../../../model/cluster/variants.ts";
-import { asIndex, asNodeId, noNode, asTerm } from "../../../model/raft/ids.ts";
+import { etcd3_4RaftRules } from "../../../model/cluster/variants.ts";
+import { asLogIndex, asNodeId, noNode, asTerm } from "../../../model/raft/ids.ts";
 import type { RaftLog } from "../../../model/raft/node.ts";
 import { createNode } from "../../../model/raft/restart.ts";
 import { mergeEntryRuns, lastTerm } from "../../../model/raft/log.ts";
@@ -65,7 +65,7 @@ function createSchedule(
   { logs = [], oneEntryPerAppend = false }: ScheduleOptions = {},
 ): DriverSchedule {
   const rules: RaftRules = {
-    ...etcd34Rules,
+    ...etcd3_4RaftRules,
     checkQuorum: true,
     members: [1, 2, 3, 4].slice(0, members).map(asNodeId),
     electionTick: 3,
@@ -81,9 +81,9 @@ function createSchedule(
     const { base = { term: 0, last: 0 }, terms = [] } = logs[processIndex] ?? {};
     const entries = terms.map((term, i) => ({
       term: asTerm(term),
-      last: asIndex(base.last + i + 1),
+      last: asLogIndex(base.last + i + 1),
     }));
-    const start = { term: asTerm(base.term), last: asIndex(base.last), membership };
+    const start = { term: asTerm(base.term), last: asLogIndex(base.last), membership };
     const log: RaftLog = { base: start, runs: mergeEntryRuns(entries) };
     const disk = { term: lastTerm(log), vote: noNode, commit: log.base.last, log };
     return createNode(id, disk, rules, id === 1 ? 3 : 5);

@@ -9,10 +9,18 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
-import { etcd34Rules, etcd35Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
+import {
+  etcd3_4RaftRules,
+  etcd3_5RaftRules,
+  etcd3_6RaftRules,
+} from "../../../model/cluster/variants.ts";
 import { runInteractionTest } from "../../checker/conformance/interaction.ts";
 
-const versions = { "3.4": etcd34Rules, "3.5": etcd35Rules, "3.6": etcd36Rules } as const;
+const versions = {
+  "3.4": etcd3_4RaftRules,
+  "3.5": etcd3_5RaftRules,
+  "3.6": etcd3_6RaftRules,
+} as const;
 
 const debianTestdata = "/usr/share/gocode/src/go.etcd.io/etcd/raft/testdata";
 const extraTestdata = (process.env["QUORATE_RAFT_TESTDATA"] ?? "")

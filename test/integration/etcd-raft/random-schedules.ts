@@ -5,10 +5,10 @@
 
 import { createSeededRandom } from "../../../checker/check/random-walks.ts";
 import type { SeededRandom } from "../../../checker/check/random-walks.ts";
-import { etcd34Rules } from "../../../model/cluster/variants.ts";
+import { etcd3_4RaftRules } from "../../../model/cluster/variants.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { votersOf } from "../../../model/raft/membership.ts";
-import { asIndex, noIndex, asNodeId, noNode, noTerm } from "../../../model/raft/ids.ts";
+import { asLogIndex, noIndex, asNodeId, noNode, noTerm } from "../../../model/raft/ids.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { createNode } from "../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
@@ -43,7 +43,7 @@ export function generateRandomDriverSchedule(
     return items[random.below(items.length)]!;
   };
   const baseRules: RaftRules = {
-    ...etcd34Rules,
+    ...etcd3_4RaftRules,
     preVote: pick([false, true]),
     checkQuorum: pick([true, true, false]),
     members: [1, 2, 3, 4, 5].slice(0, pick([3, 4, 5])).map(asNodeId),
@@ -133,7 +133,7 @@ function pickStep(
     return { ...common, type: "proposeChange", node: leader.id, change: { kind, member: target } };
   }
   if (chance < 96) {
-    const to = asIndex(node.log.base.last + 1 + random.below(4));
+    const to = asLogIndex(node.log.base.last + 1 + random.below(4));
     return canCompactLogTo(node, to) ? { name, type: "compact", node: node.id, to } : null;
   }
   if (chance < 97)

@@ -82,7 +82,7 @@ for (const host of hosts) {
  *
  * @throws UnreliableRecordingError if no attempt succeeds within `timeoutMs`.
  */
-export async function retryUntilTruthy<Value>(
+export async function pollUntilReady<Value>(
   goal: string,
   attempt: () => Promise<Value | false | null> | Value | false | null,
   timeoutMs = 90_000,
@@ -173,7 +173,7 @@ export async function createRealServerCluster(
       running.get(member)?.process.kill(signal);
     },
     async waitForExit(member) {
-      await retryUntilTruthy(`${member} exits`, () => running.get(member)?.exitStatus() !== null);
+      await pollUntilReady(`${member} exits`, () => running.get(member)?.exitStatus() !== null);
       running.delete(member);
     },
     async terminate(member, signal) {

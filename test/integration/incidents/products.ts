@@ -7,7 +7,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { retryUntilTruthy } from "./cluster.ts";
+import { pollUntilReady } from "./cluster.ts";
 import type { RealServerCluster } from "./cluster.ts";
 import type { ProductName } from "./schedule.ts";
 
@@ -212,19 +212,16 @@ function createVaultDriver(cluster: RealServerCluster): RealServerOperations {
       cluster.spawn(member, ["server", `-config=${config}`]);
       const getStatus = () =>
         call<{ initialized: boolean; sealed: boolean }>(member, "GET", "/v1/sys/seal-status");
-      await retryUntilTruthy(`${member} listens`, getStatus);
+      await pollUntilReady(`${member} listens`, getStatus);
       if (member === founders[0])
         secrets ??= await call(member, "PUT", "/v1/sys/init", {
           secret_shares: 1,
           secret_threshold: 1,
         });
-      await retryUntilTruthy(
-        `${member} is initialized`,
-        async () => (await getStatus()).initialized,
-      );
-      await retryUntilTruthy(`${member} is unsealed`, async () => {
+      await pollUntilReady(`${member} is initialized`, async () => (await getStatus()).initialized);
+      await pollUntilReady(`${member} is unsealed`, async () => {
         await call(member, "PUT", "/v1/sys/unseal", { key: secrets?.keys[0] });
-        return await retryUntilTruthy(
+        return await pollUntilReady(
           "the key is accepted",
           async () => !(await getStatus()).sealed,
           10_000,

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { startWriteAvailabilityProbe } from "./client.ts";
 import type { WriteAvailabilityProbe } from "./client.ts";
-import { UnreliableRecordingError, createRealServerCluster, retryUntilTruthy } from "./cluster.ts";
+import { UnreliableRecordingError, createRealServerCluster, pollUntilReady } from "./cluster.ts";
 import type { RealServerCluster } from "./cluster.ts";
 import { serverOperationsByProduct } from "./products.ts";
 import type { RealServerOperations } from "./products.ts";
@@ -181,7 +181,7 @@ class IncidentRun {
           leader,
           toVoter(this.pick(this.listConnected().filter((name) => name !== leader))),
         );
-        await retryUntilTruthy(
+        await pollUntilReady(
           "the leader changes",
           () => this.client.service.at(-1)?.member !== leader,
           30_000,
@@ -198,7 +198,7 @@ class IncidentRun {
 
   /** Waits until every connected member is a voter and can write. */
   private async waitUntilHealthy(): Promise<void> {
-    await retryUntilTruthy("every connected member is a voter and can write", async () => {
+    await pollUntilReady("every connected member is a voter and can write", async () => {
       const period = this.client.getCurrentPeriod();
       if (period === null) return false;
       const voters = await this.driver.listVoters(period.member);
@@ -223,7 +223,7 @@ class IncidentRun {
     }
     await this.waitUntilHealthy();
     await sleep(stableMs + this.pick([0, 2000, 5000]));
-    return await retryUntilTruthy("the leader is stable", () => {
+    return await pollUntilReady("the leader is stable", () => {
       const period = this.client.getCurrentPeriod();
       return period !== null && period.endMs - period.startMs >= stableMs && period.member;
     });

@@ -8,8 +8,8 @@ import { gzipSync } from "node:zlib";
 import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
 
-import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
-import { buildLogPageData, buildPageHeader } from "../../../traces/viewer/page-data.ts";
+import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { buildLogPageData, buildPageHeaderData } from "../../../traces/viewer/page-data.ts";
 import { renderFileDropPage } from "../../../traces/viewer/page.tsx";
 import { toyLassoTrace } from "../../traces/toy-traces.ts";
 import { closeBrowser, openHtmlInBrowser, waitForText } from "./browser.ts";
@@ -50,8 +50,8 @@ describe("file drop page", () => {
   test("shows the full report for a dropped log", async () => {
     const { page } = await getSharedPage();
     const history = await loadIncidentHistory();
-    const { title } = buildPageHeader(
-      buildLogPageData(history, explainHistory(history, { remedyModel: null })),
+    const { title } = buildPageHeaderData(
+      buildLogPageData(history, diagnoseLogHistory(history, { remedyModel: null })),
     );
     await drop(page, encodeFile("incident.txt.gz", gzipSync(text)));
     await page.waitForSelector(".chart");

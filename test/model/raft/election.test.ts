@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { etcd314Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
+import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "../../../model/cluster/variants.ts";
 import {
   hasHeardLeaderOrCandidate,
   computeMaxElectionTimeout,
@@ -68,7 +68,7 @@ test("a timeout starts a campaign in the next term", () => {
       "lostLeader",
     ],
   });
-  for (const rules of [{}, { preVote: true }, etcd36Rules]) {
+  for (const rules of [{}, { preVote: true }, etcd3_6RaftRules]) {
     assertFieldsEqual(tickOnce(expiring, { ...rules, members: [1] }).node, {
       role: "leader",
       term: 6,
@@ -135,12 +135,12 @@ test("a candidate wins with a quorum of votes, and counts each voter once", () =
       { kind: "electedLeader", lead: 1 },
     ],
   });
-  assertFieldsEqual(deliverToNode(candidate, "MsgVoteResp", {}, etcd314Rules).node, {
+  assertFieldsEqual(deliverToNode(candidate, "MsgVoteResp", {}, etcd3_1_4RaftRules).node, {
     pendingConfIndex: 0,
     progress: [{ state: "probe" }, {}, {}],
   });
   assert.ok(
-    deliverToNode(candidate, "MsgVoteResp", {}, etcd36Rules).node.progress[0]!.recentActive,
+    deliverToNode(candidate, "MsgVoteResp", {}, etcd3_6RaftRules).node.progress[0]!.recentActive,
   );
   assertFieldsEqual(
     deliverToNode({ ...candidate, ...buildNodeMembershipFields([1, 3], [2]) }, "MsgVoteResp", {
@@ -323,8 +323,8 @@ test("records the sender as the leader only for messages that a leader sends, ex
     messageTypes.filter((type) => deliverToNode(candidate, type, { term }, rules).node.lead === 2);
   for (const term of [5, 6])
     assert.deepEqual(findTypesThatSetLeader(term), ["MsgApp", "MsgHeartbeat", "MsgSnap"]);
-  assert.ok(findTypesThatSetLeader(6, etcd314Rules).includes("MsgAppResp"));
-  assert.ok(!findTypesThatSetLeader(6, etcd314Rules).includes("MsgVote"));
+  assert.ok(findTypesThatSetLeader(6, etcd3_1_4RaftRules).includes("MsgAppResp"));
+  assert.ok(!findTypesThatSetLeader(6, etcd3_1_4RaftRules).includes("MsgVote"));
 });
 
 test("replies to a message with a lower term only if the rules require it for that message type", () => {
@@ -440,7 +440,7 @@ test("a restart keeps only the hard state and the log", () => {
     applyInputToNode(before, { kind: "restart", advance: 3 }, rules);
   assert.deepEqual(reboot().node, buildNode({ lead: 0, vote: 1, commit: 6, electionElapsed: 3 }));
   assert.deepEqual(reboot().logged, ["switchedConfiguration", "becameFollower", "newRaft"]);
-  assert.deepEqual(reboot(etcd314Rules).logged, ["becameFollower", "newRaft"]);
+  assert.deepEqual(reboot(etcd3_1_4RaftRules).logged, ["becameFollower", "newRaft"]);
   assert.equal(reboot({ bug: "voteNotKeptOverRestart" }).node.vote, 0);
   assert.equal(reboot({ bug: "termNotKeptOverRestart" }).node.term, 0);
   const grown = buildNode({

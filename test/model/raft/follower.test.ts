@@ -2,14 +2,18 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { etcd314Rules, etcd34Rules, etcd35Rules } from "../../../model/cluster/variants.ts";
+import {
+  etcd3_1_4RaftRules,
+  etcd3_4RaftRules,
+  etcd3_5RaftRules,
+} from "../../../model/cluster/variants.ts";
 import { findConflictByTerm } from "../../../model/raft/log.ts";
 import {
   compactLog,
   membershipOf,
   listUnappliedConfChanges,
 } from "../../../model/raft/membership.ts";
-import { asIndex, asTerm } from "../../../model/raft/ids.ts";
+import { asLogIndex, asTerm } from "../../../model/raft/ids.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { assertFieldsEqual } from "../../support/assertions.ts";
 import {
@@ -68,7 +72,7 @@ test("rejects a mismatched append with a hint that gives the last index at which
     sent: [{ type: "MsgAppResp", reject: true, index: 5, rejectHint: 6, logTerm: 0 }],
     events: [{ kind: "rejectedAppend", logTerm: 5, messageLogTerm: 4 }],
   });
-  assertFieldsEqual(deliverToNode({}, "MsgApp", mismatch, etcd35Rules).sent, [
+  assertFieldsEqual(deliverToNode({}, "MsgApp", mismatch, etcd3_5RaftRules).sent, [
     { rejectHint: 3, logTerm: 4 },
   ]);
   assertFieldsEqual(
@@ -76,7 +80,9 @@ test("rejects a mismatched append with a hint that gives the last index at which
     [{ reject: false }],
   );
   assert.deepEqual(
-    [5, 4, 3, 2].map((term) => findConflictByTerm(buildLog("33|4455"), asIndex(6), asTerm(term))),
+    [5, 4, 3, 2].map((term) =>
+      findConflictByTerm(buildLog("33|4455"), asLogIndex(6), asTerm(term)),
+    ),
     [6, 4, 2, 1],
   );
 });
@@ -162,36 +168,37 @@ test("forwards requests to its leader, or drops them if it has none", () => {
   const request = { from: 3, term: 0 };
   for (const [type, kind, term] of requests) {
     assertFieldsEqual(deliverToNode({}, type, request).sent, [{ type, from: 1, to: 2, term }]);
-    assertFieldsEqual(deliverToNode({}, type, request, etcd35Rules).sent, [{ from: 3 }]);
+    assertFieldsEqual(deliverToNode({}, type, request, etcd3_5RaftRules).sent, [{ from: 3 }]);
     assertFieldsEqual(deliverToNode({ lead: 0 }, type, request), {
       sent: [],
       events: [{ kind, term: 5 }],
     });
   }
-  assertFieldsEqual(applyInputToNode({}, { kind: "readIndex", context: "a" }, etcd35Rules).sent, [
-    { from: 1, context: "a" },
-  ]);
+  assertFieldsEqual(
+    applyInputToNode({}, { kind: "readIndex", context: "a" }, etcd3_5RaftRules).sent,
+    [{ from: 1, context: "a" }],
+  );
   assert.deepEqual(applyInputToNode({}, { kind: "propose" }).sent[0]!.entries, []);
   assert.deepEqual(deliverToNode({}, "MsgReadIndexResp", { context: "a", index: 4 }).readStates, [
     { context: "a", index: 4 },
   ]);
   assert.match(deliverToNode({}, "MsgTransferLeader").panic!, /term should not be set/);
   assert.equal(deliverToNode({ role: "candidate" }, "MsgProp").error, "raft proposal dropped");
-  assert.equal(deliverToNode({ role: "candidate" }, "MsgProp", {}, etcd314Rules).error, null);
+  assert.equal(deliverToNode({ role: "candidate" }, "MsgProp", {}, etcd3_1_4RaftRules).error, null);
 });
 
 test("MsgTimeoutNow makes a voting follower campaign without a pre-vote", () => {
   const request = { type: "MsgVote", term: 6, context: "CampaignTransfer" };
-  for (const rules of [etcd34Rules, etcd35Rules]) {
+  for (const rules of [etcd3_4RaftRules, etcd3_5RaftRules]) {
     const { sent, logged } = deliverToNode({}, "MsgTimeoutNow", {}, rules);
     assertFieldsEqual(sent, [request, request]);
-    assert.equal(logged.includes("startingElection"), rules === etcd35Rules);
+    assert.equal(logged.includes("startingElection"), rules === etcd3_5RaftRules);
   }
   const learner = buildNodeMembershipFields([2, 3], [1]);
   assertFieldsEqual(deliverToNode(learner, "MsgTimeoutNow").events, [
     { kind: "timeoutNowToLearner", from: 2 },
   ]);
-  assert.deepEqual(deliverToNode(learner, "MsgTimeoutNow", {}, etcd35Rules).logged, [
+  assert.deepEqual(deliverToNode(learner, "MsgTimeoutNow", {}, etcd3_5RaftRules).logged, [
     "startedElectionForTransfer",
     "notPromotable",
   ]);
@@ -214,11 +221,11 @@ test("a membership change takes effect when it is applied, or when it is appende
       voters,
       learners,
     });
-    assert.deepEqual(compactLog(node.log, asIndex(6)), {
+    assert.deepEqual(compactLog(node.log, asLogIndex(6)), {
       base: { term: 5, last: 6, membership: { voters, learners } },
       runs: [],
     });
     assert.deepEqual(listUnappliedConfChanges(buildNode({ ...node, commit: 6, applied: 6 })), []);
   }
-  assert.deepEqual(compactLog(buildLog("4455"), asIndex(3)), buildLog("445|5"));
+  assert.deepEqual(compactLog(buildLog("4455"), asLogIndex(3)), buildLog("445|5"));
 });

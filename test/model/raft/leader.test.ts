@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { etcd314Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
+import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "../../../model/cluster/variants.ts";
 import { canProposeConfChange } from "../../../model/raft/leader.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import { asIndex, asNodeId } from "../../../model/raft/ids.ts";
+import { asLogIndex, asNodeId } from "../../../model/raft/ids.ts";
 import type { NodeState, PeerProgress } from "../../../model/raft/node.ts";
 import {
   becomeProbe,
@@ -60,7 +60,7 @@ test("steps down unless a quorum of voters was active during an election timeout
     leadTransferee: 0,
     progress: [true, false, false].map((recentActive) => ({ recentActive })),
   });
-  assert.equal(tickOnce(withActivePeer, etcd314Rules).node.progress[0]!.recentActive, false);
+  assert.equal(tickOnce(withActivePeer, etcd3_1_4RaftRules).node.progress[0]!.recentActive, false);
   assert.equal(
     tickOnce({ ...withActivePeer, ...buildNodeMembershipFields([1, 3], [2]) }).node.role,
     "follower",
@@ -138,8 +138,11 @@ test("an accepted append ends probing and frees space in the in-flight window", 
     state: "probe",
     paused: true,
   });
-  assert.equal(respond(known, "MsgAppResp", { index: 6 }, etcd36Rules).peer.state, "replicate");
-  assert.equal(respond(known, "MsgAppResp", { index: 5 }, etcd36Rules).peer.state, "probe");
+  assert.equal(
+    respond(known, "MsgAppResp", { index: 6 }, etcd3_6RaftRules).peer.state,
+    "replicate",
+  );
+  assert.equal(respond(known, "MsgAppResp", { index: 5 }, etcd3_6RaftRules).peer.state, "probe");
 });
 
 test("sends the commit index after an ack if the peer was paused (in 3.6, if the peer has not been sent that index)", () => {
@@ -148,12 +151,17 @@ test("sends the commit index after an ack if the peer was paused (in 3.6, if the
       respond(buildLeader({}, { match: 5, ...peer }), "MsgAppResp", { index: 6 }, rules).sent
         .length > 0,
     {
-      yes: [[probing], [{ sentCommit: 5 }, etcd36Rules]],
-      no: [[{}], [{ ...probing, sentCommit: 6 }, etcd36Rules], [{ match: 6 }, etcd36Rules]],
+      yes: [[probing], [{ sentCommit: 5 }, etcd3_6RaftRules]],
+      no: [
+        [{}],
+        [{ ...probing, sentCommit: 6 }, etcd3_6RaftRules],
+        [{ match: 6 }, etcd3_6RaftRules],
+      ],
     },
   );
   assertAcceptsAndRejects(
-    (peer: FixtureOverrides<PeerProgress>) => canBumpCommit(buildPeerProgress(2, peer), asIndex(5)),
+    (peer: FixtureOverrides<PeerProgress>) =>
+      canBumpCommit(buildPeerProgress(2, peer), asLogIndex(5)),
     {
       yes: [{ sentCommit: 4 }],
       no: [{ sentCommit: 5 }, { sentCommit: 4, next: 5 }],
@@ -168,21 +176,24 @@ test("a heartbeat response allows one more append", () => {
     inflights: [5, 6],
     sentCommit: undefined,
   });
-  assertFieldsEqual(respond(buildLeader({}, fullWindow), "MsgHeartbeatResp", {}, etcd36Rules), {
-    peer: { ...fullWindow, paused: true, sentCommit: 6 },
-    sent: [{ entries: [] }],
-  });
+  assertFieldsEqual(
+    respond(buildLeader({}, fullWindow), "MsgHeartbeatResp", {}, etcd3_6RaftRules),
+    {
+      peer: { ...fullWindow, paused: true, sentCommit: 6 },
+      sent: [{ entries: [] }],
+    },
+  );
   assert.deepEqual(
     respond(buildLeader({}, { match: 5, inflights: [6] }), "MsgHeartbeatResp").peer.inflights,
     [6],
   );
   const known = buildLeader({}, { ...probing, match: 6 });
-  assertFieldsEqual(respond(known, "MsgHeartbeatResp", {}, etcd36Rules), {
+  assertFieldsEqual(respond(known, "MsgHeartbeatResp", {}, etcd3_6RaftRules), {
     peer: { paused: false },
     sent: [{ entries: [] }],
   });
   assert.deepEqual(respond(known, "MsgHeartbeatResp").sent, []);
-  assert.deepEqual(respond(leader, "MsgHeartbeatResp", {}, etcd36Rules).sent, []);
+  assert.deepEqual(respond(leader, "MsgHeartbeatResp", {}, etcd3_6RaftRules).sent, []);
 });
 
 test("a rejected append lowers the peer's next index, unless the rejection is stale", () => {
@@ -199,7 +210,7 @@ test("a rejected append lowers the peer's next index, unless the rejection is st
   assertFieldsEqual(reject(probing, { rejectHint: 9 }).sent, [{ index: 5 }]);
   assertFieldsEqual(reject(probing, { rejectHint: 5, logTerm: 4 }).sent, [{ index: 3 }]);
   assertFieldsEqual(reject({ ...probing, match: 2 }, {}).sent, [{ index: 0 }]);
-  assertFieldsEqual(reject({ ...probing, match: 2 }, {}, etcd36Rules).sent, [{ index: 2 }]);
+  assertFieldsEqual(reject({ ...probing, match: 2 }, {}, etcd3_6RaftRules).sent, [{ index: 2 }]);
   assert.deepEqual(reject({}, {}).sent, []);
   assert.deepEqual(reject(probing, { index: 5 }).sent, []);
 });
@@ -222,10 +233,13 @@ test("sends a snapshot to an active peer that needs compacted entries", () => {
   assert.deepEqual(respond(node, "MsgHeartbeatResp").sent, [
     buildMessage("MsgSnap", { from: 1, to: 2, index: 3, logTerm: 4 }),
   ]);
-  assertFieldsEqual(respond({ ...node, applied: 6 }, "MsgHeartbeatResp", {}, etcd36Rules).peer, {
-    next: 7,
-    sentCommit: 6,
-  });
+  assertFieldsEqual(
+    respond({ ...node, applied: 6 }, "MsgHeartbeatResp", {}, etcd3_6RaftRules).peer,
+    {
+      next: 7,
+      sentCommit: 6,
+    },
+  );
   assertFieldsEqual(
     respond(buildLeader(compacted, { ...probing, next: 4 }), "MsgHeartbeatResp").sent,
     [{ type: "MsgApp", entries: [{ last: 6 }] }],
@@ -240,7 +254,7 @@ test("resumes replication after a snapshot is acknowledged or its status is repo
   const node = buildLeader(compacted, { state: "snapshot", match: 0, next: 1, pendingSnapshot: 5 });
   const recovered = { peer: { state: "replicate" }, logged: ["recoveredFromSnapshot"] };
   assertFieldsEqual(respond(node, "MsgAppResp", { index: 5 }), recovered);
-  assertFieldsEqual(respond(node, "MsgAppResp", { index: 3 }, etcd36Rules), recovered);
+  assertFieldsEqual(respond(node, "MsgAppResp", { index: 3 }, etcd3_6RaftRules), recovered);
   assertFieldsEqual(respond(node, "MsgAppResp", { index: 3 }), {
     peer: { state: "snapshot" },
     logged: [],
@@ -255,7 +269,11 @@ test("resumes replication after a snapshot is acknowledged or its status is repo
   );
   assert.deepEqual(respond(leader, "MsgSnapStatus").node, leader);
   assert.ok(
-    !stillNeedsPendingSnapshot(buildPeerProgress(2, probing), node.log, buildRules(etcd36Rules)),
+    !stillNeedsPendingSnapshot(
+      buildPeerProgress(2, probing),
+      node.log,
+      buildRules(etcd3_6RaftRules),
+    ),
   );
 });
 

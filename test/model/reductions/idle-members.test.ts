@@ -4,7 +4,7 @@ import test from "node:test";
 
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createEmptySharedEffect } from "../../../model/cluster/member-transition.ts";
-import type { MemberTransition } from "../../../model/cluster/member-transition.ts";
+import type { ModelMemberTransition } from "../../../model/cluster/member-transition.ts";
 import { memberKey } from "../../../model/cluster/member.ts";
 import type { InFlightMessage, Member } from "../../../model/cluster/member.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
@@ -136,7 +136,7 @@ test("clearIrrelevantTimer applies the same timer reset that a message in flight
 
 test("in a stable cluster, a member's first delivery is marked as ample unless another transition is already ample", () => {
   const select = (kinds: string[], timeout: number, ample: number | null = null) => {
-    const transitions = kinds.map((kind) => ({ kind }) as MemberTransition);
+    const transitions = kinds.map((kind) => ({ kind }) as ModelMemberTransition);
     return markFirstDeliveryAmpleIfStable(
       { transitions, ample, refused: [] },
       buildMember({ timeout }),
@@ -157,14 +157,14 @@ test("createAmpleDeliveryRunner stops before the first ample delivery that affec
     let calls = 0;
     const deliverAll = createAmpleDeliveryRunner((_, { node: { term } }) => {
       calls += 1;
-      const transition: Partial<MemberTransition> = {
+      const transition: Partial<ModelMemberTransition> = {
         localState: buildMember({ term: term + 1 }),
         sharedEffect: null,
         messages: [],
         ...(term === 7 && effect),
       };
       return {
-        transitions: [transition as MemberTransition],
+        transitions: [transition as ModelMemberTransition],
         ample: term < 9 ? 0 : null,
         refused: [],
       };

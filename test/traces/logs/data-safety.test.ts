@@ -9,7 +9,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
@@ -64,7 +64,7 @@ test("recommends a backup and a check of the other members before any action tha
       const files = chosen.map(({ name, text }, i) => ({ name: `${i}-${name}`, chunks: [text] }));
       const read = await readHistoryFromStreams(files);
       if (!read.ok) return;
-      const { answer, episodes } = explainHistory(read.value, { remedyModel: null });
+      const { answer, episodes } = diagnoseLogHistory(read.value, { remedyModel: null });
       const advice = [...answer.actions, ...episodes.flatMap(({ remedies }) => remedies)];
       for (const { message } of advice)
         if (destructivePattern.test(message)) assert.match(message, safeguardPattern);

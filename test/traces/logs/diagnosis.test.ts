@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import type { Diagnosis } from "../../../traces/schema/explanation.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 
@@ -570,7 +570,7 @@ async function diagnose(logs: Readonly<Record<string, string>>): Promise<Diagnos
     Object.entries(logs).map(([name, text]) => ({ name, text })),
   );
   assert.ok(read.ok, read.ok ? "" : read.error);
-  return explainHistory(read.value, { remedyModel: null }).answer;
+  return diagnoseLogHistory(read.value, { remedyModel: null }).answer;
 }
 
 test("excludes a log that belongs to another cluster", async () => {

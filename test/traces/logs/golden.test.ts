@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import test from "node:test";
 
-import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 
 const files = ["field.txt", "forum.txt", "hashicorp.txt"].map(
@@ -31,7 +31,7 @@ async function formatDiagnosis(logs: readonly string[]): Promise<string> {
   );
   const read = await readHistoryFromStreams(given);
   if (!read.ok) return read.error;
-  const { leader, cause, actions, summary } = explainHistory(read.value, {
+  const { leader, cause, actions, summary } = diagnoseLogHistory(read.value, {
     remedyModel: null,
   }).answer;
   return [

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { listDiagnosisMismatches, readLabeledIncidents } from "./labeled-incidents.ts";
 
@@ -17,7 +17,7 @@ for (const { name, why, expect, logs } of readLabeledIncidents(
     const read = await readHistoryFromFiles(logs);
     assert.ok(read.ok);
     const mismatches = listDiagnosisMismatches(
-      explainHistory(read.value, { remedyModel: null }).answer,
+      diagnoseLogHistory(read.value, { remedyModel: null }).answer,
       expect,
     );
     assert.deepEqual(mismatches, [], `${mismatches.join("; ")}\n${why}`);

@@ -7,11 +7,11 @@ import test from "node:test";
 import fc from "fast-check";
 
 import type { RaftEvent } from "../../../model/raft/events.ts";
-import { asIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
+import { asLogIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import {
   matchRaftLineTemplates,
-  formatRaftEvent,
+  formatRaftEventAsLogLine,
   parseRaftLine,
   raftLineTemplates,
 } from "../../../traces/logs/etcd/raft-lines.ts";
@@ -20,7 +20,7 @@ import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
 const nodes = fc.integer({ min: 1, max: 5 }).map(asNodeId);
 const anyNode = fc.integer({ min: 0, max: 5 }).map(asNodeId);
-const indexes = fc.nat({ max: 2_700_000 }).map(asIndex);
+const indexes = fc.nat({ max: 2_700_000 }).map(asLogIndex);
 const terms = fc.nat({ max: 100_000 }).map(asTerm);
 const members = fc.constantFrom([1, 2, 3], [1, 2, 3, 4, 5]).map((ids) => ids.map(asNodeId));
 const counts = fc.nat({ max: 300 });
@@ -99,7 +99,7 @@ const wordings = fc.constantFrom<LogWordingVersion>("3.1", "3.4", "3.5");
 test("every formatted line matches exactly one template and parses back to its event", (context) => {
   const printed = new Set<string>();
   const property = fc.property(events, wordings, idFormatters, (event, wording, formatId) => {
-    const line = formatRaftEvent(event, wording, formatId);
+    const line = formatRaftEventAsLogLine(event, wording, formatId);
     if (line === null) {
       assert.equal(`${event.kind} ${wording}`, "switchedConfiguration 3.1");
       return;
@@ -144,7 +144,7 @@ function assertRoundTrip(
   }
 }
 
-test("formatRaftEvent prints voter IDs in decimal and in ascending order", () => {
+test("formatRaftEventAsLogLine prints voter IDs in decimal and in ascending order", () => {
   const formatId = (node: NodeId): string => ["60d0", "4bc7", "ff"][node - 1] ?? "";
   const voters = [1, 2, 3].map(asNodeId);
   const event: RaftEvent = {
@@ -154,7 +154,7 @@ test("formatRaftEvent prints voter IDs in decimal and in ascending order", () =>
     learners: [],
   };
   assert.equal(
-    formatRaftEvent(event, "3.4", formatId)?.text,
+    formatRaftEventAsLogLine(event, "3.4", formatId)?.text,
     "4bc7 switched to configuration voters=(255 19399 24784)",
   );
 });

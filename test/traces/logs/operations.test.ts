@@ -9,7 +9,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { brotliDecompressSync } from "node:zlib";
 
-import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import type { Explanation } from "../../../traces/schema/explanation.ts";
 import { readHistoryFromTexts } from "./fixtures.ts";
 
@@ -22,7 +22,7 @@ const recordings = JSON.parse(
 ) as Record<string, LogFiles>;
 
 const explainFiles = async (files: LogFiles): Promise<Explanation> =>
-  explainHistory(await readHistoryFromTexts(files), { remedyModel: null });
+  diagnoseLogHistory(await readHistoryFromTexts(files), { remedyModel: null });
 
 const diagnose = async (scenario: string) => (await explainFiles(recordings[scenario]!)).answer;
 

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import type { ExplainedEpisode } from "../../../traces/schema/explanation.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { readRecordedClusterRuns } from "../../support/recorded-clusters.ts";
@@ -34,7 +34,7 @@ async function assertMatchesOutcome(
 ): Promise<void> {
   const read = await readHistoryFromFiles(files);
   assert.ok(read.ok, name);
-  const explanation = explainHistory(read.value, { remedyModel: null });
+  const explanation = diagnoseLogHistory(read.value, { remedyModel: null });
   const last = explanation.episodes.filter(({ kind }) => kind === "disturbance").at(-1);
   assert.ok(last, name);
   assert.deepEqual(summarizeEpisode(last), summarizeOutcome(outcome), name);

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 
 /**
@@ -20,7 +20,7 @@ async function explainSample(name: string, only?: readonly string[]) {
   ]);
   assert.ok(read.ok);
   const members = read.value.members.filter((member) => only?.includes(member.name) ?? true);
-  return explainHistory({ ...read.value, members }, { remedyModel: null }).answer;
+  return diagnoseLogHistory({ ...read.value, members }, { remedyModel: null }).answer;
 }
 
 test("suggests a peers.json that lists all five servers only when given the logs of a majority", async () => {

@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
@@ -15,7 +15,7 @@ import { groupLogEventsIntoSteps } from "../../../traces/timeline/from-logs.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../../../traces/timeline/timeline.ts";
 import { buildLogTimeline } from "../../../traces/timeline/build.ts";
 import { createTimeScale, formatStepTime } from "../../../traces/viewer/time-scale.ts";
-import { buildLogPageData, buildPageHeader } from "../../../traces/viewer/page-data.ts";
+import { buildLogPageData, buildPageHeaderData } from "../../../traces/viewer/page-data.ts";
 import { readLogHistoryOrThrow } from "../../checker/validate/helpers.ts";
 import { loadIncidentHistory } from "./incident.ts";
 
@@ -75,7 +75,7 @@ test("includes every Raft line once, in the order of its member's log", async ()
 
 test("the timeline and the diagnosis agree on event counts", async () => {
   const history = await loadIncidentHistory();
-  const { episodes } = explainHistory(history, { remedyModel: null });
+  const { episodes } = diagnoseLogHistory(history, { remedyModel: null });
   const { steps } = toTimeline(history);
   const countEvents = (kind: TimelineEventKind): number =>
     steps.filter(({ events }) => events.some((event) => event.kind === kind)).length;
@@ -139,8 +139,8 @@ test("the page header does not attribute a Consul version to etcd", async () => 
     '2024-05-01T10:00:00.000Z [INFO]  agent.server.raft: entering candidate state: node="Node at 10.0.0.1:8300 [Candidate]" term=2',
   ].join("\n");
   const history = await readLogHistoryOrThrow({ name: "server.log", text });
-  const explanation = explainHistory(history, { remedyModel: null });
-  const { subtitle } = buildPageHeader(buildLogPageData(history, explanation));
+  const explanation = diagnoseLogHistory(history, { remedyModel: null });
+  const { subtitle } = buildPageHeaderData(buildLogPageData(history, explanation));
   assert.match(subtitle, /\(version 1\.16\.2\)$/);
 });
 

@@ -3,7 +3,7 @@
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { explainHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { renderExplanationPage } from "../../../traces/viewer/page.tsx";
 import { readLogHistoryOrThrow } from "../../checker/validate/helpers.ts";
@@ -18,5 +18,5 @@ export const loadIncidentHistory = (): Promise<LogHistory> =>
 
 export async function renderIncidentLogPage(): Promise<string> {
   const history = await loadIncidentHistory();
-  return await renderExplanationPage(history, explainHistory(history, { remedyModel: null }));
+  return await renderExplanationPage(history, diagnoseLogHistory(history, { remedyModel: null }));
 }

@@ -133,7 +133,7 @@ export function createDetectionFromLines(
 }
 
 /** Like `createDetectionFromLines`, but the detection lasts until `outage` ends. */
-export const createDetectionInOutage = (
+export const createCauseDetectionForOutage = (
   outage: LeaderOutage,
   ...lines: Parameters<typeof createDetectionFromLines>
 ): CauseDetection[] =>
@@ -176,7 +176,7 @@ export function findTimeMemberRegainedLeader(
  * Extends a detection until each of its members has a leader again, and attributes to it the
  * overlapping outages that involve those members or are still ongoing.
  */
-export function extendDetectionUntilRecovery<Found extends CauseDetection>(
+export function extendCauseDetectionUntilRecovery<Found extends CauseDetection>(
   found: Found,
   analysis: LogAnalysis,
 ): Found {

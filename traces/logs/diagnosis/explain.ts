@@ -29,7 +29,7 @@ import { buildMemberAvailabilityTimeline } from "../history/member-timelines.ts"
 import type { CauseFinding } from "./cause.ts";
 import { explainEpisode, findLeaderLossEpisodes } from "./episode.ts";
 import type { LeaderLossEpisode } from "./episode.ts";
-import { findWorstOutage, rankFindings } from "./ranking.ts";
+import { findWorstOutageOfFinding, rankFindings } from "./ranking.ts";
 import { findStaleReadRisk } from "./stale-reads.ts";
 import { buildDiagnosis, estimateOutageDurationFromLogs } from "./summary.ts";
 import { estimateTimerSettings, listRemedies, predictPreVoteEffect } from "./what-if.ts";
@@ -49,7 +49,7 @@ export interface DiagnosisOptions {
  * Diagnoses the parsed logs of a cluster, and returns the document from which every output format
  * is rendered.
  */
-export function explainHistory(
+export function diagnoseLogHistory(
   history: LogHistory,
   { remedyModel, effectModel = null }: DiagnosisOptions,
 ): Explanation {
@@ -142,7 +142,7 @@ function locateFinding(
   analysis: LogAnalysis,
 ): Explanation["finding"] {
   if (finding.evidence.length === 0) return null;
-  const outage = findWorstOutage(finding, analysis);
+  const outage = findWorstOutageOfFinding(finding, analysis);
   const index = episodes.findIndex(
     (episode) => episode.outage === outage && episode.findings.includes(finding),
   );

@@ -66,7 +66,7 @@ export function rankFindings(analysis: LogAnalysis): CauseFinding[] {
  */
 function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] {
   const { severity, priority, certainty, startMs, latestStartMs } = finding;
-  const outage = findWorstOutage(finding, analysis);
+  const outage = findWorstOutageOfFinding(finding, analysis);
   const outageMs =
     outage === null
       ? 0
@@ -99,7 +99,7 @@ function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] 
  * Returns the cluster's last outage if both that outage and the finding are ongoing. Otherwise,
  * returns the longest outage that the finding caused, or null if it caused none.
  */
-export function findWorstOutage(
+export function findWorstOutageOfFinding(
   finding: CauseFinding,
   { outages }: LogAnalysis,
 ): LeaderOutage | null {

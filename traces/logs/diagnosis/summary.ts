@@ -20,7 +20,7 @@ import type { OperatorAdvice } from "./advice.ts";
 import { causeCategoriesByPriority, chooseSingularOrPlural } from "./cause.ts";
 import type { CauseFinding } from "./cause.ts";
 import { describeDataSafety } from "./data-safety.ts";
-import { findWorstOutage } from "./ranking.ts";
+import { findWorstOutageOfFinding } from "./ranking.ts";
 
 /** Builds the diagnosis from `findings`, which must be in the order returned by `rankFindings`. */
 export function buildDiagnosis(
@@ -55,7 +55,7 @@ export function buildDiagnosis(
   const measure = (finding: CauseFinding) =>
     finding.severity === "routine"
       ? null
-      : estimateOutageDurationFromLogs(findWorstOutage(finding, analysis), analysis);
+      : estimateOutageDurationFromLogs(findWorstOutageOfFinding(finding, analysis), analysis);
   const settlement =
     settledBy.length === 0
       ? ""
@@ -101,7 +101,7 @@ export function buildDiagnosis(
  * show a longer outage, because reporting only the short outage would be misleading.
  */
 function selectHeadlineOutage(cause: CauseFinding, analysis: LogAnalysis): LeaderOutage | null {
-  const outage = cause.severity === "routine" ? null : findWorstOutage(cause, analysis);
+  const outage = cause.severity === "routine" ? null : findWorstOutageOfFinding(cause, analysis);
   const isLong = ({ startMs, endMs, earliestStartMs }: LeaderOutage): boolean =>
     endMs - Math.min(startMs, earliestStartMs) >= analysis.electionMs;
   return outage !== null &&
@@ -305,9 +305,9 @@ function describeOtherFindings(
     if (!isRepeat || hasOwnOutage(finding)) mentioned.push(finding);
   }
   const sentences = mentioned.slice(1, 1 + maxOtherFindings).map((finding) => {
-    const outage = findWorstOutage(finding, analysis);
+    const outage = findWorstOutageOfFinding(finding, analysis);
     const gap =
-      outage === null || outage === findWorstOutage(cause, analysis)
+      outage === null || outage === findWorstOutageOfFinding(cause, analysis)
         ? null
         : describeOutage(outage, analysis);
     return toSentence(finding.describe() + (gap === null ? "" : ` ${gap}.`));

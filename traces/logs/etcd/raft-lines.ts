@@ -363,7 +363,7 @@ const parseOnlyEntries = listTemplateEntries(parseOnlyTemplates);
  * Formats an event as the given etcd version would log it. Returns null if that version logs
  * nothing.
  */
-export function formatRaftEvent(
+export function formatRaftEventAsLogLine(
   event: RaftEvent,
   wording: LogWordingVersion,
   formatId: NodeIdFormatter,

@@ -123,7 +123,9 @@ export function findFollowerUnreachableRecords(
   records: readonly ParsedHashicorpRecord[],
 ): UnreachableFollowersAndTimeouts {
   const all = records.filter(({ hashicorp }) => hashicorp.kind === "contactFailed");
-  const shortestMs = all.map(parseSilenceMs).reduce((a, b) => Math.min(a, b), Infinity);
+  const shortestMs = all
+    .map(parseFailedContactDurationMs)
+    .reduce((a, b) => Math.min(a, b), Infinity);
   const failures = all
     .flatMap((record): readonly FollowerUnreachableRecord[] =>
       record.timestamp === null ? [] : [{ record, ms: record.timestamp.ms }],
@@ -186,5 +188,7 @@ function estimateElectionMs(records: readonly ParsedHashicorpRecord[]): number |
  * Returns how long the peer of a "failed to contact" line was unresponsive, in milliseconds. JSON
  * logs give this value in nanoseconds.
  */
-export const parseSilenceMs = ({ hashicorp: { values } }: ParsedHashicorpRecord): number =>
+export const parseFailedContactDurationMs = ({
+  hashicorp: { values },
+}: ParsedHashicorpRecord): number =>
   Number(values.took) / 1e6 || (parseGoDurationMs(values.took ?? "") ?? 0);

@@ -6,7 +6,7 @@
 import { classifyFatalError } from "../etcd/fatal-errors.ts";
 import type { ServerLogEvent } from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
-import { parseSilenceMs } from "./elections.ts";
+import { parseFailedContactDurationMs } from "./elections.ts";
 import type {
   FollowerUnreachableRecord,
   ParsedHashicorpRecord,
@@ -212,7 +212,7 @@ function translateContactFailure(
   const unanswered = {
     kind: "heartbeatUnanswered",
     peer,
-    silenceMs: parseSilenceMs(record),
+    silenceMs: parseFailedContactDurationMs(record),
   } as const;
   if (leaseMs === 0) return [unanswered];
   const { peer: alias = "" } = record.hashicorp.values;
@@ -220,7 +220,7 @@ function translateContactFailure(
   const position = contactFailures.indexes.get(record) ?? -1;
   const ms = record.timestamp?.ms ?? 0;
 
-  const lateMs = parseSilenceMs(record) - leaseMs;
+  const lateMs = parseFailedContactDurationMs(record) - leaseMs;
   const isFirst = startsSeries(all, position, leaseMs);
   const isSimultaneous = (failure: FollowerUnreachableRecord): boolean =>
     Math.abs(failure.ms - ms) <= leaseMs;

@@ -20,7 +20,7 @@ export type MemberDownReason =
   | "restarted"
   | "refused";
 
-export type MemberFaultState =
+export type MemberFaultStateFromLogs =
   | {
       readonly state: "down";
       readonly reason: MemberDownReason;
@@ -43,7 +43,7 @@ export type MemberFaultState =
 
 /** A period in which a member did not take part in the cluster. */
 export type MemberFaultPeriod = TimeInterval &
-  MemberFaultState & {
+  MemberFaultStateFromLogs & {
     readonly member: string;
     readonly certainty: DiagnosisCertainty;
     /** True if the period ends because the member was removed, not because it recovered. */

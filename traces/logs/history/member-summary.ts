@@ -31,7 +31,7 @@ export type RaftLineInterpretations = Map<
  * A period in which one process had no known leader. It has zero length if one leader directly
  * replaced another.
  */
-export interface LeaderlessInterval extends TimeInterval {
+export interface MemberLeaderlessInterval extends TimeInterval {
   readonly member: string;
   readonly first: HistoryEvent;
   /** True if the interval began with a process start, not with the loss of a leader. */
@@ -86,7 +86,7 @@ export interface MemberLogSummary {
   /** The member's lines, excluding inferred ones. Each proves that the member was running. */
   readonly events: readonly HistoryEvent[];
   readonly electionEvents: readonly LoggedElectionEvent[];
-  readonly leaderless: readonly LeaderlessInterval[];
+  readonly leaderless: readonly MemberLeaderlessInterval[];
   readonly claims: readonly LoggedLeaderClaim[];
   readonly reports: readonly UnreachablePeerReport[];
   /** For each peer, the lines that show that the member heard from that peer. */
@@ -130,7 +130,7 @@ export class MemberLogSummarizer implements MemberLogSummary {
   readonly member: MemberHistory;
   readonly events: HistoryEvent[] = [];
   readonly electionEvents: LoggedElectionEvent[] = [];
-  readonly leaderless: LeaderlessInterval[] = [];
+  readonly leaderless: MemberLeaderlessInterval[] = [];
   readonly claims: LoggedLeaderClaim[] = [];
   readonly reports: UnreachablePeerReport[] = [];
   readonly contacts = new Map<string, HistoryEvent[]>();
@@ -165,7 +165,7 @@ export class MemberLogSummarizer implements MemberLogSummary {
     return this;
   }
 
-  get #openInterval(): LeaderlessInterval | null {
+  get #openInterval(): MemberLeaderlessInterval | null {
     const last = this.leaderless.at(-1);
     return last !== undefined && isIntervalOngoing(last) ? last : null;
   }

@@ -14,7 +14,7 @@ import { compareByStartTime, findFirstAfterTime, findLastUpToTime } from "./inte
 import { MemberLogSummarizer } from "./member-summary.ts";
 import type {
   LoggedLeaderClaim,
-  LeaderlessInterval,
+  MemberLeaderlessInterval,
   RaftLineInterpretations,
   LoggedElectionEvent,
   MemberLogSummary,
@@ -38,7 +38,7 @@ export interface LogObservations {
    * members and are sorted by time.
    */
   readonly electionEvents: readonly LoggedElectionEvent[];
-  readonly leaderless: readonly LeaderlessInterval[];
+  readonly leaderless: readonly MemberLeaderlessInterval[];
   readonly claims: readonly LoggedLeaderClaim[];
   readonly reports: readonly UnreachablePeerReport[];
   readonly serverEvents: <Kind extends ServerLogEvent["kind"]>(

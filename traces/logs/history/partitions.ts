@@ -19,7 +19,7 @@ import {
 } from "./intervals.ts";
 import type { TimeInterval } from "./intervals.ts";
 import type {
-  LeaderlessInterval,
+  MemberLeaderlessInterval,
   MemberLogSummary,
   UnreachablePeerReport,
 } from "./member-summary.ts";
@@ -158,7 +158,7 @@ function findOwnNetworkFault(
  * have been paused. A running member would have campaigned sooner.
  */
 function wasPausedBeforeCampaign(
-  { member, startMs, lostLeader }: LeaderlessInterval,
+  { member, startMs, lostLeader }: MemberLeaderlessInterval,
   observations: LogObservations,
 ): boolean {
   const { electionMs, reports, profile } = observations;
@@ -192,7 +192,7 @@ function wasPausedBeforeCampaign(
  */
 function findLeaderWitness(
   other: MemberLogSummary,
-  interval: LeaderlessInterval,
+  interval: MemberLeaderlessInterval,
   observations: LogObservations,
   known: readonly MemberFaultPeriod[],
 ): HistoryEvent | undefined {
@@ -304,7 +304,7 @@ function findLeaderWitness(
  * member could not reach.
  */
 function rejoinedExistingLeader(
-  interval: LeaderlessInterval,
+  interval: MemberLeaderlessInterval,
   summary: MemberLogSummary,
   errors: readonly UnreachablePeerReport[],
   { profile }: LogObservations,

@@ -22,7 +22,7 @@ import type { LineSink } from "./archives.ts";
 import { isRecognizedLogMessage } from "./extract-message.ts";
 import type { ExtractedLogMessage } from "./extract-message.ts";
 import { createMultilineJoiner } from "./multiline.ts";
-import { inferMemberNameFromPath, parseLogLineOrigin } from "./origin.ts";
+import { inferMemberNameFromPath, parseLogLineMetadata } from "./origin.ts";
 
 /** The number of log records that may still be stored. All files share one budget. */
 export interface LogRecordBudget {
@@ -289,7 +289,7 @@ function createRecords(
   heading: string | null,
 ): readonly LogRecord[] {
   const { text, parsed, events, suffix, wrappers, hashicorp } = message;
-  const { name, timestamp, outer, pid, family } = parseLogLineOrigin(wrappers);
+  const { name, timestamp, outer, pid, family } = parseLogLineMetadata(wrappers);
   const fields = wrappers.findLast((part) => typeof part !== "string") ?? null;
   const start =
     parsed?.kind === "newRaft"

@@ -31,7 +31,7 @@ const timestampKeyPattern = /^@?(?:ts|time|timestamp|date|datetime|__REALTIME_TI
  * Extracts the timestamps, process ID and host name of a log line from the prefixes and JSON
  * objects that wrap its message.
  */
-export function parseLogLineOrigin(wrappers: LogMessageWrappers): LogLineOrigin {
+export function parseLogLineMetadata(wrappers: LogMessageWrappers): LogLineOrigin {
   const timestamps: LogTimestamp[] = [];
   const names: (string | null)[] = [];
   let pid: number | null = null;

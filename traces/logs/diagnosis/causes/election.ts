@@ -17,7 +17,7 @@ import type { OperatorAdvice } from "../advice.ts";
 import {
   defineCauseDetector,
   createDetectionFromLines,
-  createDetectionInOutage,
+  createCauseDetectionForOutage,
 } from "../cause.ts";
 import type { CauseTextContext, CauseDetection } from "../cause.ts";
 
@@ -169,7 +169,7 @@ const rejoinerWithHigherTerm = defineCauseDetector({
           !isTransfer &&
           (skippedTerms || (type !== "MsgVote" && (campaignedAlone || wasUnavailable)))
         )
-          return createDetectionInOutage(
+          return createCauseDetectionForOutage(
             outage,
             [from],
             linesOf(stepDowns.filter(({ by }) => by?.from === from)),
@@ -195,7 +195,7 @@ const rejoinerWithHigherTerm = defineCauseDetector({
             (campaign) => campaign.member === member.id && campaign.term === fields.term,
           ),
       );
-      return createDetectionInOutage(
+      return createCauseDetectionForOutage(
         outage,
         ignored.slice(0, 1).map(({ member }) => member.id),
         ignored,
@@ -219,7 +219,7 @@ const falseLeadLivelock = defineCauseDetector({
     const falseLeads = filterElectionEventsByKind("falseLead", events);
     return falseLeads.length < 2
       ? []
-      : createDetectionInOutage(
+      : createCauseDetectionForOutage(
           outage,
           falseLeads.map(({ lead }) => lead),
           linesOf(falseLeads),
@@ -264,7 +264,7 @@ const staleCandidate = defineCauseDetector({
               );
           if (hadLeader) return [];
           if (outage !== undefined)
-            return createDetectionInOutage(
+            return createCauseDetectionForOutage(
               outage,
               [candidate],
               linesOf(candidateRejections),
@@ -295,7 +295,7 @@ const splitVote = defineCauseDetector({
         },
       }) => fields.type === "MsgVote" && fields.vote === fields.node && !wonTerms.has(fields.term),
     );
-    return createDetectionInOutage(
+    return createCauseDetectionForOutage(
       outage,
       rejections.flatMap(({ member, line }) => [member.id, line.parsed.fields.from]),
       rejections,
@@ -326,7 +326,7 @@ const lostQuorum = defineCauseDetector({
         !heardCandidates.has(interval.member) &&
         interval.campaigns.length > (interval.next === null ? 1 : 2),
     );
-    return createDetectionInOutage(
+    return createCauseDetectionForOutage(
       outage,
       [],
       [...stepDowns, ...unanswered.flatMap(({ campaigns }) => campaigns)],

@@ -12,7 +12,7 @@ import type { KnownLogErrorCatalog, ErrorInterpretation } from "../advice.ts";
 import {
   defineCauseDetector,
   createDetectionFromLines,
-  extendDetectionUntilRecovery,
+  extendCauseDetectionUntilRecovery,
   findTimeMemberRegainedLeader,
   shortenErrorMessage,
 } from "../cause.ts";
@@ -66,7 +66,7 @@ export function detectLoggedErrors(
     return [...runs.values()].flatMap((run) => {
       const text = run[0]!.line.event.message;
       return createDetectionFromLines([member], run).map((found) =>
-        extendDetectionUntilRecovery(
+        extendCauseDetectionUntilRecovery(
           { ...found, text, meaning: lookUpError(text, member, analysis) },
           analysis,
         ),

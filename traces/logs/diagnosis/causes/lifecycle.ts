@@ -17,7 +17,7 @@ import {
   chooseSingularOrPlural,
   defineCauseDetector,
   groupConcurrentFaultPeriods,
-  createDetectionInOutage,
+  createCauseDetectionForOutage,
   sortMemberIdsByName,
 } from "../cause.ts";
 
@@ -286,7 +286,7 @@ const bootstrap = defineCauseDetector({
       starts.some(({ campaigns }) => campaigns.length > 0)
     )
       return [];
-    return createDetectionInOutage(
+    return createCauseDetectionForOutage(
       outage,
       [],
       starts.map(({ first }) => first),

@@ -13,7 +13,7 @@ import {
   chooseSingularOrPlural,
   defineCauseDetector,
   createDetectionFromLines,
-  extendDetectionUntilRecovery,
+  extendCauseDetectionUntilRecovery,
 } from "../cause.ts";
 import type { CauseTextContext, CauseDetection } from "../cause.ts";
 import { findClusterIdsInMismatchErrors } from "../data-safety.ts";
@@ -215,7 +215,7 @@ const addressesChanged = defineCauseDetector({
     )
       return [];
     return createDetectionFromLines([...moved], starts).map((found) =>
-      extendDetectionUntilRecovery(found, analysis),
+      extendCauseDetectionUntilRecovery(found, analysis),
     );
   },
   describe: ({ members }, { who }) =>
@@ -262,7 +262,7 @@ const neverBootstrapped = defineCauseDetector({
       lines.map(({ member }) => member.id),
       lines,
       "likely",
-    ).map((found) => extendDetectionUntilRecovery(found, analysis));
+    ).map((found) => extendCauseDetectionUntilRecovery(found, analysis));
   },
   describe: ({ members }, { who }) =>
     `${who} ${chooseSingularOrPlural(members, "is", "are")} waiting for more servers before the first election.`,

@@ -6,7 +6,7 @@ import type { OperatorAdvice } from "../advice.ts";
 import {
   defineCauseDetector,
   createDetectionFromLines,
-  extendDetectionUntilRecovery,
+  extendCauseDetectionUntilRecovery,
   shortenErrorMessage,
 } from "../cause.ts";
 import type { CauseTextContext, CauseDetection } from "../cause.ts";
@@ -78,7 +78,7 @@ const logLost = defineCauseDetector({
       ...panics
         .filter(([id, lines]) => !wasRemovedAfter(id, lines.at(-1)!.timeMs, analysis))
         .flatMap(([id, lines]) => createDetectionFromLines([id], lines))
-        .map((found) => extendDetectionUntilRecovery(found, analysis)),
+        .map((found) => extendCauseDetectionUntilRecovery(found, analysis)),
     ];
   },
   describe: (_, { who }) =>

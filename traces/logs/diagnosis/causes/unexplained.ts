@@ -13,7 +13,7 @@ import { createSafeAdvice } from "../advice.ts";
 import {
   defineCauseDetector,
   createDetectionFromLines,
-  createDetectionInOutage,
+  createCauseDetectionForOutage,
 } from "../cause.ts";
 
 const readMoreLogs = createSafeAdvice(
@@ -26,7 +26,7 @@ const unexplainedOutage = defineCauseDetector({
   priority: "unexplained",
   detect: (analysis) =>
     analysis.outages.flatMap((outage) =>
-      createDetectionInOutage(
+      createCauseDetectionForOutage(
         outage,
         [],
         [findLogEventAtOrAfter(analysis, outage.startMs)],
