@@ -134,8 +134,9 @@ export class MemberReachableStatesCache {
   transitions = 0;
   brokenAssumption: TermByTermAssumptionName | null = null;
   /**
-   * Whether some transition makes the single-leader search, in which only one fixed member may
-   * lead, unsound. If so, the search must be repeated with every member allowed to lead.
+   * Whether a transition was found for which the single-leader search is unsound. That search
+   * allows only one fixed member to lead. If so, the search must be repeated with every member
+   * allowed to lead.
    */
   needsAllLeaders = false;
   /** The invariants that some state exercises. The others are vacuous. */

@@ -124,8 +124,8 @@ function describeCause(
       {
         time: timeOf(first),
         text:
-          `The term in its MsgAppResp made ${stepDowns.length} leaders step down. Each mistook the sender for the leader ` +
-          `(a bug fixed in 3.3), and the CheckQuorum lease made its peers ignore ` +
+          `The term in ${name}'s MsgAppResp made ${stepDowns.length} leaders step down. Each mistook ${name} for the leader ` +
+          `(a bug fixed in 3.3), and the CheckQuorum lease made ${name}'s peers ignore ` +
           `${causedByRejoiner("leaseNotExpired").length} of its vote requests.`,
       },
       {
@@ -230,7 +230,7 @@ function worstCaseCell(
 function describePrevention(prevention: CheckResultWithTraces): string {
   const { partitions, restarts, proposals } = prevention.setup.scenario.budgets;
   const faults = prevention.results.every(({ method }) => method === "absent-member")
-    ? "any number of partitions and reboots of that member"
+    ? "any number of partitions and reboots of the rejoining member"
     : `${partitions} partition, ${restarts} reboot`;
   const { delay } = prevention.setup.searchConfig.network;
   const bounds = `${faults}, ${proposals} write, delays up to ${delay} tick; ${formatStates(prevention)} states`;

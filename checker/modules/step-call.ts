@@ -31,8 +31,8 @@ export interface StepFunctionCall {
 }
 
 /**
- * Thrown when a module violates its contract. The message includes the module's file, the input and
- * the member's state.
+ * Thrown when a variant module violates the contract of its step function. The message includes the
+ * module's file, the input and the member's state.
  */
 export class VariantModuleContractError extends UsageError {
   constructor(

@@ -21,8 +21,8 @@ const rule = <const Value extends string | boolean>(
 });
 
 /**
- * etcd's options, and the differences between 3.1 and 3.4. Every variant must set all of these
- * rules.
+ * etcd's options, and the rules that first changed between 3.1 and 3.4. Every variant must set all
+ * of these rules.
  */
 export const requiredRuleDefinitions = {
   checkQuorum: rule(

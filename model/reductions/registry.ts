@@ -22,8 +22,8 @@ interface ReductionDefinition {
   /** The option that disables the reduction. */
   readonly option: keyof ReductionOptions;
   /**
-   * The soundness argument that must cover every member's rules. It is absent if the reduction is
-   * sound under all rules.
+   * Names the soundness conditions that every member's rules must satisfy. It is absent if the
+   * reduction is sound under all rules.
    */
   readonly argument?: SoundnessArgumentName;
   /** Tests whether the reduction is requested and its remaining preconditions hold. */

@@ -191,7 +191,7 @@ if (selected.length > 0) {
   }
   if (isLegacy)
     console.log(
-      "\nThe baseline's default is safety alone with --delay 0, and its async search does not bound logs.",
+      "\nThe baseline results are not directly comparable. By default, the baseline checks only safety, with --delay 0.\nWith --delay async, it does not limit the number of log entries.",
     );
   console.log();
 }
