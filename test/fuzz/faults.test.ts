@@ -5,18 +5,9 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import {
-  mkdtempSync,
-  readFileSync,
-  readdirSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import type { TestContext } from "node:test";
 
 import { ensureDirectory, writeFileAtomic } from "../../traces/schema/write.ts";
 import { parseQuorateDocument } from "../../traces/schema/read.ts";
@@ -30,6 +21,7 @@ import {
 } from "../checker/sweep/processes.ts";
 import { toyLassoTrace } from "../traces/toy-traces.ts";
 import { isSlowSuite, slowTest } from "../support/suite.ts";
+import { createTempDirectory } from "../support/temp-directory.ts";
 
 const shellQuote = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
 
@@ -52,12 +44,6 @@ function bash(script: string): ProcessResult {
     ["-c", script.replaceAll("$quorate", shellQuote(bundledCliCommand))],
     options,
   );
-}
-
-function createTempDirectory(context: TestContext): string {
-  const path = mkdtempSync(join(tmpdir(), "quorate-faults-"));
-  context.after(() => rmSync(path, { recursive: true, force: true }));
-  return path;
 }
 
 /**

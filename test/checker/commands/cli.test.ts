@@ -1,23 +1,16 @@
 /** Tests the exit codes, error messages and JSON output of the CLI. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import type { TestContext } from "node:test";
 
 import type { CheckReport } from "../../../traces/schema/documents.ts";
 import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { runQuorate } from "./in-process.ts";
 import { spawnQuorate } from "../sweep/processes.ts";
 import { slowTest } from "../../support/suite.ts";
-
-function createTempDirectory(context: TestContext): string {
-  const path = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(path, { recursive: true }));
-  return path;
-}
+import { createTempDirectory } from "../../support/temp-directory.ts";
 
 test("an invalid argument prints one error and exits with 2", async () => {
   const cases = [

@@ -1,11 +1,9 @@
 /** Tests user-defined variants, scenarios and properties. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import type { TestContext } from "node:test";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
@@ -19,6 +17,7 @@ import {
 } from "../../../checker/properties/user-property.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
 
 const syncRejoin = {
   variant: "etcd-3.4+prevote",
@@ -183,12 +182,6 @@ test("reports a user property that throws or returns an invalid value", async ()
     await assert.rejects(check(syncRejoin, { properties: [property] }), expected);
   }
 });
-
-function createTempDirectory(context: TestContext): string {
-  const path = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(path, { recursive: true }));
-  return path;
-}
 
 test("imports TypeScript and JavaScript property modules, and rejects invalid ones", async (context) => {
   const base = createTempDirectory(context);

@@ -1,11 +1,9 @@
 /** Tests sweep plans, the result cache, and the stored sweep of election timeouts. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import type { TestContext } from "node:test";
 
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { buildSweepTable } from "../../../checker/commands/sweep.ts";
@@ -21,12 +19,7 @@ import type { SweepReport, SweepPlan } from "../../../traces/schema/sweep.ts";
 import { parseQuorateDocument } from "../../../traces/schema/read.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 import { runQuorate } from "../commands/in-process.ts";
-
-function createTempDirectory(context: TestContext): string {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
-  return directory;
-}
+import { createTempDirectory } from "../../support/temp-directory.ts";
 
 test("a sweep returns the same results as the equivalent commands, and runs only uncached jobs", async (context) => {
   const directory = createTempDirectory(context);
