@@ -6,7 +6,7 @@
  *
  * The search over-approximates. If it finds no violation, the invariants hold. A violation may be
  * spurious, so it is reported only after `counterexample.ts` has found a real execution that
- * exhibits it.
+ * reproduces it.
  *
  * ## Soundness
  *

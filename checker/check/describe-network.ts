@@ -2,6 +2,7 @@
 
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
+import { formatCountWithNoun } from "../../traces/util/format.ts";
 
 /**
  * The overrides that select the synchronous network, which is the default of `check`, `compare`,
@@ -23,8 +24,8 @@ export function describeNetworkModel({
 }: SearchConfig): string {
   const parts = [typeof delay === "number" ? `bounded delay ${delay}` : networkNames[delay]];
   if (order === "any") parts.push("delivery in any order");
-  if (loss > 0) parts.push(`up to ${loss} lost message${loss === 1 ? "" : "s"}`);
-  if (dup > 0) parts.push(`up to ${dup} duplicated message${dup === 1 ? "" : "s"}`);
+  if (loss > 0) parts.push(`up to ${formatCountWithNoun(loss, "lost message")}`);
+  if (dup > 0) parts.push(`up to ${formatCountWithNoun(dup, "duplicated message")}`);
   if (skew !== 1)
     parts.push(skew === "async" ? "unbounded clock skew" : `clock skew up to ${skew} ticks`);
   return parts.join(", ");

@@ -45,6 +45,7 @@ import { createTransitionSystemForSetup } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 import { listTimeoutBudgetCaveats, findInvariantVacuity } from "./vacuity.ts";
 import { runSearchWithModuleSafeguards } from "./module-safeguards.ts";
+import { formatTimesOccurred } from "../../traces/util/format.ts";
 
 /** A finished invariant search, with one result for each requested property, in order. */
 export interface InvariantSearchResult extends FinishedSearch {
@@ -350,7 +351,7 @@ function describeLimitingBound(
   hits: number,
   { bounds: { maxCampaigns: campaigns, capacity } }: SearchConfig,
 ): string {
-  const times = hits === 1 ? "once" : `${hits.toLocaleString("en")} times`;
+  const times = formatTimesOccurred(hits);
   switch (bound) {
     case "campaigns":
       return (

@@ -25,7 +25,8 @@ ${Object.entries(drillFaults)
   late-acknowledgements: the leader is paused, and messages to it are delayed. On some releases a
                linearizable read then returns stale data (etcd#20418). This fault is not part of "all".
 
-The outcome is compared with the model's prediction, and the logs are checked with\n"quorate explain" and "quorate validate".
+The outcome is compared with the model's prediction, and the logs are checked with
+"quorate explain" and "quorate validate".
 With 30 runs or more, the recovery times of "rejoin" are compared with the model's distribution:
   quorate drill --pre-vote off --runs 300 --heartbeat-interval 300ms --election-timeout 1.5s
 The exit code is 1 if the servers' behavior differs from the model.`;

@@ -242,7 +242,7 @@ function formatNetworkNote({
 }
 
 /**
- * Returns a warning for each variant for which the check of safety on an arbitrary network produced
+ * Returns a warning for each variant for which the check of safety on any network produced
  * no verdict. The warnings are printed next to the overall result.
  */
 function formatUnverified(sections: readonly CheckResultsForConfiguration[]): string[] {
@@ -250,7 +250,7 @@ function formatUnverified(sections: readonly CheckResultsForConfiguration[]): st
     .filter(({ summary, results }) => summary.method === "term-by-term" && results.length === 0)
     .flatMap(({ summary }) =>
       wrapText(
-        `Safety of ${summary.variant} on an arbitrary network was not verified (see above).`,
+        `Safety of ${summary.variant} on any network was not verified (see above).`,
         "",
         "  ",
         pageWidth,

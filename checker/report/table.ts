@@ -4,6 +4,7 @@ import type { VariantComparisonRow, WorstCaseValue } from "../../traces/schema/d
 import { describeNetworkModel, describeTimerSettings } from "../check/describe-network.ts";
 import { describeBoundsAndFaults } from "./assumptions.ts";
 import { terminalColors } from "./terminal.ts";
+import { formatTimesOccurred } from "../../traces/util/format.ts";
 
 export interface TextTable {
   readonly head: readonly string[];
@@ -229,8 +230,7 @@ export function describeRowCaveats({
 }: VariantComparisonRow): readonly string[] {
   const caveats = [...notes];
   const hits = Object.entries(limitingBounds).map(
-    ([name, count]) =>
-      `${name} (reached ${count === 1 ? "once" : `${count.toLocaleString("en")} times`})`,
+    ([name, count]) => `${name} (reached ${formatTimesOccurred(count)})`,
   );
   if (hits.length > 0)
     caveats.push(

@@ -82,3 +82,7 @@ export const escapeMarkdown = (text: string): string =>
   text
     .replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ")
     .replaceAll(/[\\`*_{}[\]<>#|~&!$@]/g, String.raw`\$&`);
+
+/** Formats how often something happened, as "once" or "1,234 times". */
+export const formatTimesOccurred = (count: number): string =>
+  count === 1 ? "once" : `${count.toLocaleString("en")} times`;
