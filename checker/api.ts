@@ -125,7 +125,7 @@ export const exportFormats: readonly CatalogEntry[] = traceExporters.map(toCatal
 /** The model to check: protocol rules, initial state, network, faults and bounds. */
 export interface ModelConfig extends ModelOptions {
   /**
-   * The maximum log length for the additional safety check on an arbitrary network (any delay,
+   * The maximum log length for the additional safety check on any network (any delay,
    * loss, duplication and reordering). That check runs only if no `scenario` is given. Default: 2.
    */
   readonly maxEntries?: number;

@@ -15,9 +15,10 @@ import { currentTermPlaceholder } from "../../../checker/abstraction/term-model.
 import { TermByTermSearch } from "../../../checker/abstraction/term-search.ts";
 import { check, replay } from "../../../checker/api.ts";
 import { createAsyncNetworkSetup } from "../../../checker/check/evaluate-async-safety.ts";
-import { planCheck } from "../../../checker/check/run-check.ts";
+import { planCheck, runCheck } from "../../../checker/check/run-check.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
+import { electionSafetyInvariant } from "../../../checker/properties/invariants.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
@@ -61,7 +62,7 @@ test("reports unknown when the state limit is reached", async () => {
   assert.equal(explorations[0]?.stopReason, "states");
 });
 
-test("uses the exact search for an invariant that the term-by-term search does not support", () => {
+test("uses the exact search for an invariant that the term-by-term search does not support", async () => {
   // Two members can be leaders in different terms, which the term-by-term search cannot observe.
   const oneLeader: ClusterInvariant = {
     kind: "safety",
@@ -75,11 +76,27 @@ test("uses the exact search for an invariant that the term-by-term search does n
   };
   const [plan] = planCheck(
     "etcd-3.4",
+    { network: "async", maxEntries: 1 },
+    { properties: [electionSafetyInvariant, oneLeader], progress: [] },
+  );
+  const context = createSilentSearchContext({ ...noSearchLimits, maxStates: 2000 });
+  const sections = await runCheck(plan!, context, () => null);
+  assert.deepEqual(
+    sections.flatMap(({ results }) =>
+      results.map(({ property, method, verdict }) => [property, method, verdict]),
+    ),
+    [
+      ["ElectionSafety", "term-by-term", "holds"],
+      ["OneLeader", undefined, "unknown"],
+    ],
+  );
+  const [alone] = planCheck(
+    "etcd-3.4",
     { network: "async" },
     { properties: [oneLeader], progress: [] },
   );
-  assert.equal(plan?.asyncSafety, undefined);
-  assert.deepEqual(plan?.requested.properties, [oneLeader]);
+  assert.equal(alone?.asyncSafety, undefined);
+  assert.deepEqual(alone?.requested.properties, [oneLeader]);
 });
 
 test("rejects maxEntries together with a scenario, where it has no effect", async () => {

@@ -83,7 +83,7 @@ test("every property in the catalog has a description and can be looked up by na
   });
   assert.deepEqual(
     safetyProperties.map(({ kind }) => kind),
-    safetyProperties.map(() => "safety"),
+    Array(10).fill("safety"),
   );
   assert.equal(linearizableReadsInvariant.kind, "reads");
 });
