@@ -13,7 +13,6 @@ import type { Argument } from "commander";
 
 import manifest from "../package.json" with { type: "json" };
 import { describeRenamedArgument } from "./check/renamed-arguments.ts";
-import { addBugsCommand } from "./commands/bugs-options.ts";
 import { addCheckCommand } from "./commands/check-options.ts";
 import { addCompareCommand } from "./commands/compare-options.ts";
 import { addConformCommand } from "./commands/conform-options.ts";
@@ -77,7 +76,7 @@ const commandGroups = {
     addExportCommand,
   ],
   "Logs and traces:": [addExplainCommand, addReplayCommand],
-  "Other analyses:": [addOddsCommand, addSimulateCommand, addBrokenLinksCommand, addBugsCommand],
+  "Other analyses:": [addOddsCommand, addSimulateCommand, addBrokenLinksCommand],
   "Testing the model against etcd:": [addDrillCommand, addConformCommand],
   "Utilities:": [addListCommand, addSweepCommand, addSweepWorkerCommand],
 };

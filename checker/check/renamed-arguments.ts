@@ -36,7 +36,6 @@ export function upgradeLegacyPropertyName(name: string): string {
 
 /** Describes the first renamed command or flag in `args`, or returns null if there is none. */
 export function describeRenamedArgument(args: readonly string[]): string | null {
-  if (args[0] === "museum") return 'the command "museum" was renamed. Use "quorate bugs" instead.';
   for (const arg of args) {
     if (arg === "--") break;
     const flag = arg.replace(/=.*/s, "");

@@ -174,8 +174,8 @@ const readRuleDefinitions = {
 };
 
 /**
- * The rules that model other Raft implementations. See checker/known-bugs/catalog.ts for their
- * sources. The first value of each rule is the default, and matches etcd.
+ * The rules that model other Raft implementations.
+ * The first value of each rule is the default, and matches etcd.
  */
 export const nonEtcdRuleDefinitions = {
   preVoteNeeds: rule(

@@ -8,7 +8,6 @@ import { runQuorate } from "./in-process.ts";
 
 test("rejects an obsolete name on the command line and suggests its replacement", async () => {
   const cases = {
-    museum: "bugs",
     "check etcd-3.5-prevote": "etcd-3.5+no-prevote",
     "check etcd-3.5 --cuts=1": "--partitions",
     "check etcd-3.5 --delay prompt": "--network sync",
