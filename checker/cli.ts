@@ -12,7 +12,6 @@ import { Command, CommanderError, Help, Option } from "commander";
 import type { Argument } from "commander";
 
 import manifest from "../package.json" with { type: "json" };
-import { describeRenamedArgument } from "./check/renamed-arguments.ts";
 import { addCheckCommand } from "./commands/check-options.ts";
 import { addCompareCommand } from "./commands/compare-options.ts";
 import { addConformCommand } from "./commands/conform-options.ts";
@@ -142,8 +141,6 @@ export async function runCli(
   for (const command of quorate.commands)
     command.showHelpAfterError(`Run "quorate ${command.name()} --help" for usage.`);
   try {
-    const renamed = describeRenamedArgument(args);
-    if (renamed !== null) throw new UsageError(renamed);
     await quorate.parseAsync([...args], { from: "user" });
     return exitCode;
   } catch (error) {

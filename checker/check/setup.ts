@@ -37,7 +37,6 @@ import type { InitialStateOptions, ModelOptions } from "../../traces/schema/opti
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { UsageError } from "../usage-error.ts";
-import { upgradeLegacyVariantName } from "../../traces/schema/upgrade.ts";
 import {
   isJsonFile,
   parseNetworkLink,
@@ -214,12 +213,6 @@ export function resolveVariant(name: string): RaftVariant {
     throw new UsageError(
       `${name}: unknown suffix for a variant module. Use --pre-vote or --no-pre-vote, or set variant.extends in the module.`,
     );
-  const current = upgradeLegacyVariantName(name);
-  if (current !== name) {
-    throw new UsageError(
-      `variant "${name}" was renamed. Use "${current}" instead. Both names mean that the feature is disabled.`,
-    );
-  }
   const unknown = formatUnknownNameError(
     "variant",
     name,

@@ -49,7 +49,6 @@ import {
 } from "../properties/properties.ts";
 import { adaptUserProperty } from "../properties/user-property.ts";
 import type { AdaptedUserProperty, UserProperty } from "../properties/user-property.ts";
-import { upgradeLegacyPropertyName } from "./renamed-arguments.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
@@ -387,9 +386,6 @@ export function resolveProperties(
       name !== "safety" && findInvariant(name) === null && findProgressProperty(name) === null,
   );
   if (unknown !== undefined) {
-    const current = upgradeLegacyPropertyName(unknown);
-    if (current !== unknown)
-      throw new UsageError(`property "${unknown}" was renamed. Use "${current}" instead.`);
     const text = formatUnknownNameError("property", unknown, [
       "safety",
       "liveness",

@@ -35,7 +35,6 @@ import { parseJson } from "./parse-json.ts";
 import { formatJsonPathSegment, stripLeadingDot } from "../util/json-diff.ts";
 import { suggestSimilarNames } from "../util/suggest.ts";
 import { err } from "../util/result.ts";
-import { upgradeLegacyFieldName, upgradeVersion1File } from "./upgrade.ts";
 import type { Result } from "../util/result.ts";
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 
@@ -88,7 +87,7 @@ export function parseQuorateDocument<Name extends Format>(
 ): Result<DocumentOf<Name>> {
   const parsed = parseJson(text);
   if (!parsed.ok) return parsed;
-  const value = upgradeVersion1File(parsed.value);
+  const { value } = parsed;
   const formatError = findFormatError(format, value);
   if (formatError !== null) return err(formatError);
   const validate = getValidator(format);
@@ -114,13 +113,6 @@ function findFormatError(format: Format, value: unknown): string | null {
   };
   if (actualFormat !== format) {
     return `format: expected "${format}", got ${formatValueForError(actualFormat)}.`;
-  }
-  if (actualVersion === 1) {
-    const advice =
-      format === "quorate-sweep-plan"
-        ? "Update the file to use the current option names"
-        : "Generate the file again";
-    return `version: format version 1 is no longer supported (expected ${version}). ${advice}.`;
   }
   return actualVersion === version
     ? null
@@ -247,10 +239,7 @@ function describeUnknownField(
   { parentSchema }: ErrorObject,
 ): string {
   const known = Object.keys((parentSchema?.["properties"] as object | undefined) ?? {});
-  const suggestions = suggestSimilarNames(
-    upgradeLegacyFieldName(String(field)) ?? String(field),
-    known,
-  );
+  const suggestions = suggestSimilarNames(String(field), known);
   const names = (suggestions.length > 0 ? suggestions : known).map(quote).join(", ");
   const hint = suggestions.length > 0 ? `did you mean ${names}?` : `expected one of ${names}.`;
   return `${location}: unknown field ${quote(field)}; ${hint}`;
