@@ -19,7 +19,6 @@ import { addDrillCommand } from "./commands/drill-options.ts";
 import { addExplainCommand } from "./commands/explain-options.ts";
 import { addExportCommand, addReplayCommand } from "./commands/export-options.ts";
 import { addIncidentCaseStudyCommand } from "./commands/incident-options.ts";
-import { addBrokenLinksCommand } from "./commands/links-options.ts";
 import { addListCommand } from "./commands/list-options.ts";
 import { addOddsCommand } from "./commands/odds-options.ts";
 import { addSimulateCommand } from "./commands/simulate-options.ts";
@@ -75,7 +74,7 @@ const commandGroups = {
     addExportCommand,
   ],
   "Logs and traces:": [addExplainCommand, addReplayCommand],
-  "Other analyses:": [addOddsCommand, addSimulateCommand, addBrokenLinksCommand],
+  "Other analyses:": [addOddsCommand, addSimulateCommand],
   "Testing the model against etcd:": [addDrillCommand, addConformCommand],
   "Utilities:": [addListCommand, addSweepCommand, addSweepWorkerCommand],
 };

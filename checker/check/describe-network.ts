@@ -5,8 +5,8 @@ import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { formatCountWithNoun } from "../../traces/util/format.ts";
 
 /**
- * The overrides that select the synchronous network, which is the default of `check`, `compare`,
- * `odds` and `links`.
+ * The overrides that select the synchronous network, which is the default of `check`, `compare`
+ * and `odds`.
  */
 export const syncNetworkOverrides = { delay: "sync" } as const;
 

@@ -97,12 +97,12 @@ export const withoutStateSpaceReductions = (searchConfig: SearchConfig): SearchC
  */
 export const withMarkovChainReductions = (
   searchConfig: SearchConfig,
-  { oneEntryPerAppend = false, symmetry = false },
+  { oneEntryPerAppend = false },
 ): SearchConfig =>
   overrideSearchConfig(searchConfig, {
     por: false,
     termNormalization: !oneEntryPerAppend,
-    symmetry,
+    symmetry: false,
   });
 
 /**

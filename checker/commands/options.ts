@@ -105,7 +105,7 @@ function parseChannelOrder(text: string): "fifo" | "any" {
 }
 
 /** Creates a parser for comma-separated values, which accumulate if the option is repeated. */
-export const createListParser =
+const createListParser =
   <Value>(parseItem: (text: string) => Value) =>
   (text: string, previous: readonly Value[] = []): readonly Value[] => [
     ...previous,

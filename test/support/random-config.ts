@@ -63,7 +63,7 @@ const anyRuleChange = ruleChange({ ...requiredRuleDefinitions, ...optionalRuleDe
  * Generates a variant file for a release with a few rules changed, or with the rules of several
  * releases mixed.
  */
-export const arbitraryVariantFile = fc
+const arbitraryVariantFile = fc
   .tuple(
     fc.constantFrom("etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.1.4", "raft-basic"),
     fc.oneof(

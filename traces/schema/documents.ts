@@ -375,65 +375,6 @@ export const variantComparisonSchema = createDocumentSchema(
 );
 export type VariantComparison = InferReadonly<typeof variantComparisonSchema>;
 
-const linksRowSchema = Type.Object(
-  {
-    variant: nameSchema,
-    /**
-     * The broken links, each written with member names as "A--B" (both ways) or "A->B" (one way).
-     */
-    broken: Type.Array(nameSchema, { maxItems: 20 }),
-    /**
-     * Whether the leader keeps its role, a new stable leader is elected, or no leader is ever
-     * stable.
-     */
-    outcome: stringEnum("noDisruption", "recovers", "neverStable"),
-    /** The members that have two-way links to a quorum, counting themselves. */
-    possibleLeaders: Type.Array(nameSchema),
-    /** The running members that lack a two-way link to the leader. */
-    cutOffFromLeader: Type.Array(nameSchema),
-    /**
-     * The worst-case number of ticks until the last election. `meanTicks` and `p99Ticks` are the
-     * mean and 99th percentile of the same quantity. Each is null if it is unknown or the cluster
-     * never stabilizes.
-     */
-    worst: worstCaseSchema,
-    meanTicks: nullableNumberSchema,
-    p99Ticks: nullableNumberSchema,
-    states: countSchema,
-    /**
-     * The reason why the search stopped early, or null if it did not. It is "states" if the state
-     * limit was reached before the worst case was known.
-     */
-    stopReason: nullableTextSchema,
-    /**
-     * True if the outcome was derived analytically (see checker/analysis/markov) rather than by a
-     * complete search.
-     */
-    isAnalytic: optional(Type.Boolean()),
-  },
-  noAdditionalProperties,
-);
-/** The outcome of one pattern of broken links for one variant. */
-export type BrokenLinksRow = InferReadonly<typeof linksRowSchema>;
-
-const linksDescription = "The outcome of each pattern of broken links in a cluster with a leader.";
-export const brokenLinksReportSchema = createDocumentSchema(
-  "quorate-links",
-  "links",
-  linksDescription,
-  {
-    members: clusterSizeSchema,
-    electionTick: countSchema,
-    /** The leader before the links break. */
-    leader: nameSchema,
-    names: Type.Array(nameSchema),
-    rows: Type.Array(linksRowSchema),
-    /** The number of rows that are missing because the command was interrupted. */
-    skippedRows: countSchema,
-  },
-);
-export type BrokenLinksReport = InferReadonly<typeof brokenLinksReportSchema>;
-
 export const recoveryTimeOddsSchema = createDocumentSchema(
   "quorate-odds",
   "odds",

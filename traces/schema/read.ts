@@ -7,7 +7,6 @@ import { explanationSchema } from "./explanation.ts";
 import type { Explanation } from "./explanation.ts";
 import {
   variantComparisonSchema,
-  brokenLinksReportSchema,
   recoveryTimeOddsSchema,
   checkReportSchema,
   scenarioFileSchema,
@@ -18,7 +17,6 @@ import {
 } from "./documents.ts";
 import type {
   VariantComparison,
-  BrokenLinksReport,
   RecoveryTimeOdds,
   CheckReport,
   ScenarioFile,
@@ -45,7 +43,6 @@ export type QuorateDocument =
   | VariantFile
   | ScenarioFile
   | VariantComparison
-  | BrokenLinksReport
   | RecoveryTimeOdds
   | LogValidationReport
   | SweepPlan
@@ -64,7 +61,6 @@ export const schemasByFormat: Readonly<Record<Format, object>> = {
   "quorate-variant": variantFileSchema,
   "quorate-scenario": scenarioFileSchema,
   "quorate-comparison": variantComparisonSchema,
-  "quorate-links": brokenLinksReportSchema,
   "quorate-odds": recoveryTimeOddsSchema,
   "quorate-validation": logValidationReportSchema,
   "quorate-simulation": simulationReportSchema,

@@ -159,8 +159,6 @@ interface CanonicalStateTable {
   /** Returns the ID of a state's canonical form. */
   readonly idOfState: (members: readonly Member[]) => number;
   readonly membersOf: (state: number) => readonly Member[];
-  /** Returns the name of the bound that is exceeded when this state is canonicalized, or null. */
-  readonly boundHitOf: (members: readonly Member[]) => string | null;
   /** Returns the names of all bounds that have been exceeded so far. */
   readonly boundHits: () => readonly string[];
 }
@@ -191,20 +189,16 @@ export function createCanonicalStateTable({
     if (boundHit !== null) boundHits.add(boundHit);
     const apply = (member: Member): Member =>
       relabeling === null ? member : relabeling.apply(processIndexOf(member), member);
-    const memoized = { apply: memoizeByObject(apply), boundHit };
+    const memoized = memoizeByObject(apply);
     relabelings.set(key, memoized);
     return memoized;
   };
   return {
     idOfState: (clusterMembers) =>
-      states.idOf(clusterMembers.map(findRelabeling(clusterMembers).apply).map(idOf)),
+      states.idOf(clusterMembers.map(findRelabeling(clusterMembers)).map(idOf)),
     membersOf: (state) => states.valueOf(state).map((id) => members.valueOf(id)),
-    boundHitOf: (clusterMembers) => findRelabeling(clusterMembers).boundHit,
     boundHits: () => [...boundHits].sort(),
   };
 }
 
-interface MemberRelabeling {
-  readonly apply: (member: Member) => Member;
-  readonly boundHit: string | null;
-}
+type MemberRelabeling = (member: Member) => Member;

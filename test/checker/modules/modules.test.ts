@@ -156,7 +156,6 @@ test("rejects a file that is not a valid variant module", () => {
 
 test("rejects a module in commands and options that require the built-in rules", async () => {
   const file = writeModule("");
-  assert.match((await runQuorate("links", file)).err, /cannot run a variant module/);
   assert.match(
     (await runQuorate("check", file, "--property", "LinearizableReads")).err,
     /timer abstraction that is not verified/,

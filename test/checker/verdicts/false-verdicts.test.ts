@@ -2,18 +2,13 @@
 
 import test from "node:test";
 
-import fc from "fast-check";
-
 import {
   arbitraryModelConfig,
-  arbitraryVariantFile,
   runComparisonOnGeneratedInputs,
-  memberNames,
 } from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import {
   oraclePropertyGroups,
-  assertLinksCommandAgreesWithCheck,
   createOddsOracle,
   createReducedVsUnreducedOracle,
 } from "./oracles.ts";
@@ -37,20 +32,3 @@ test("the computed recovery time distribution agrees with a simulation", (contex
     numRuns,
     createOddsOracle(isSlowSuite ? 400 : 60),
   ));
-
-test("quorate links agrees with quorate check regardless of when the links break", (context) => {
-  const links = memberNames.flatMap((from) =>
-    memberNames.filter((to) => to !== from).map((to) => `${from}->${to}`),
-  );
-  const inputs = fc.record({
-    variant: arbitraryVariantFile,
-    electionTick: fc.constant(3),
-    broken: fc.subarray(links, { minLength: 1, maxLength: 4 }),
-  });
-  return runComparisonOnGeneratedInputs(
-    context,
-    inputs,
-    numRuns,
-    assertLinksCommandAgreesWithCheck,
-  );
-});

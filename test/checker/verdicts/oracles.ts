@@ -4,11 +4,7 @@
  */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 
-import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { evaluateProperties } from "../../../checker/check/evaluate.ts";
 import {
   areOddsExact,
@@ -17,35 +13,18 @@ import {
 } from "../../../checker/check/odds.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
-import { withProgressReductions } from "../../../checker/check/plan.ts";
-import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
-import type { Member } from "../../../model/cluster/member.ts";
-import {
-  defaultSearchConfig,
-  zeroFaultBudgets,
-  overrideSearchConfig,
-} from "../../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import type { BrokenLinksReport, VariantFile } from "../../../traces/schema/documents.ts";
 import type { RandomModelConfig } from "../../support/random-config.ts";
 import { tryResolveModel, withSearchOverrides } from "../../support/random-config.ts";
-import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
-import { runQuorate } from "../commands/in-process.ts";
 import {
   computeMaxSamplingError,
   computeKsDistance,
   sampleRecoveryTicks,
 } from "./sample-recovery.ts";
-
-interface LinksCase {
-  readonly variant: VariantFile;
-  readonly electionTick: number;
-  readonly broken: readonly string[];
-}
 
 export type DifferentialTestFunction = (config: RandomModelConfig) => Promise<number>;
 
@@ -183,91 +162,3 @@ export const createOddsOracle =
       "the computed recovery time distribution differs significantly from the simulated one",
     );
   };
-
-/**
- * Asserts that `quorate links` agrees with `quorate check`, and returns the number of results
- * compared. `quorate links` assumes that the links of a healthy cluster can break after any tick
- * round (one tick of every member). This function therefore runs the search that `quorate check`
- * uses from every state in which a round can end.
- */
-export async function assertLinksCommandAgreesWithCheck({
-  variant,
-  electionTick,
-  broken,
-}: LinksCase): Promise<number> {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-verdicts-"));
-  const file = join(directory, "variant.json");
-  writeFileSync(file, JSON.stringify(variant));
-  const options = [
-    "--election-tick",
-    String(electionTick),
-    "--broken",
-    broken.join(),
-    "--format",
-    "json",
-  ];
-  const { code, out } = await runQuorate("links", file, ...options);
-  rmSync(directory, { recursive: true });
-  if (code === 2) return 0;
-  const row = (JSON.parse(out) as BrokenLinksReport).rows[0] ?? assert.fail("no row");
-  const searchConfig = withProgressReductions(
-    overrideSearchConfig(defaultSearchConfig, { delay: "sync" }),
-  );
-  const start = {
-    scenario: "leader-crash",
-    budgets: zeroFaultBudgets,
-    electionTick,
-    broken,
-  } as const;
-  const setup = { ...buildModelSetup(variant, start), searchConfig };
-  const cluster = createTransitionSystemForSetup(setup);
-  const limits = { ...noSearchLimits, maxStates: 5000 };
-  const found = [];
-  for (const localStates of listEndOfRoundStates(cluster.initial[0].localStates, electionTick)) {
-    const initial: ClusterTransitionSystem["initial"] = [{ ...cluster.initial[0], localStates }];
-    const explored = await exploreWithTestDefaults(
-      { ...cluster, initial },
-      { keepsGraph: true, limits },
-    );
-    if (explored.stopReason !== null) return 0;
-    found.push(analyzeProgressProperties(explored));
-  }
-  const verdicts = found.map(
-    ({ liveness }) => liveness.find(({ name }) => name === "StableLeaderReachable")?.verdict,
-  );
-  const stabilizes = !verdicts.includes("violated");
-  if (stabilizes && verdicts.includes("unknown")) return 0;
-  assert.equal(
-    row.outcome !== "neverStable",
-    stabilizes,
-    `links: ${row.outcome}; check: StableLeaderReachable is ${stabilizes}`,
-  );
-  if (!stabilizes) return 1;
-  const ticks = found.map(
-    ({ worst }) => worst.find(({ name }) => name === "TimeToStableLeader")?.worst,
-  );
-  const worstTicks = ticks.includes("unbounded") ? "unbounded" : Math.max(...ticks.map(Number));
-  assert.equal(row.worst, worstTicks, "links and check disagree on the worst-case recovery time");
-  return 2;
-}
-
-/**
- * Lists the states of a healthy cluster after a tick round. They differ in the number of ticks
- * since the leader's last quorum check, and in which followers have ticked since its last
- * heartbeat.
- */
-function listEndOfRoundStates(
-  members: readonly Member[],
-  electionTick: number,
-): readonly (readonly Member[])[] {
-  const elapsedIn = (encoded: number): readonly Member[] =>
-    members.map((member, processIndex) => {
-      const isLeader = member.node.role === "leader";
-      const electionElapsed = isLeader ? encoded >> members.length : (encoded >> processIndex) & 1;
-      return { ...member, node: { ...member.node, electionElapsed } };
-    });
-  const leader = members.findIndex(({ node }) => node.role === "leader");
-  return Array.from({ length: electionTick << members.length }, (_, encoded) => encoded)
-    .filter((encoded) => ((encoded >> leader) & 1) === 0)
-    .map(elapsedIn);
-}
