@@ -21,7 +21,6 @@ import { addExportCommand, addReplayCommand } from "./commands/export-options.ts
 import { addIncidentCaseStudyCommand } from "./commands/incident-options.ts";
 import { addListCommand } from "./commands/list-options.ts";
 import { addOddsCommand } from "./commands/odds-options.ts";
-import { addSimulateCommand } from "./commands/simulate-options.ts";
 import { addSweepCommand, addSweepWorkerCommand } from "./commands/sweep-options.ts";
 import { addValidateLogsCommand } from "./commands/validate-options.ts";
 import { describeSystemError } from "../traces/schema/write.ts";
@@ -74,7 +73,7 @@ const commandGroups = {
     addExportCommand,
   ],
   "Logs and traces:": [addExplainCommand, addReplayCommand],
-  "Other analyses:": [addOddsCommand, addSimulateCommand],
+  "Other analyses:": [addOddsCommand],
   "Testing the model against etcd:": [addDrillCommand, addConformCommand],
   "Utilities:": [addListCommand, addSweepCommand, addSweepWorkerCommand],
 };

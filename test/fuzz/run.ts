@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { createSeededRandom } from "../../checker/check/random-walks.ts";
-import type { SeededRandom } from "../../checker/check/random-walks.ts";
+import { createSeededRandom } from "../support/random-walks.ts";
+import type { SeededRandom } from "../support/random-walks.ts";
 import { fuzzTargets } from "./targets.ts";
 import type { FuzzTargetName } from "./targets.ts";
 

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 
 import { createUnreducedStateMachine } from "../../checker/check/concretize.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../checker/check/setup.ts";
-import { generateRandomWalk } from "../../checker/check/random-walks.ts";
+import { generateRandomWalk } from "../support/random-walks.ts";
 import { formatTraceAsLogLines } from "../../traces/timeline/text-export.ts";
 import { serializeQuorateDocument } from "../../traces/schema/write.ts";
 import { recordTrace } from "../../traces/trace/record.ts";

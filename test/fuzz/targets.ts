@@ -19,7 +19,7 @@ import {
 import { runValidateLogsCommand } from "../../checker/commands/validate.ts";
 import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { readScenarioFile, readVariantFile } from "../../checker/check/user-files.ts";
-import type { SeededRandom } from "../../checker/check/random-walks.ts";
+import type { SeededRandom } from "../support/random-walks.ts";
 import { readSweepPlan } from "../../checker/sweep/jobs.ts";
 import { formatPropertyResult, formatSavedTracePaths } from "../../checker/report/check.ts";
 import { formatGithubAnnotations } from "../../checker/report/github.ts";

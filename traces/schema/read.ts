@@ -10,7 +10,6 @@ import {
   recoveryTimeOddsSchema,
   checkReportSchema,
   scenarioFileSchema,
-  simulationReportSchema,
   traceSchema,
   logValidationReportSchema,
   variantFileSchema,
@@ -20,7 +19,6 @@ import type {
   RecoveryTimeOdds,
   CheckReport,
   ScenarioFile,
-  SimulationReport,
   Trace,
   LogValidationReport,
   VariantFile,
@@ -47,7 +45,6 @@ export type QuorateDocument =
   | LogValidationReport
   | SweepPlan
   | SweepReport
-  | SimulationReport
   | DrillReport
   | Explanation;
 
@@ -63,7 +60,6 @@ export const schemasByFormat: Readonly<Record<Format, object>> = {
   "quorate-comparison": variantComparisonSchema,
   "quorate-odds": recoveryTimeOddsSchema,
   "quorate-validation": logValidationReportSchema,
-  "quorate-simulation": simulationReportSchema,
   "quorate-sweep-plan": sweepPlanSchema,
   "quorate-sweep": sweepReportSchema,
   "quorate-drill": drillReportSchema,

@@ -17,7 +17,7 @@ export interface CommandOutput {
 export async function runQuorate(...args: readonly string[]): Promise<CommandOutput> {
   const output = { out: "", err: "" };
   // Tests must not write traces into the working directory.
-  const savesByDefault = ["check", "simulate"].includes(args[0] ?? "") && !args.includes("--out");
+  const savesByDefault = args[0] === "check" && !args.includes("--out");
   const defaults = savesByDefault ? ["--no-out"] : [];
   // Starting a worker takes longer than most searches in tests.
   if (args[0] === "check" && !args.includes("--jobs")) defaults.push("--jobs", "1");

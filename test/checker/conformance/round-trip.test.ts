@@ -16,7 +16,7 @@ import type {
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
 import { createUnreducedStateMachine } from "../../../checker/check/concretize.ts";
-import { createSeededRandom } from "../../../checker/check/random-walks.ts";
+import { createSeededRandom } from "../../support/random-walks.ts";
 
 test("round-trips the states and messages of random walks", () => {
   let [states, messages] = [0, 0];

@@ -394,19 +394,6 @@ slowTest("a module that votes twice fails the default check", async () => {
   );
 });
 
-slowTest("simulate finds the bug in the eager-commit example module", async () => {
-  const { code, out } = await runQuorate(
-    "simulate",
-    resolveExampleVariantPath("eager-commit.variant.ts"),
-    "--quiet",
-    "--seed",
-    "1",
-    "--property",
-    "NoPanic",
-  );
-  assert.equal(code, 1, out);
-});
-
 test("reports liveness as unknown when an infinite message exchange prevents ticks", async () => {
   const variant = writeModule(`if (input.kind === "deliver") {
       const { from, to } = input.message;

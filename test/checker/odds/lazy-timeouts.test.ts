@@ -17,8 +17,8 @@ import {
 } from "../../../checker/analysis/markov/schedule.ts";
 import type { TickOutcome } from "../../../checker/analysis/markov/schedule.ts";
 import { computeRecoveryTimeOdds, listPermutations } from "../../../checker/check/odds.ts";
-import { createSeededRandom } from "../../../checker/check/random-walks.ts";
-import type { SeededRandom } from "../../../checker/check/random-walks.ts";
+import { createSeededRandom } from "../../support/random-walks.ts";
+import type { SeededRandom } from "../../support/random-walks.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { noIndex } from "../../../model/raft/ids.ts";

@@ -7,7 +7,7 @@ import type { StateSpaceSearchOptions, SearchResult } from "../../../checker/exp
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SystemTypes, TransitionSystem } from "../../../checker/explore/system.ts";
-import { generateRandomWalk } from "../../../checker/check/random-walks.ts";
+import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { RecordableClusterModel } from "../../../traces/trace/record.ts";
 

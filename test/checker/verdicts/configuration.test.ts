@@ -111,7 +111,6 @@ test("commands other than check also reject options that cannot take effect", as
     "links --one-way --broken 1--2": /--one-way has no effect/,
     "compare --property LinearizableReads --jobs 2": /cannot be used with/,
     "compare --property LinearizableReads --loss 1": /--loss has no effect/,
-    "simulate etcd-3.5 --expect NoPanic=holds": /cannot verify a property/,
   };
   for (const [command, expected] of Object.entries(cases)) {
     const { code, err } = await runQuorate(...command.split(" "));

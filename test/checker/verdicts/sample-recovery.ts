@@ -3,7 +3,7 @@
  * `quorate odds`.
  */
 
-import { createSeededRandom } from "../../../checker/check/random-walks.ts";
+import { createSeededRandom } from "../../support/random-walks.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { hasLeaderWithQuorum } from "../../../checker/properties/invariants.ts";
 import { isLinkUp } from "../../../model/cluster/member.ts";

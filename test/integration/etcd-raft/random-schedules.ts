@@ -3,8 +3,8 @@
  * entries.
  */
 
-import { createSeededRandom } from "../../../checker/check/random-walks.ts";
-import type { SeededRandom } from "../../../checker/check/random-walks.ts";
+import { createSeededRandom } from "../../support/random-walks.ts";
+import type { SeededRandom } from "../../support/random-walks.ts";
 import { etcd3_4RaftRules } from "../../../model/cluster/variants.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { votersOf } from "../../../model/raft/membership.ts";

@@ -3,7 +3,7 @@
  * and consists of a server version, its settings, and up to three faults.
  */
 
-import { createSeededRandom } from "../../../checker/check/random-walks.ts";
+import { createSeededRandom } from "../../support/random-walks.ts";
 
 export type ProductName = "etcd" | "consul" | "nomad" | "vault";
 

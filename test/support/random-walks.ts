@@ -1,0 +1,92 @@
+/** Generates seeded random walks of the cluster model, as inputs for tests. */
+
+import { sumBy } from "es-toolkit";
+
+import type { ClusterAction } from "../../model/cluster/actions.ts";
+import type { RecordableClusterModel, ClusterStepWithOutputs } from "../../traces/trace/record.ts";
+
+type ActionKind = ClusterAction["kind"];
+
+/**
+ * The relative weight of each kind of enabled action. Ticks and deliveries outweigh faults, because
+ * with equal weights no leader would last long enough to replicate and commit entries.
+ */
+const actionWeights: Readonly<Record<Exclude<ActionKind, "read" | "retryRead">, number>> = {
+  tick: 8,
+  deliver: 24,
+  peersConnect: 8,
+  advance: 24,
+  duplicate: 2,
+  lose: 2,
+  propose: 3,
+  transfer: 1,
+  crash: 1,
+  restart: 3,
+  isolate: 1,
+  cut: 1,
+  heal: 3,
+  pause: 1,
+  resume: 8,
+  change: 3,
+};
+
+const readWeight = 3;
+
+const biasFactors = [0.05, 0.3, 1, 1, 3] as const;
+
+/**
+ * Yields randomly chosen steps until no step is enabled. The seed determines the choices, and also
+ * biases the walk toward certain kinds of action.
+ */
+export function* generateRandomWalk(
+  machine: RecordableClusterModel,
+  seed: number,
+): Generator<ClusterStepWithOutputs, void> {
+  const random = createSeededRandom(seed);
+  const biasedWeights = Object.fromEntries(
+    Object.entries(actionWeights).map(([kind, weight]) => [
+      kind,
+      weight * pick(biasFactors, random),
+    ]),
+  );
+  let state = machine.initial;
+  for (;;) {
+    const steps = machine.successors(state);
+    if (steps.length === 0) return;
+    const kinds = [...new Set(steps.map(({ action }) => action.kind))];
+    const total = sumBy(kinds, (kind) => biasedWeights[kind] ?? readWeight);
+    let remainingWeight = (random.below(2 ** 20) / 2 ** 20) * total;
+    const kind =
+      kinds.find((kind) => (remainingWeight -= biasedWeights[kind] ?? readWeight) < 0) ??
+      kinds.at(-1);
+    const step = pick(
+      steps.filter(({ action }) => action.kind === kind),
+      random,
+    );
+    yield step;
+    state = step.after;
+  }
+}
+
+function pick<Item>(items: readonly Item[], random: SeededRandom): Item {
+  const item = items[random.below(items.length)];
+  if (item === undefined) throw new Error("cannot pick from an empty list");
+  return item;
+}
+
+export interface SeededRandom {
+  /** Returns a non-negative integer below `bound`. */
+  readonly below: (bound: number) => number;
+}
+
+/** Creates a deterministic generator (mulberry32) from the lower 32 bits of the seed. */
+export function createSeededRandom(seed: number): SeededRandom {
+  let state = seed >>> 0;
+  const next = (): number => {
+    state = (state + 0x6d2b79f5) >>> 0;
+    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
+    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
+    return (mixed ^ (mixed >>> 14)) >>> 0;
+  };
+  return { below: (bound) => Math.floor((next() / 2 ** 32) * bound) };
+}
