@@ -21,7 +21,7 @@ import type { Metafile } from "esbuild";
 
 import { hashSourceFiles } from "../checker/sweep/store.ts";
 import { schemasByFormat } from "../traces/schema/read.ts";
-import { renderFileDropPage, writeViewerBundles } from "../traces/viewer/page.tsx";
+import { writeViewerBundles } from "../traces/viewer/page.tsx";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = join(root, "dist");
@@ -64,12 +64,6 @@ export async function bundleEntryPoints(outdir: string): Promise<Metafile> {
   return metafile;
 }
 
-/** Reads the sample log that is embedded in quorate.html as an example. */
-const readSampleLog = (): { readonly name: string; readonly text: string } => ({
-  name: "incident.txt",
-  text: readFileSync(join(root, "test", "traces", "logs", "samples", "incident.txt"), "utf8"),
-});
-
 /**
  * The licenses allowed for bundled packages. Each of them requires only that we ship the license
  * text.
@@ -108,9 +102,8 @@ export async function buildPackage(): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
   writeLicenses(await bundleEntryPoints(dist));
   await writeViewerBundles(dist);
-  writeFileSync(join(dist, "quorate.html"), await renderFileDropPage(readSampleLog()));
-  // Ship the sample log as a file too, because `quorate incident` reads it at run time.
-  writeFileSync(join(dist, readSampleLog().name), readSampleLog().text);
+  // Ship the sample log as a file, because `quorate incident` reads it at run time.
+  cpSync(join(root, "test/traces/logs/samples/incident.txt"), join(dist, "incident.txt"));
   execFileSync("npx", ["tsc", "--project", ".ci/tsconfig.types.json"], {
     cwd: root,
     stdio: "inherit",

@@ -66,7 +66,6 @@ export function buildLogTimeline({
     tickMs: null,
     hasLeases: false,
     loop: null,
-    knownLeaders: new Set<string>(),
   };
   return { members, steps: timelineSteps, initial: start, arrows, ...unknownInLogs };
 }
@@ -78,23 +77,16 @@ const replaceIdsWithNames = (text: string, members: ExecutionTimeline["members"]
     (id) => members.find((member) => member.id === id)?.name ?? id,
   );
 
-/**
- * Builds the timeline of a trace. If `prefix` is given, the steps continue from the end of that
- * timeline instead of from the trace's initial state.
- */
-export function buildTraceTimeline(
-  trace: Trace,
-  prefix: ExecutionTimeline | null = null,
-): ExecutionTimeline {
+/** Builds the timeline of a trace. */
+export function buildTraceTimeline(trace: Trace): ExecutionTimeline {
   const { members, steps, loop, rules, scenarioSettings } = trace;
   const { electionTick, tickMs } = scenarioSettings;
   const nameOf = createTraceNameLookup(members);
   const requests = labelReadRequests(trace);
-  const initial = prefix?.steps.at(-1)?.after ?? prefix?.initial ?? initialMembers(trace);
+  const initial = initialMembers(trace);
   const ticks = new Map<string, number>();
-  const knownLeaders = new Set(
-    prefix?.knownLeaders ?? [...initial.values()].map(({ term, lead }) => `${term} ${lead}`),
-  );
+  // The members that are known to have been elected, each formatted as "TERM NAME".
+  const knownLeaders = new Set([...initial.values()].map(({ term, lead }) => `${term} ${lead}`));
   let [before, tick]: [MemberStatesByName, number] = [initial, 0];
   const timelineSteps = steps.map((step, i): TimelineStep => {
     const { member, action, log } = step;
@@ -142,7 +134,6 @@ export function buildTraceTimeline(
     tickMs,
     initial,
     steps: timelineSteps,
-    knownLeaders,
     hasLeases: rules.checkQuorum,
     arrows: buildArrows(timelineSteps, nameOf),
     loop: loop === undefined ? null : { from: loop, length: (steps.length - loop) / 2 },

@@ -22,12 +22,6 @@ export interface ExecutionTimeline {
   readonly steps: readonly TimelineStep[];
   readonly arrows: readonly SequenceDiagramMessage[];
   /**
-   * The members that are known to have been elected, as strings of a term and a member name, such
-   * as "152 node1". The set is used to detect a follower that treats a member as its leader
-   * although that member was not elected. It is empty in a timeline that was built from logs.
-   */
-  readonly knownLeaders: ReadonlySet<string>;
-  /**
    * The first step and the length of the cycle that the execution repeats forever, or null if the
    * execution is finite. The timeline contains two iterations of the cycle.
    */

@@ -3,14 +3,14 @@
 import { hydrate } from "preact";
 
 import { readTextEmbeddedInPage } from "./page-helpers.tsx";
-import { ViewerApp } from "./file-drop-view.tsx";
-import type { EmbeddedPageData } from "./file-drop-view.tsx";
+import { ExecutionViewer } from "./execution-viewer.tsx";
+import type { ExecutionPageData } from "./page-data.ts";
 
 async function main(): Promise<void> {
   const container = document.getElementById("page");
   const text = await readTextEmbeddedInPage("data");
   if (container === null || text === null) throw new Error("the page has no embedded data");
-  hydrate(<ViewerApp data={JSON.parse(text) as EmbeddedPageData} />, container);
+  hydrate(<ExecutionViewer data={JSON.parse(text) as ExecutionPageData} />, container);
   document.documentElement.dataset["ready"] = "yes";
 }
 

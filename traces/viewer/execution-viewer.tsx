@@ -17,49 +17,22 @@ import {
 import { OverviewChart } from "./chart.tsx";
 import { LogDiagnosisPanel } from "./explanation-panel.tsx";
 import { CopyMarkdownButton } from "./export-buttons.tsx";
-import {
-  InteractiveExplorationPanel,
-  buildBranchedTrace,
-  useInteractiveExploration,
-} from "./exploration-panel.tsx";
 import { buildPageHeaderData, findStepForLogLine } from "./page-data.ts";
 import type { ExecutionPageData } from "./page-data.ts";
 import { StepDetailsPanel, TraceSummaryPanel } from "./step-panel.tsx";
 import { StepListView, buildStepListRows } from "./step-list.tsx";
 
-interface ViewProps {
-  readonly data: ExecutionPageData;
-  /** The buttons to show next to the title. */
-  readonly tools?: ComponentChildren;
-}
-
-/**
- * The page header that is shown while the user explores an alternative execution. The original
- * header is hidden, because the trace's result does not apply to that execution.
- */
-const branchHeader = {
-  title: "Exploring a branch of the trace",
-  paragraphs: [{ label: "", text: "No property is checked on this execution." }],
-  subtitle: 'To return, choose "Back to the trace" in the Explore tab.',
-};
-
 /** Renders the interactive page for one trace or one set of logs. */
-export function ExecutionViewer({ data, tools }: ViewProps) {
-  const exploration = useInteractiveExploration();
-  const taken = exploration.state?.taken;
-  const timeline = useMemo(() => {
-    if (data.kind === "logs") return buildLogTimeline(data.execution);
-    return buildTraceTimeline(
-      exploration.state === null ? data.trace : buildBranchedTrace(data.trace, exploration.state),
-    );
-  }, [data, taken]);
+export function ExecutionViewer({ data }: { readonly data: ExecutionPageData }) {
+  const timeline = useMemo(
+    () =>
+      data.kind === "logs" ? buildLogTimeline(data.execution) : buildTraceTimeline(data.trace),
+    [data],
+  );
   const isNarrow = useIsNarrowViewport();
   const explanation = data.kind === "logs" ? data.explanation : null;
   const navigation = useNavigation(timeline, explanation?.finding ?? null);
-  const { rows, row, selected, matches, tab, select, showStep } = navigation;
-  useEffect(() => {
-    if (taken !== undefined) select(timeline.steps.length - 1);
-  }, [taken]);
+  const { rows, row, selected, matches, tab, showStep } = navigation;
   const panel = () => {
     if (tab === "Step")
       return (
@@ -67,29 +40,14 @@ export function ExecutionViewer({ data, tools }: ViewProps) {
       );
     if (data.kind === "logs")
       return <LogDiagnosisPanel explanation={data.explanation} timeline={timeline} />;
-    if (tab === "Summary")
-      return (
-        <TraceSummaryPanel
-          jsonPath={data.options?.jsonPath}
-          trace={data.trace}
-          timeline={timeline}
-        />
-      );
     return (
-      <InteractiveExplorationPanel
-        exploration={exploration}
-        trace={data.trace}
-        timeline={timeline}
-        selected={selected}
-      />
+      <TraceSummaryPanel jsonPath={data.options?.jsonPath} trace={data.trace} timeline={timeline} />
     );
   };
   return (
     <PageLayout
       {...buildPageHeaderData(data)}
-      {...(exploration.state !== null && branchHeader)}
-      tools={[explanation && <CopyMarkdownButton key="copy" {...{ explanation }} />, tools]}
-      fillsViewport
+      tools={explanation && <CopyMarkdownButton explanation={explanation} />}
     >
       <main class="viewer">
         <OverviewChart
@@ -106,19 +64,15 @@ export function ExecutionViewer({ data, tools }: ViewProps) {
               onSelect={showStep}
             />
           </section>
-          <Tabs
-            navigation={navigation}
-            tabs={data.kind === "trace" ? ["Summary", "Step", "Explore"] : ["Summary", "Step"]}
-          >
-            {panel()}
-          </Tabs>
+          <Tabs navigation={navigation}>{panel()}</Tabs>
         </div>
       </main>
     </PageLayout>
   );
 }
 
-type Tab = "Summary" | "Step" | "Explore";
+const tabs = ["Summary", "Step"] as const;
+type Tab = (typeof tabs)[number];
 type Navigation = ReturnType<typeof useNavigation>;
 
 /**
@@ -170,7 +124,6 @@ function useNavigation(timeline: ExecutionTimeline, finding: Explanation["findin
     rows,
     row,
     selected,
-    select,
     showStep,
     selectPrevious,
     selectNext,
@@ -264,12 +217,11 @@ function Toolbar({ navigation }: { readonly navigation: Navigation }) {
 
 interface TabsProps {
   readonly navigation: Navigation;
-  readonly tabs: readonly Tab[];
   readonly children: ComponentChildren;
 }
 
 /** Renders the side panel, with `children` as the content of the active tab. */
-function Tabs({ navigation: { tab, setTab }, tabs, children }: TabsProps) {
+function Tabs({ navigation: { tab, setTab }, children }: TabsProps) {
   return (
     <section class="panel" data-tab={tab} aria-label="Details">
       <div role="tablist" aria-label="Detail views" class="tabs">

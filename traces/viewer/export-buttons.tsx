@@ -1,11 +1,9 @@
-/** Provides the buttons that export a report as standalone HTML or as Markdown. */
+/** Provides the buttons that copy a diagnosis and save a file. */
 
 import { useState } from "preact/hooks";
 
 import type { Explanation } from "../schema/explanation.ts";
 import { renderExplanationMarkdown } from "../logs/diagnosis/render.ts";
-import type { ExecutionPageData } from "./page-data.ts";
-import { buildPageHeaderData } from "./page-data.ts";
 import { ToolbarButton } from "./page-helpers.tsx";
 
 /**
@@ -41,42 +39,4 @@ export function saveBlobAsFile(fileName: string, content: Blob): void {
   link.download = fileName;
   link.click();
   URL.revokeObjectURL(link.href);
-}
-
-/** Renders a button that downloads the current view as a standalone HTML file. */
-export function SaveReportButton({ data }: { readonly data: ExecutionPageData }) {
-  const save = async (): Promise<void> => {
-    saveBlobAsFile(
-      "quorate-report.html",
-      new Blob([await clonePageWithData(data)], { type: "text/html" }),
-    );
-  };
-  return (
-    <ToolbarButton title="Save as a standalone HTML report" onClick={() => void save()}>
-      Save
-    </ToolbarButton>
-  );
-}
-
-/** Returns a copy of this page that shows `data` instead of the file picker. */
-async function clonePageWithData(data: ExecutionPageData): Promise<string> {
-  const page = document.documentElement.cloneNode(true) as HTMLElement;
-  delete page.dataset["ready"];
-  const findBlock = (id: string): Element | null => page.querySelector(`#${id}`);
-  findBlock("reader")?.remove();
-  if (data.kind === "logs") findBlock("engine")?.remove();
-  findBlock("page")?.replaceChildren();
-  findBlock("data")?.replaceChildren(await encodeBlock(JSON.stringify(data)));
-  page.querySelector("title")?.replaceChildren(buildPageHeaderData(data).title);
-  return `<!doctype html>${page.outerHTML}\n`;
-}
-
-/** Compresses text with raw deflate and encodes it as base64, for embedding in the page. */
-async function encodeBlock(text: string): Promise<string> {
-  const stream = new Blob([text]).stream().pipeThrough(new CompressionStream("deflate-raw"));
-  const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
-  let binary = "";
-  for (let offset = 0; offset < bytes.length; offset += 4096)
-    binary += String.fromCharCode(...bytes.subarray(offset, offset + 4096));
-  return btoa(binary);
 }

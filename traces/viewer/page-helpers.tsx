@@ -13,8 +13,6 @@ interface PageLayoutProps extends PageHeaderData {
   /** The buttons to show next to the title. */
   readonly tools?: ComponentChildren;
   readonly children: ComponentChildren;
-  /** If true, the page fills the window and its panes scroll separately. */
-  readonly fillsViewport?: boolean;
 }
 
 /** Renders the page header, followed by `children`. */
@@ -25,10 +23,9 @@ export function PageLayout({
   links = [],
   tools,
   children,
-  fillsViewport = false,
 }: PageLayoutProps) {
   return (
-    <div class={fillsViewport ? "shell fitted" : "shell"}>
+    <div class="shell fitted">
       <header class="head">
         <div class="titles">
           {links.length === 0 ? null : (
@@ -84,19 +81,6 @@ export async function readTextEmbeddedInPage(id: string): Promise<string | null>
   const bytes = Uint8Array.from(atob(block.trim()), (character) => character.charCodeAt(0));
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate-raw"));
   return await new Response(stream).text();
-}
-
-/** The name of a worker script. "engine" runs the model, and "reader" parses opened files. */
-export type EmbeddedWorkerName = "engine" | "reader";
-
-/** Starts a web worker from a script that is embedded in the page. */
-export async function startEmbeddedWorker(name: EmbeddedWorkerName): Promise<Worker> {
-  const code = await readTextEmbeddedInPage(name);
-  if (code === null) throw new Error(`the page has no embedded ${name} script`);
-  const url = URL.createObjectURL(new Blob([code], { type: "text/javascript" }));
-  const worker = new Worker(url);
-  URL.revokeObjectURL(url);
-  return worker;
 }
 
 /** Converts a step index to the 1-based number used in text and URLs. */

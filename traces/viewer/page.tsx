@@ -15,24 +15,22 @@ import type { Trace } from "../schema/documents.ts";
 import type { Result } from "../util/result.ts";
 import { serializeQuorateDocument, writeFileAtomic } from "../schema/write.ts";
 import type { LogHistory } from "../logs/history/history.ts";
-import type { EmbeddedWorkerName } from "./page-helpers.tsx";
 import { IncidentReportView } from "./incident-report.tsx";
 import type { IncidentReport } from "./incident-report.tsx";
-import { ViewerApp, fileDropPageHeader } from "./file-drop-view.tsx";
-import type { EmbeddedPageData } from "./file-drop-view.tsx";
+import { ExecutionViewer } from "./execution-viewer.tsx";
 import { buildLogPageData, buildPageHeaderData } from "./page-data.ts";
-import type { ReportPageOptions } from "./page-data.ts";
+import type { ExecutionPageData, ReportPageOptions } from "./page-data.ts";
 import { buildTermColorCss } from "./icons.tsx";
 
-/** Renders the HTML report of a trace, with the model embedded for interactive exploration. */
+/** Renders the HTML report of a trace. */
 export const renderTracePage = (trace: Trace, options?: ReportPageOptions): Promise<string> =>
-  renderInteractivePage({ kind: "trace", trace, ...(options && { options }) }, ["engine"]);
+  renderInteractivePage({ kind: "trace", trace, ...(options && { options }) });
 
 /** Renders the HTML report of logs and their diagnosis. */
 export const renderExplanationPage = (
   history: LogHistory,
   explanation: Explanation,
-): Promise<string> => renderInteractivePage(buildLogPageData(history, explanation), []);
+): Promise<string> => renderInteractivePage(buildLogPageData(history, explanation));
 
 /**
  * Writes the report on etcd#9464 to `directory`: index.html, logs.html, and each trace as JSON and
@@ -58,7 +56,7 @@ export async function writeIncidentCaseStudyReport(
     );
   }
   const logs = buildLogPageData(report.history, report.explanation);
-  files.set("logs.html", await renderInteractivePage({ ...logs, options: { links } }, []));
+  files.set("logs.html", await renderInteractivePage({ ...logs, options: { links } }));
   for (const [name, text] of files) {
     const written = writeFileAtomic(directory, name, text);
     if (!written.ok) return written;
@@ -68,29 +66,14 @@ export async function writeIncidentCaseStudyReport(
 }
 
 /**
- * Renders quorate.html, a page on which the user can open local logs and traces. The page offers
- * `example` as a sample log.
- */
-export const renderFileDropPage = (example: {
-  readonly name: string;
-  readonly text: string;
-}): Promise<string> => renderInteractivePage({ kind: "open", example }, ["reader", "engine"]);
-
-/**
  * Renders an interactive page. Its content is pre-rendered, so it is readable without JavaScript.
  */
-async function renderInteractivePage(
-  data: EmbeddedPageData,
-  workers: readonly EmbeddedWorkerName[],
-): Promise<string> {
-  const { title } = data.kind === "open" ? fileDropPageHeader : buildPageHeaderData(data);
-  const embedded = await Promise.all(
-    workers.map(async (name) => embedBlock(name, await loadBundle(name))),
-  );
-  const blocks = [noScript, embedBlock("data", JSON.stringify(data)), ...embedded];
+async function renderInteractivePage(data: ExecutionPageData): Promise<string> {
+  const { title } = buildPageHeaderData(data);
+  const blocks = [noScript, embedBlock("data", JSON.stringify(data))];
   return await renderDocument(
     title,
-    renderToString(<ViewerApp data={data} />),
+    renderToString(<ExecutionViewer data={data} />),
     await loadBundle("page"),
     blocks,
   );
@@ -125,13 +108,12 @@ async function renderDocument(
   ].join("\n");
 }
 
-/** Returns a Content Security Policy under which only `script` and its workers can run. */
+/** Returns a Content Security Policy under which only `script` can run. */
 function buildSecurityPolicy(script: string): string {
   const hash = createHash("sha256").update(script, "utf8").digest("base64");
   return [
     "default-src 'none'",
     `script-src 'sha256-${hash}'`,
-    "worker-src blob:",
     "style-src 'unsafe-inline'",
     "img-src data:",
     "base-uri 'none'",
@@ -142,8 +124,6 @@ function buildSecurityPolicy(script: string): string {
 /** The entry point of each bundle, relative to the repository root. */
 const entryPoints = {
   page: "traces/viewer/entry.tsx",
-  reader: "traces/viewer/reader-worker.ts",
-  engine: "checker/browser/engine.ts",
   style: "traces/viewer/page.css",
 } as const;
 

@@ -79,13 +79,6 @@ export async function readSelectedStep(page: Page): Promise<number> {
   return Number(/^#step=(\d+)$/.exec(hash)?.[1] ?? Number.NaN);
 }
 
-/**
- * Waits until the URL fragment selects the given step. `page.waitForFunction` cannot be used here,
- * because it relies on `eval`, which the page's Content Security Policy blocks.
- */
-export const waitForStep = (page: Page, step: number): Promise<void> =>
-  page.waitForURL(({ hash }) => hash === `#step=${step}`);
-
 /** Waits until an element contains the text, because the page renders asynchronously. */
 export const waitForText = (page: Page, selector: string, text: RegExp): Promise<void> =>
   page.locator(selector).filter({ hasText: text }).first().waitFor();

@@ -1,4 +1,4 @@
-/** Tests the navigation, exploration, security and accessibility of HTML reports in Chromium. */
+/** Tests the navigation, security and accessibility of HTML reports in Chromium. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -9,13 +9,7 @@ import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
 
 import { renderTracePage } from "../../../traces/viewer/page.tsx";
-import {
-  waitForStep,
-  closeBrowser,
-  openHtmlInBrowser,
-  waitForText,
-  readSelectedStep,
-} from "./browser.ts";
+import { closeBrowser, openHtmlInBrowser, waitForText, readSelectedStep } from "./browser.ts";
 import type { BrowserPageOptions, MonitoredBrowserPage } from "./browser.ts";
 import {
   injectMarkupIntoTrace,
@@ -162,23 +156,6 @@ describe("interactive HTML report", () => {
     });
   });
 
-  test("undoes a step that was taken after branching off a trace", async () => {
-    await withPage(await tracePage, { hash: "#step=5" }, async ({ page }) => {
-      await page.click("#tab-Explore");
-      await page.click("text=Branch after step 5");
-      await page.waitForSelector(".choice");
-      const first = await page.textContent(".choices");
-      await page.click(".choice");
-      await page.waitForSelector("text=1 step taken since step 5");
-      await waitForStep(page, 6);
-      assert.doesNotMatch(await page.innerText(".titles"), /StepDowns/);
-      await page.click("text=Undo");
-      await page.waitForSelector("text=0 steps taken");
-      await page.waitForSelector(".choices");
-      assert.equal(await page.textContent(".choices"), first);
-    });
-  });
-
   test("renders only part of a long trace and navigates through it", async () => {
     const long = repeatTraceSteps(await stepDownTrace, 3000);
     await withPage(await renderTracePage(long), { hash: "#step=2000" }, async ({ page }) => {
@@ -250,7 +227,7 @@ describe("interactive HTML report", () => {
     for (const scheme of schemes) {
       await withPage(trace, { scheme, hash: "#step=5" }, async ({ page }) => {
         await assertAccessible(page, scheme);
-        await page.click("#tab-Explore");
+        await page.click("#tab-Summary");
         await assertAccessible(page, scheme);
       });
     }

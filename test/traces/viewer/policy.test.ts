@@ -7,7 +7,7 @@ import { renderTracePage } from "../../../traces/viewer/page.tsx";
 import { toyLassoTrace } from "../toy-traces.ts";
 
 /** Matches the source expressions that cannot refer to a remote location. */
-const localSource = /^(?:'none'|'unsafe-inline'|'sha256-[A-Za-z0-9+/]{43}='|blob:|data:)$/;
+const localSource = /^(?:'none'|'unsafe-inline'|'sha256-[A-Za-z0-9+/]{43}='|data:)$/;
 
 test("the security policy forbids remote resources and precedes every element that it governs", async () => {
   const html = await renderTracePage(toyLassoTrace);

@@ -2,7 +2,6 @@
 
 import { check } from "../../../checker/api.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
-import { toTraceWithoutVerdict } from "../../../traces/viewer/exploration-panel.tsx";
 
 /** Returns a trace that violates a property in the default scenario, on a synchronous network. */
 export async function findCounterexample(variant: string, property: string): Promise<Trace> {
@@ -22,5 +21,6 @@ export function repeatTraceSteps(trace: Trace, count: number): Trace {
     if (step === undefined) throw new Error("cannot repeat a trace that has no steps");
     return step;
   });
-  return { ...toTraceWithoutVerdict(trace), steps };
+  const { loop, loopIterations, violatedAt, history, ...finiteTrace } = trace;
+  return { ...finiteTrace, kind: "walk", steps };
 }
