@@ -9,10 +9,7 @@ import type { CommandContext } from "./options.ts";
 export function addExplainCommand(program: Command, { out, setExitCode }: CommandContext): void {
   addQuietOption(program.command("explain"))
     .description("diagnose etcd, Consul, Nomad or Vault logs")
-    .argument(
-      "[log...]",
-      "log files (plain or gzip) or directories (default: standard input if it is a pipe, otherwise this machine's logs)",
-    )
+    .argument("<log...>", 'log files or directories, or "-" for standard input')
     .option(
       "--member <name=id>",
       "name of a member that the logs identify only by ID; may be repeated",

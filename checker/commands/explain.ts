@@ -1,7 +1,5 @@
 /** `quorate explain`: diagnoses an incident from logs and recommends an action. */
 
-import { fstatSync } from "node:fs";
-
 import { diagnoseLogHistory } from "../../traces/logs/diagnosis/explain.ts";
 import type { Explanation, RecoveryTimeEstimate } from "../../traces/schema/explanation.ts";
 import type {
@@ -15,16 +13,13 @@ import {
 } from "../../traces/logs/diagnosis/render.ts";
 import type { LogHistory } from "../../traces/logs/history/history.ts";
 import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
-import { discoverLocalLogs } from "../../traces/logs/ingest/discover.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
-import type { LogFileReadOptions } from "../../traces/logs/ingest/read-files.ts";
 import { computeRecoveryTimeOdds } from "../check/odds.ts";
-import { createProgressReporter, runInterruptibleSearch } from "../check/search-context.ts";
+import { createProgressReporter } from "../check/search-context.ts";
 import type { ProgressReporter } from "../check/search-context.ts";
 import { buildModelSetup } from "../check/setup.ts";
-import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
+import { unwrapOrThrowUsageError } from "../usage-error.ts";
 import { terminalColors, getTerminalWidth } from "../report/terminal.ts";
-import { followStdinLogs } from "./follow.ts";
 
 export interface ExplainCommandOptions {
   readonly format: "text" | "md" | "json" | "html";
@@ -54,11 +49,7 @@ export async function runExplainCommand(
   out: (text: string) => void,
 ): Promise<number> {
   const progress = createProgressReporter(options.quiet);
-  const history = await readHistory(
-    paths.length === 0 && isPiped() ? ["-"] : paths,
-    options,
-    progress,
-  );
+  const history = await readHistory(paths, options, progress);
   const { model, full = false } = options;
   const predictsEffect = model !== false;
   const explanation = diagnoseWithRecoveryPredictions(
@@ -89,17 +80,6 @@ export async function runExplainCommand(
   return computeExitCode(explanation);
 }
 
-/** Returns whether standard input is a pipe, a file or a socket. */
-function isPiped(): boolean {
-  try {
-    const input = fstatSync(0);
-    return input.isFIFO() || input.isFile() || input.isSocket();
-  } catch {
-    return false;
-  }
-}
-
-/** Reads the given logs, or searches this machine for logs if no path is given. */
 async function readHistory(
   paths: readonly string[],
   options: ExplainCommandOptions,
@@ -112,16 +92,7 @@ async function readHistory(
     ...(version === undefined ? {} : { version }),
     onRead: createReadProgress(progress),
   };
-  if (paths.length === 0) return await readLocalHistory(readOptions, progress);
-  if (!paths.includes("-"))
-    return unwrapOrThrowUsageError(await readHistoryFromFiles(paths, readOptions));
-  return await runInterruptibleSearch(options, async (context, signal) => {
-    const { source, onStart } = followStdinLogs(context.progress.print, signal);
-    const sources = paths.map((path) => (path === "-" ? source : path));
-    return unwrapOrThrowUsageError(
-      await readHistoryFromFiles(sources, { ...readOptions, onStart }),
-    );
-  });
+  return unwrapOrThrowUsageError(await readHistoryFromFiles(paths, readOptions));
 }
 
 const progressDelayMs = 1000;
@@ -137,30 +108,6 @@ function createReadProgress(progress: ProgressReporter): (bytes: number, total: 
       `Reading logs: ${Math.floor((100 * bytes) / Math.max(1, total))} % of ${Math.ceil(total / 1e6)} MB`,
     );
   };
-}
-
-async function readLocalHistory(
-  readOptions: LogFileReadOptions,
-  progress: ProgressReporter,
-): Promise<LogHistory> {
-  const errors: string[] = [];
-  for (const { place, sources } of discoverLocalLogs()) {
-    const read = await readHistoryFromFiles(sources, readOptions);
-    if (read.ok) {
-      progress.print(`Read logs from ${place}.`);
-      return read.value;
-    }
-    errors.push(read.error);
-  }
-  const [firstError] = errors;
-  const sudoHint = process.getuid?.() === 0 ? "" : " Run the command as root (sudo), or";
-  throw new UsageError(
-    (firstError === undefined
-      ? "no etcd logs were found on this machine."
-      : `cannot read etcd logs on this machine: ${firstError}`) +
-      `${sudoHint === "" ? " Pass" : `${sudoHint} pass`} a file or directory, or pipe the logs to standard input, as in ` +
-      '"kubectl logs -n kube-system etcd-NODE | quorate explain".',
-  );
 }
 
 /** The maximum width of the summary, even on a wider terminal. */

@@ -225,3 +225,35 @@ test("keeps only the members with the most lines if a log names thousands of mem
   assert.ok(["1003", "1007"].every((memberId) => members.some((member) => member.id === memberId)));
   assert.match(sources[0]?.warnings.join() ?? "", /more than \d+ members/);
 });
+
+test("keeps the newest lines and the startup information when the record limit is reached", async () => {
+  const lines = Array.from(
+    { length: 500 },
+    (_, i) => `raft: ${sampleMemberId} became follower at term ${i + 1}`,
+  );
+  const text = ["etcdmain: etcd Version: 3.4.9", ...lines].join("\n");
+  const { members, sources } = await readHistoryFromTexts({ "x.log": text }, { maxRecords: 100 });
+  assert.equal(members[0]?.version, "3.4.9");
+  const terms = members[0].raft.flatMap(({ parsed: { fields } }) =>
+    "term" in fields ? [fields.term] : [],
+  );
+  assert.ok(terms.length >= 50 && terms.length <= 100);
+  assert.deepEqual(
+    terms,
+    Array.from({ length: terms.length }, (_, i) => 501 - terms.length + i),
+  );
+  assert.match(sources[0]?.warnings.join() ?? "", /dropped \d+ older lines/);
+});
+
+test("shares the record limit between files when the first file alone would reach it", async () => {
+  const createLog = (id: string, length: number): string =>
+    Array.from({ length }, (_, i) => `raft: ${id} became follower at term ${i + 1}`).join("\n");
+  const { members } = await readHistoryFromTexts(
+    { "a.log": createLog("aaaaaaaaaaaaaaaa", 100), "b.log": createLog("bbbbbbbbbbbbbbbb", 30) },
+    { maxRecords: 100 },
+  );
+  assert.deepEqual(
+    members.map(({ raft }) => raft.length),
+    [50, 30],
+  );
+});

@@ -53,8 +53,8 @@ interface ParserState {
 }
 
 export interface LogFileParser extends LineSink {
-  /** Returns the records and the report for the lines read so far. */
-  readonly snapshot: () => ParsedLogFile;
+  /** Returns the records and the report. Call it after `end`. */
+  readonly getResult: () => ParsedLogFile;
 }
 
 /** Creates a parser for one file. The records that it stores count against `budget`. */
@@ -106,7 +106,7 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
       sampler.end();
       decodingWarnings = warnings;
     },
-    snapshot: () => {
+    getResult: () => {
       const { count, records, unknown, formats, foreignLineCounts } = state;
       const { lines, raft, server, noise, unknown: unknownCount } = count;
       const warnings = [...decodingWarnings, ...listWarnings(count, joiner.joinedCount())];
@@ -124,7 +124,7 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
         isPartial: count.dropped > 0,
       };
       return {
-        records: [...records, ...sampler.pending()],
+        records,
         report,
         etcdLineCount: count.etcd,
         foreignLineCounts,
@@ -143,8 +143,7 @@ const persistentEventKinds: ReadonlySet<string> = new Set([
 const maxPersistentRecords = 1000;
 
 /**
- * Drops the older half of a file's records, except for persistent events, so that a live log can be
- * followed indefinitely.
+ * Drops the older half of a file's records, except for persistent events, to bound memory use.
  */
 function dropOldestRecords({ records, count }: ParserState, budget: LogRecordBudget): void {
   const oldest = records.splice(0, Math.ceil(records.length / 2));
@@ -378,8 +377,6 @@ interface BufferedLine {
 interface Sampler {
   /** Adds a line. Its records are created only if the line is kept, which may be decided later. */
   readonly add: (message: ExtractedLogMessage, toRecords: () => readonly LogRecord[]) => void;
-  /** Returns the records that are still buffered. */
-  readonly pending: () => LogRecord[];
   readonly end: () => void;
 }
 
@@ -418,7 +415,7 @@ function createSampler(keep: (record: LogRecord) => void): Sampler {
         );
     }
   };
-  return { add, pending, end };
+  return { add, end };
 }
 
 /** Returns the key by which the sampler groups a line, or null if the line must always be kept. */

@@ -46,8 +46,6 @@ export interface LogReadOptions {
    * The maximum number of records to keep from all files. Older records are counted and dropped.
    */
   readonly maxRecords?: number;
-  /** Called before reading starts, with a function that returns the history read so far. */
-  readonly onStart?: (snapshot: () => LogHistory) => void;
 }
 
 /**
@@ -65,10 +63,8 @@ export async function readHistoryFromStreams(
   options: LogReadOptions = {},
 ): Promise<Result<LogHistory>> {
   const parsers: LogFileParser[] = [];
-  const listLogs = (): ParsedLogFile[] => parsers.map((parser) => parser.snapshot());
   const readErrors = new Map<string, string>();
   const budget: LogRecordBudget = { remaining: options.maxRecords ?? defaultMaxRecords, files: [] };
-  options.onStart?.(() => assembleHistory(listLogs(), readErrors, options));
   const visitor = {
     open: (name: string) => {
       const parser = createLogFileParser(name, budget);
@@ -89,7 +85,7 @@ export async function readHistoryFromStreams(
     }
     extractor.end();
   }
-  const logs = listLogs();
+  const logs = parsers.map((parser) => parser.getResult());
   const history = assembleHistory(logs, readErrors, options);
   if (history.members.length > 0 || logs.some(({ etcdLineCount }) => etcdLineCount > 0))
     return { ok: true, value: history };
