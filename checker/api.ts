@@ -347,7 +347,7 @@ const validateLogOptions = createOptionsValidator("options", {
 /**
  * Parses the server logs of one cluster into a history.
  *
- * @param sources - Paths of files, archives or directories, or `{ name, text }` objects.
+ * @param sources - Paths of files or directories, or `{ name, text }` objects.
  * @param options - Member names and the etcd version, if the logs do not state them.
  * @returns The history, for {@link explain} and {@link validate}.
  * @throws {@link UsageError} if a source cannot be read, or no source is a recognized log.

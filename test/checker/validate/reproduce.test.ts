@@ -19,7 +19,7 @@ import { readLogHistoryOrThrow, getVariantByName } from "./helpers.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";
 
 const recording = (name: string): string =>
-  fileURLToPath(new URL(`rejoins/${name}.tar.gz`, import.meta.url));
+  fileURLToPath(new URL(`rejoins/${name}`, import.meta.url));
 
 function reproduce(
   history: LogHistory,

@@ -1,9 +1,8 @@
-/** Tests the parsing of logs that were exported, wrapped, localized or archived by other tools. */
+/** Tests the parsing of logs that were exported, wrapped or localized by other tools. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
-
-import { zipSync, gzipSync, strToU8 } from "fflate";
+import { gzipSync } from "node:zlib";
 
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
@@ -173,37 +172,8 @@ test("decodes UTF-16 that is split in the middle of a code unit", async () => {
   assertExpectedHistory(await readChunks([bytes.subarray(0, 701), bytes.subarray(701)]), "UTF-16");
 });
 
-/** Builds a tar archive that contains one file. */
-function createTar(name: string, text: Uint8Array): Uint8Array {
-  const blocks = new Uint8Array(512 + Math.ceil(text.length / 512) * 512 + 1024);
-  const put = (i: number, field: string): void => blocks.set(strToU8(field), i);
-  put(0, name);
-  put(124, `${text.length.toString(8).padStart(11, "0")} `);
-  put(156, "0");
-  put(257, "ustar\u000000");
-  blocks.set(text, 512);
-  return blocks;
-}
-
-test("finds logs in nested archives, and names the member after its pod", async () => {
-  const podDirectory = "pods/kube-system_etcd-m1_0f1e2d3c-0000-1111-2222-333344445555/etcd";
-  const [first = "", ...rest] = zap;
-  const inner = createTar(`${podDirectory}/0.log`, strToU8(`${rest.join("\n")}\n`));
-  const older = gzipSync(strToU8(`${first}\n`));
-  const bundle = zipSync({
-    "a/readme.txt": strToU8("Nothing of etcd.\n"),
-    "a/logs.tgz": gzipSync(inner),
-    [`a/${podDirectory}/0.log.20240506-100000.gz`]: older,
-    "a/db": new Uint8Array(4000),
-  });
-  const history = await readChunks([bundle], "bundle.zip");
-  assertExpectedHistory(history, "a bundle");
-  assert.equal(history.members[0]?.name, "etcd-m1");
-  assert.equal(history.sources.length, 2);
-});
-
 slowTest("rejects a decompression bomb", async () => {
-  const chunk = gzipSync(strToU8(`${"x".repeat(1 << 20)}\n`));
+  const chunk = gzipSync(`${"x".repeat(1 << 20)}\n`);
   const chunks = Array.from({ length: 70 }, () => chunk);
   const read = await readHistoryFromStreams([{ name: "bomb.gz", chunks }]);
   assert.match(read.ok ? "" : read.error, /compression ratio exceeds/);

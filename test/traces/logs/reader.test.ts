@@ -122,6 +122,7 @@ test("gives a specific error for each kind of unsupported input", async () => {
       /TiKV/,
     ],
     [Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 0, 0]), /zstd/],
+    [gzipSync(`${"\0".repeat(257)}ustar`), /archives are not supported/],
   ];
   for (const [text, reason] of cases) {
     const read = await tryReadHistoryFromTexts({ "a.log": text });

@@ -18,7 +18,7 @@ import { etcdZapCallerPattern } from "../etcd/unclassified-errors.ts";
 import { isRepetitiveHashicorpLine } from "../hashicorp/lines.ts";
 import type { SourceLocation, UnparsedLine } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
-import type { LineSink } from "./archives.ts";
+import type { LineSink } from "./lines.ts";
 import { isRecognizedLogMessage } from "./extract-message.ts";
 import type { ExtractedLogMessage } from "./extract-message.ts";
 import { createMultilineJoiner } from "./multiline.ts";

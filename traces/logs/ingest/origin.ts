@@ -155,16 +155,12 @@ const genericWordPattern = new RegExp(
  */
 export function inferMemberNameFromPath(path: string): string | null {
   const [file = "", ...directories] = path.split("/").toReversed();
-  const parts = [
-    file.replace(fileSuffixes, ""),
-    ...directories.map((directory) => directory.replace(archiveSuffixes, "")),
-  ];
+  const parts = [file.replace(fileSuffixes, ""), ...directories];
   return parts.map(extractPodName).find((part) => !genericWordPattern.test(part)) ?? null;
 }
 
 const fileSuffixes =
-  /(?:\.(?:log|txt|text|journal|ndjson|jsonl?|old|bak|gz|tgz|tar|zip|\d+|\d{8}-\d{6})|-\d{8})+$/;
-const archiveSuffixes = /(?:\.(?:gz|tgz|tar|zip))+$/;
+  /(?:\.(?:log|txt|text|journal|ndjson|jsonl?|old|bak|gz|\d+|\d{8}-\d{6})|-\d{8})+$/;
 
 /**
  * Extracts the pod or service name from a path component, or returns the component unchanged.

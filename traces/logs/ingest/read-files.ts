@@ -1,4 +1,4 @@
-/** Reads logs from local files, directory trees, archives and standard input. */
+/** Reads logs from local files, directory trees and standard input. */
 
 import { createReadStream, readdirSync, realpathSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -81,7 +81,7 @@ function resolveFileLink(link: string): string | null {
   }
 }
 
-/** Streams a file. It is opened lazily, because a support bundle can contain thousands of files. */
+/** Streams a file. It is opened lazily, because a directory can contain thousands of files. */
 async function* streamFile(
   path: string,
   onChunk: (bytes: number) => void,

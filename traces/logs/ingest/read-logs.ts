@@ -1,7 +1,4 @@
-/**
- * Builds a {@link LogHistory} from streams of log data. This module uses no Node.js API, so it also
- * runs in a browser.
- */
+/** Builds a {@link LogHistory} from streams of log data. */
 
 import { sumBy } from "es-toolkit";
 
@@ -20,7 +17,8 @@ import type {
 } from "../history/history.ts";
 import type { ServerProduct } from "../products.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
-import { createArchiveExtractor, createLineSplitter } from "./archives.ts";
+import { readLines } from "./lines.ts";
+import type { FileChunks } from "./lines.ts";
 import { createLogFileParser } from "./log-file.ts";
 import type { LogFileParser, LogRecordBudget } from "./log-file.ts";
 import { assignMemberNames, groupLogRecordsByMember } from "./members.ts";
@@ -29,12 +27,11 @@ import { mergeMemberLogFiles } from "./processes.ts";
 import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
 import { detectEtcdSettings, detectEtcdVersion } from "./versions.ts";
 
-/** A named stream that contains a log, a compressed log or an archive of logs. */
+/** A named stream that contains a plain or gzip-compressed log. */
 export interface StreamedLogFile {
   /** The file name to use when citing lines from this stream. */
   readonly name: string;
-  /** The content, in chunks of any size. */
-  readonly chunks: Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>;
+  readonly chunks: FileChunks;
 }
 
 export interface LogReadOptions {
@@ -59,31 +56,20 @@ const defaultMaxRecords = 200_000;
  * are skipped, the result is an error that gives the reason.
  */
 export async function readHistoryFromStreams(
-  files: Iterable<StreamedLogFile> | AsyncIterable<StreamedLogFile>,
+  files: readonly StreamedLogFile[],
   options: LogReadOptions = {},
 ): Promise<Result<LogHistory>> {
-  const parsers: LogFileParser[] = [];
   const readErrors = new Map<string, string>();
   const budget: LogRecordBudget = { remaining: options.maxRecords ?? defaultMaxRecords, files: [] };
-  const visitor = {
-    open: (name: string) => {
-      const parser = createLogFileParser(name, budget);
-      parsers.push(parser);
-      return createLineSplitter(parser);
-    },
-    onError: (name: string, reason: string) => void readErrors.set(name, reason),
-  };
-  for await (const { name, chunks } of files) {
-    const extractor = createArchiveExtractor(name, visitor);
+  const parsers: LogFileParser[] = [];
+  for (const { name, chunks } of files) {
+    const parser = createLogFileParser(name, budget);
+    parsers.push(parser);
     try {
-      for await (const chunk of chunks) {
-        if (!extractor.write(typeof chunk === "string" ? new TextEncoder().encode(chunk) : chunk))
-          break;
-      }
+      await readLines(chunks, parser);
     } catch (error) {
-      visitor.onError(name, error instanceof Error ? error.message : String(error));
+      readErrors.set(name, error instanceof Error ? error.message : String(error));
     }
-    extractor.end();
   }
   const logs = parsers.map((parser) => parser.getResult());
   const history = assembleHistory(logs, readErrors, options);
