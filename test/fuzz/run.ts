@@ -28,7 +28,6 @@ const weights: Readonly<Record<FuzzTargetName, number>> = {
   "compressed log": 2,
   "validated log": 1,
   trace: 3,
-  recording: 3,
   variant: 1,
   scenario: 1,
   plan: 1,

@@ -102,11 +102,6 @@ export const fuzzSeedTraces: readonly string[] = [toyLassoTrace, walk].map(
   serializeQuorateDocument,
 );
 
-export const fuzzSeedConformanceRecording: string = readFileSync(
-  resolvePath("../checker/conformance/sample.jsonl"),
-  "utf8",
-);
-
 export const fuzzSeedSweepPlan: string = JSON.stringify({
   format: "quorate-sweep-plan",
   version: 2,

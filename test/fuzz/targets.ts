@@ -8,7 +8,6 @@ import { gzipSync } from "node:zlib";
 
 import fc from "fast-check";
 
-import { runConformCommand } from "../../checker/commands/conform.ts";
 import { runExplainCommand } from "../../checker/commands/explain.ts";
 import { traceExporters } from "../../checker/commands/exporters.ts";
 import {
@@ -59,8 +58,6 @@ export const fuzzTargets = {
       ),
       random,
     ),
-  recording: (random: SeededRandom, directory: string) =>
-    fuzzConform(writeInput(directory, "a.jsonl", mutateRecording(random))),
   variant: (random: SeededRandom, directory: string) =>
     fuzzVariantFile(writeInput(directory, "a.json", mutateDocument(seeds.fuzzSeedVariant, random))),
   scenario: (random: SeededRandom, directory: string) =>
@@ -169,14 +166,6 @@ function generateGzipLog(random: SeededRandom): Buffer {
 const mutateDocument = (text: string, random: SeededRandom): Buffer | string =>
   random.below(3) === 0 ? mutateBytes(Buffer.from(text), random) : mutateJson(text, random);
 
-function mutateRecording(random: SeededRandom): Buffer | string {
-  if (random.below(3) === 0)
-    return mutateBytes(Buffer.from(seeds.fuzzSeedConformanceRecording), random);
-  const lines = seeds.fuzzSeedConformanceRecording.trimEnd().split("\n");
-  const target = random.below(3) === 0 ? 0 : random.below(lines.length);
-  return lines.map((text, i) => (i === target ? mutateJson(text, random) : text)).join("\n");
-}
-
 async function fuzzExplain(path: string, random: SeededRandom): Promise<string | null> {
   const format = pickRandomElement(random, ["text", "text", "json"] as const);
   const options = { format, member: [], model: false, quiet: true } as const;
@@ -216,14 +205,6 @@ async function fuzzTrace(path: string, random: SeededRandom): Promise<string | n
     ),
     [0],
     format,
-  );
-}
-
-async function fuzzConform(path: string): Promise<string | null> {
-  return findCliOutcomeProblem(
-    await captureCommandOutcome((out) => runConformCommand([path], out)),
-    [0, 1],
-    "terminal",
   );
 }
 

@@ -45,7 +45,9 @@ function findArrayDifference(
 type Fields = Readonly<Record<string, unknown>>;
 
 function findObjectDifference(left: Fields, right: Fields): JsonDifference | null {
-  for (const key of new Set([...Object.keys(right), ...Object.keys(left)])) {
+  const keys = Object.keys(right);
+  for (const key of Object.keys(left)) if (!Object.hasOwn(right, key)) keys.push(key);
+  for (const key of keys) {
     const difference = findJsonDifference(ownField(left, key), ownField(right, key));
     if (difference !== null)
       return { ...difference, path: `${formatJsonPathSegment(key)}${difference.path}` };

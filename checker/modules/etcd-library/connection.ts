@@ -8,13 +8,10 @@ import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } fro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import type { RecordedAction, RecordingHeader } from "../../conformance/recording.ts";
+import type { RecordedStep, RecordingHeader } from "./records.ts";
 
-/**
- * The driver's response: a header or an action in the format of conformance/recording.ts, or the
- * reason why the request was rejected.
- */
-export type EtcdDriverResponse = RecordingHeader | RecordedAction | { readonly refused: string };
+/** The driver's response: a header, a step, or the reason why the request was rejected. */
+export type EtcdDriverResponse = RecordingHeader | RecordedStep | { readonly refused: string };
 
 export interface EtcdDriverConnection {
   /** Sends a header, an action, or both in one object. driver/main.go describes the protocol. */

@@ -4,7 +4,7 @@
  */
 
 import type { RaftEvent } from "../../../model/raft/events.ts";
-import type { ReadIndexResult, RaftStepResult } from "../../../model/raft/inputs.ts";
+import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { etcd3_4RaftRules } from "../../../model/cluster/variants.ts";
@@ -17,18 +17,6 @@ import {
   raftLineTemplates,
 } from "../../../traces/logs/etcd/raft-lines.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
-import type {
-  RecordingHeader,
-  RecordedNodeAction,
-  RecordedMessage,
-} from "../../conformance/recording.ts";
-import {
-  fromRecordedNodeState,
-  fromRecordedMessage,
-  toRecordedConfChange,
-  toRecordedMessage,
-  toRecordedNodeState,
-} from "../../conformance/replay.ts";
 import {
   listDistinctNumbersInFields,
   logIndexFieldNames,
@@ -40,6 +28,14 @@ import { findStepResultProblem } from "../result-schema.ts";
 import { VariantModuleContractError, describeFirstDifference } from "../step-call.ts";
 import type { InputWithChosenTimeouts, ConcreteTimeoutStepFunction } from "../step-call.ts";
 import type { EtcdDriverConnection } from "./connection.ts";
+import {
+  fromRecordedNodeState,
+  fromRecordedMessage,
+  toRecordedConfChange,
+  toRecordedMessage,
+  toRecordedNodeState,
+} from "./records.ts";
+import type { RecordedStep, RecordingHeader } from "./records.ts";
 import { UsageError } from "../../usage-error.ts";
 
 const libraryVersion = "3.4.23";
@@ -85,7 +81,7 @@ export function createEtcdLibraryStep(
 
     const restoreIndex = createOffsetPreservingRenumbering(shortIndexes, indexes);
     const result = mapNumericFields(
-      parseResult(response as RecordedNodeAction, short.node, rules),
+      parseResult(response as RecordedStep, short.node, rules),
       logIndexFieldNames,
       restoreIndex,
     );
@@ -183,7 +179,7 @@ export function createDriverSetStateRequest(
     },
     initial: nodes.map((node) => ({
       id: node.id,
-      ...toRecordedNodeState(node, libraryVersion, rules),
+      ...toRecordedNodeState(node, rules),
     })),
     inFlight: inFlight.map((message, i) => toRecordedMessage(message, i + 1, rules)),
   } as unknown as RecordingHeader;
@@ -207,13 +203,9 @@ function toDriverAction(input: InputWithChosenTimeouts): object {
   }
 }
 
-function parseResult(
-  line: RecordedNodeAction,
-  before: NodeState,
-  rules: RaftRules,
-): RaftStepResult {
+function parseResult(line: RecordedStep, before: NodeState, rules: RaftRules): RaftStepResult {
   const { after, sent = [], log = [], nodeLog = [], readStates, err = null, panic = null } = line;
-  const texts = [...log.map(([, text]) => text!), ...nodeLog];
+  const texts = [...log.map(([, text]) => text), ...nodeLog];
   let node = before;
   if (after !== undefined) {
     node = fromRecordedNodeState({ ...after, id: before.id }, rules);
@@ -222,7 +214,7 @@ function parseResult(
   }
   const result: RaftStepResult = {
     node,
-    sent: (sent as readonly RecordedMessage[]).map((recorded) => {
+    sent: sent.map((recorded) => {
       const message = fromRecordedMessage(recorded);
       // The model records a snapshot's membership only if the membership can change.
       const { membership: _, ...withoutMembership } = message;
@@ -233,9 +225,7 @@ function parseResult(
     error: err,
     panic,
   };
-  return readStates === undefined
-    ? result
-    : { ...result, readStates: readStates as readonly ReadIndexResult[] };
+  return readStates === undefined ? result : { ...result, readStates };
 }
 
 /**

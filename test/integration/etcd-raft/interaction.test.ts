@@ -14,7 +14,7 @@ import {
   etcd3_5RaftRules,
   etcd3_6RaftRules,
 } from "../../../model/cluster/variants.ts";
-import { runInteractionTest } from "../../checker/conformance/interaction.ts";
+import { runInteractionTest } from "../../conformance/interaction.ts";
 
 const versions = {
   "3.4": etcd3_4RaftRules,

@@ -9,11 +9,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import test from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
 
-import type { RecordedAction, RecordingHeader } from "../../../checker/conformance/recording.ts";
-import { createRecordingReplayer } from "../../../checker/conformance/replay.ts";
 import { buildEtcdDriver } from "../../../checker/modules/etcd-library/build.ts";
 import { connectToEtcdDriver } from "../../../checker/modules/etcd-library/connection.ts";
 import type { EtcdDriverResponse } from "../../../checker/modules/etcd-library/connection.ts";
+import type { RecordingHeader } from "../../../checker/modules/etcd-library/records.ts";
+import type { RecordedAction } from "../../conformance/recording.ts";
+import { replayTrace } from "../../conformance/replay.ts";
 import { handWrittenDriverSchedules } from "./hand-written-schedules.ts";
 import { generateRandomDriverSchedule } from "./random-schedules.ts";
 import type { DriverSchedule } from "./random-schedules.ts";
@@ -22,7 +23,7 @@ import { requireProgram } from "../../support/programs.ts";
 
 requireProgram("go", "golang-go");
 
-const recordings = new URL("../../checker/conformance/", import.meta.url);
+const recordings = new URL("../../conformance/", import.meta.url);
 
 function runOnLibrary(requests: readonly object[]): EtcdDriverResponse[] {
   const driver = connectToEtcdDriver(buildEtcdDriver().binary);
@@ -46,18 +47,10 @@ function assertAgreement(schedules: readonly DriverSchedule[]): EtcdDriverRespon
     undefined,
   );
   const remaining = [...recording];
-  for (const [i, { start, rules }] of schedules.entries()) {
+  for (const [i, { rules }] of schedules.entries()) {
     const [header, ...actions] = remaining.splice(0, requests[i]!.length);
-    const replayer = createRecordingReplayer(header as RecordingHeader, rules);
-    assert.equal(replayer.initialMismatch, null, start.name);
-    for (const action of actions as RecordedAction[]) {
-      const mismatch = replayer.replay(action);
-      assert.equal(
-        mismatch,
-        null,
-        `${start.name}, step ${action.step}: ${JSON.stringify(mismatch)}`,
-      );
-    }
+    const trace = { header: header as RecordingHeader, actions: actions as RecordedAction[] };
+    assert.equal(replayTrace(trace, rules), null);
   }
   return recording;
 }
@@ -98,5 +91,5 @@ test("the comparison fails if a rule of the model is changed", () => {
     ...schedule,
     rules: { ...schedule.rules, newLeader: "3.1" as const },
   }));
-  assert.throws(() => assertAgreement(schedules), /step \d+: .*"field"/);
+  assert.throws(() => assertAgreement(schedules), /step \d+ .* differs/);
 });

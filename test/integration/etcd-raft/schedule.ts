@@ -4,8 +4,8 @@
  * schedule remains valid if any step is removed.
  */
 
-import type { RecordingHeader, JsonObject } from "../../../checker/conformance/recording.ts";
-import { toRecordedConfChange } from "../../../checker/conformance/replay.ts";
+import type { RecordingHeader, JsonObject } from "../../../checker/modules/etcd-library/records.ts";
+import { toRecordedConfChange } from "../../../checker/modules/etcd-library/records.ts";
 import type { ConfChange, NodeState } from "../../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../../model/raft/ids.ts";
 import type { NodeInput } from "../../../model/raft/inputs.ts";

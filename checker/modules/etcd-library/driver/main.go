@@ -1,7 +1,7 @@
 // The driver steps real nodes of etcd's raft library. It reads one JSON request per line from file
 // descriptor 3 and writes one response per line to descriptor 4, so that the library's own output
-// cannot corrupt the responses. Responses use the line format of the recordings that `quorate
-// conform` reads.
+// cannot corrupt the responses. Responses use the line format of the recordings that the
+// conformance tests replay.
 //
 // A request with a header starts a trace from the given nodes and messages. A request with an
 // action takes one step of the current trace. If a request has both, the response describes only

@@ -1,4 +1,4 @@
-// This file defines the JSON form of requests and responses, which conformance/recording.ts reads.
+// This file defines the JSON form of requests and responses, which ../records.ts reads.
 
 package main
 

@@ -8,11 +8,11 @@ import {
   fromRecordedMessage,
   toRecordedMessage,
   toRecordedNodeState,
-} from "../../../checker/conformance/replay.ts";
+} from "../../../checker/modules/etcd-library/records.ts";
 import type {
   RecordedInitialState,
   RecordedMessage,
-} from "../../../checker/conformance/recording.ts";
+} from "../../../checker/modules/etcd-library/records.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
 import { createUnreducedStateMachine } from "../../../checker/check/concretize.ts";
@@ -35,7 +35,7 @@ test("round-trips the states and messages of random walks", () => {
       for (const { node } of after.localStates) {
         const concrete = { ...node, timeoutOpen: false };
         const recorded = {
-          ...toRecordedNodeState(concrete, "3.4.23", rules),
+          ...toRecordedNodeState(concrete, rules),
           id: node.id,
         } as unknown as RecordedInitialState;
         assert.equal(
@@ -46,7 +46,7 @@ test("round-trips the states and messages of random walks", () => {
         states += 1;
       }
       for (const message of sent) {
-        const recorded = toRecordedMessage(message, 1, rules) as RecordedMessage;
+        const recorded = toRecordedMessage(message, 1, rules) as unknown as RecordedMessage;
         assert.equal(
           messageKey(fromRecordedMessage(recorded)),
           messageKey(message),

@@ -8,21 +8,17 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { readNonBlankLines, parseRecordingLine } from "../../../checker/conformance/recording.ts";
-import type { RecordedAction, RecordingHeader } from "../../../checker/conformance/recording.ts";
-import {
-  createRecordingReplayer,
-  deriveRulesFromRecordingHeader,
-} from "../../../checker/conformance/replay.ts";
-import type { RecordingReplayer } from "../../../checker/conformance/replay.ts";
 import {
   mutationNames,
   optionalRuleDefinitions,
   requiredRuleDefinitions,
-} from "../../../model/raft/rules.ts";
-import type { RaftRules } from "../../../model/raft/rules.ts";
+} from "../../model/raft/rules.ts";
+import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
+import { readRecordedTraces } from "./recording.ts";
+import type { RecordedTrace } from "./recording.ts";
+import { deriveRulesFromRecordingHeader, replayTrace } from "./replay.ts";
 
-const serverRule = "the server implements this rule, so only simulate and drill exercise it";
+const serverRule = "the server implements this rule, so no recording of the library exercises it";
 
 /** The rule values that no recording contradicts, each with the reason. */
 const exceptions: Readonly<Record<string, string>> = {
@@ -44,7 +40,7 @@ const exceptions: Readonly<Record<string, string>> = {
 
 interface RuleChange {
   readonly name: string;
-  readonly isCaught: (line: RecordedAction) => boolean;
+  readonly rules: RaftRules;
 }
 
 const ruleValues: readonly (readonly [string, readonly (string | boolean)[]])[] = [
@@ -55,48 +51,34 @@ const ruleValues: readonly (readonly [string, readonly (string | boolean)[]])[] 
   ["bug", mutationNames],
 ];
 
-/** Lists the single-rule changes that no recording has contradicted yet. */
-function listRuleChanges(
-  header: RecordingHeader,
-  caught: ReadonlySet<string>,
-): readonly RuleChange[] {
-  const rules: RaftRules = deriveRulesFromRecordingHeader(header);
+/** Lists the rules that differ from `rules` in a single value. */
+function listRuleChanges(rules: RaftRules): readonly RuleChange[] {
   return ruleValues.flatMap(([rule, values]) => {
     const current = rules[rule as keyof RaftRules] ?? (rule === "bug" ? null : values[0]);
-    const others = values.filter((value) => value !== current && !caught.has(`${rule}=${value}`));
-    return others.map((value): RuleChange => {
-      const { replay } = createRecordingReplayer(header, { ...rules, [rule]: value });
-      return { name: `${rule}=${value}`, isCaught: (line) => replay(line) !== null };
-    });
+    return values
+      .filter((value) => value !== current)
+      .map((value) => ({ name: `${rule}=${value}`, rules: { ...rules, [rule]: value } }));
   });
 }
 
-test("changing any rule makes at least one recording fail to replay", async () => {
+const readTraces = (name: string): readonly RecordedTrace[] => [
+  ...readRecordedTraces(fileURLToPath(new URL(name, import.meta.url))),
+];
+
+test("changing any rule makes at least one recording fail to replay", () => {
   const [tried, caught] = [new Set<string>(), new Set<string>()];
-  for (const name of [
+  const traces = [
     "sample.jsonl",
     "rules-newer-versions.jsonl.gz",
     "hand-written.jsonl.gz",
     "reads.jsonl.gz",
     "rules-older-versions.jsonl.gz",
-  ]) {
-    let uncaught: readonly RuleChange[] = [];
-    let unchanged = null as RecordingReplayer | null;
-    for await (const { text, where } of readNonBlankLines(
-      fileURLToPath(new URL(name, import.meta.url)),
-    )) {
-      const parsed = parseRecordingLine(text, where);
-      if (parsed.kind === "header") {
-        uncaught = listRuleChanges(parsed.header, caught);
-        unchanged = createRecordingReplayer(parsed.header);
-        for (const change of uncaught) tried.add(change.name);
-      } else {
-        const { line } = parsed;
-        assert.equal(unchanged?.replay(line), null, where);
-        const differing = uncaught.filter(({ isCaught }) => isCaught(line));
-        for (const change of differing) caught.add(change.name);
-        uncaught = uncaught.filter((change) => !differing.includes(change));
-      }
+  ].flatMap(readTraces);
+  for (const trace of traces) {
+    assert.equal(replayTrace(trace), null);
+    for (const { name, rules } of listRuleChanges(deriveRulesFromRecordingHeader(trace.header))) {
+      tried.add(name);
+      if (!caught.has(name) && replayTrace(trace, rules) !== null) caught.add(name);
     }
   }
   const survivors = [...tried].filter((name) => !caught.has(name)).sort();
@@ -105,4 +87,19 @@ test("changing any rule makes at least one recording fail to replay", async () =
     Object.keys(exceptions).sort(),
     "every rule value must be contradicted by a recording or listed in exceptions",
   );
+});
+
+test("changing any ReadIndex rule makes the recorded reads fail to replay", () => {
+  const traces = readTraces("reads.jsonl.gz");
+  const changes: readonly Partial<VersionRules>[] = [
+    { readOnly: "leaseBased" },
+    { earlyRead: "dropped" },
+    { earlyRead: "answered" },
+    { heartbeatContext: "number" },
+  ];
+  for (const change of changes) {
+    const differs = (trace: RecordedTrace): boolean =>
+      replayTrace(trace, { ...deriveRulesFromRecordingHeader(trace.header), ...change }) !== null;
+    assert.ok(traces.some(differs), JSON.stringify(change));
+  }
 });

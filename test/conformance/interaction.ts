@@ -6,32 +6,32 @@
 
 import { partition } from "es-toolkit";
 
-import type { RaftEvent } from "../../../model/raft/events.ts";
-import { runStep } from "../../../model/raft/inputs.ts";
-import type { NodeInput, RaftHandlerContext, RaftStepResult } from "../../../model/raft/inputs.ts";
-import { becomeFollower, startElection } from "../../../model/raft/election.ts";
-import { lastIndex, termAt } from "../../../model/raft/log.ts";
-import { compactLog, membershipOf } from "../../../model/raft/membership.ts";
-import { createMessage, buildSnapshotMessageFields } from "../../../model/raft/message.ts";
-import type { Message } from "../../../model/raft/message.ts";
-import { asLogIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../../model/raft/ids.ts";
+import type { RaftEvent } from "../../model/raft/events.ts";
+import { runStep } from "../../model/raft/inputs.ts";
+import type { NodeInput, RaftHandlerContext, RaftStepResult } from "../../model/raft/inputs.ts";
+import { becomeFollower, startElection } from "../../model/raft/election.ts";
+import { lastIndex, termAt } from "../../model/raft/log.ts";
+import { compactLog, membershipOf } from "../../model/raft/membership.ts";
+import { createMessage, buildSnapshotMessageFields } from "../../model/raft/message.ts";
+import type { Message } from "../../model/raft/message.ts";
+import { asLogIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import type {
   ConfChange,
   RaftLog,
   Membership,
   NodeState,
   PeerProgress,
-} from "../../../model/raft/node.ts";
-import type { NodeId } from "../../../model/raft/ids.ts";
+} from "../../model/raft/node.ts";
+import type { NodeId } from "../../model/raft/ids.ts";
 import {
   isReplicationPaused,
   isInflightWindowFull,
   becomeProbe,
-} from "../../../model/raft/progress.ts";
-import { createNode } from "../../../model/raft/restart.ts";
-import type { RaftRules, VersionRules } from "../../../model/raft/rules.ts";
-import { stepNode } from "../../../model/raft/step.ts";
-import { formatRaftEventAsLogLine } from "../../../traces/logs/etcd/raft-lines.ts";
+} from "../../model/raft/progress.ts";
+import { createNode } from "../../model/raft/restart.ts";
+import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
+import { stepNode } from "../../model/raft/step.ts";
+import { formatRaftEventAsLogLine } from "../../traces/logs/etcd/raft-lines.ts";
 
 /** Output lines, keyed by member or by command. */
 type OutputLines = Map<string, string[]>;
