@@ -11,7 +11,6 @@ import type { Member } from "../../model/cluster/member.ts";
 import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
-import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type {
   RecordableClusterModel,
   ModelClusterState,
@@ -157,62 +156,31 @@ export interface StatePathEdge {
 }
 
 /**
- * Returns the concrete steps of each edge of a path, or null if no concrete execution follows the
+ * Returns the concrete step of each edge of a path, or null if no concrete execution follows the
  * path. An abstract state and its concrete state list their steps in the same order, so steps are
- * matched by position. An edge can correspond to several steps, because the idle-member abstraction
- * merges a step with the ample deliveries that follow it (see idle-members.ts).
+ * matched by position.
  */
 export function concretizeGraphPath(
   cluster: ClusterTransitionSystem,
   edges: readonly StatePathEdge[],
-): readonly (readonly ClusterStepWithOutputs[])[] | null {
-  const unreduced = cluster.unreduced ?? cluster;
+): readonly ClusterStepWithOutputs[] | null {
   let state: ModelClusterState = cluster.initial[0];
   let representative = canonicalizeState(cluster, state);
-  const stepsByEdge: ClusterStepWithOutputs[][] = [];
+  const steps: ClusterStepWithOutputs[] = [];
   for (const { to, edgeLabels } of edges) {
     const target = globalStateKey(cluster, to);
     const reachesTarget = ({ after }: ClusterStepWithOutputs): boolean =>
       globalStateKey(cluster, canonicalizeState(cluster, after)) === target;
-    const taken: ClusterStepWithOutputs[] = [];
-    let position = listEnabledSteps(cluster, representative).findIndex(
+    const position = listEnabledSteps(cluster, representative).findIndex(
       (step) => step.edgeLabels === edgeLabels && reachesTarget(step.step),
     );
-    while (position !== -1) {
-      const [found, abstractStep] = [
-        listEnabledSteps(unreduced, state)[position],
-        listEnabledSteps(unreduced, representative)[position],
-      ];
-      if (found === undefined || abstractStep === undefined) break;
-      taken.push(found.step);
-      [state, representative] = [found.step.after, abstractStep.step.after];
-      position = unreduced === cluster ? -1 : findSilentAmpleStep(unreduced, representative);
-    }
-    if (taken.length === 0 || position !== -1) return null;
+    const found: LabeledStep | undefined = listEnabledSteps(cluster, state)[position];
+    if (found === undefined) return null;
+    steps.push(found.step);
+    state = found.step.after;
     representative = to;
-    stepsByEdge.push(taken);
   }
-  return stepsByEdge;
-}
-
-/**
- * Finds an enabled step that is in an ample set of the partial-order reduction, sends no message,
- * and does not change the shared state. Returns its index among the enabled steps, or -1 if there
- * is none.
- */
-function findSilentAmpleStep(cluster: ClusterTransitionSystem, state: ModelClusterState): number {
-  const ampleActions = state.localStates.flatMap((localState, processIndex) => {
-    const { transitions, ample } = cluster.transitions(processIndex, localState);
-    const transition = ample === null ? undefined : transitions[ample];
-    return transition !== undefined &&
-      transition.sharedEffect === null &&
-      transition.messages.length === 0
-      ? [transition.action]
-      : [];
-  });
-  return listEnabledSteps(cluster, state).findIndex(({ step }) =>
-    isJsonEqual(step.action, ampleActions[0]),
-  );
+  return steps;
 }
 
 /**

@@ -159,32 +159,19 @@ export async function evaluateInvariants(
 ): Promise<InvariantSearchResult> {
   const cluster = createClusterForProperties(setup, properties);
   const label = `${setup.variant.name}, ${setup.scenario.name}`;
-  // A violation in the abstract state space may be spurious. Stop this search at the first
-  // violation, and confirm it below without the abstraction.
-  let isUnconfirmed = false;
   const explored = await exploreStateSpace(cluster, {
     properties,
     keepsGraph,
     exploresAll: keepsGraph,
     limits: splitRemainingSearchTime(context),
     nowMs: context.nowMs,
-    isInterrupted: () => isUnconfirmed || context.isInterrupted(),
+    isInterrupted: context.isInterrupted,
     onProgress: (progress) => context.progress.show(label, progress),
-    onViolation: (propertyIndex, depth) => {
-      if (cluster.abstraction === "safety") isUnconfirmed = true;
-      else context.onViolation?.(properties[propertyIndex]?.name ?? "", depth);
-    },
+    onViolation: (propertyIndex, depth) =>
+      context.onViolation?.(properties[propertyIndex]?.name ?? "", depth),
   });
   context.progress.done();
   const search = { setup, cluster, explored };
-  if (
-    cluster.abstraction === "safety" &&
-    explored.violations.some((violation) => violation !== null)
-  ) {
-    // Search again without the abstraction, to get a concrete trace.
-    const searchConfig = withoutAbstraction(setup.searchConfig);
-    return await evaluateInvariants({ ...setup, searchConfig }, properties, keepsGraph, context);
-  }
   const shortest = await findShortestViolations(search, properties, context);
   const traces = shortest.map((found, i) => {
     const property = properties[i];
@@ -192,7 +179,7 @@ export async function evaluateInvariants(
   });
   if (traces.some((trace, i) => trace === null && shortest[i] !== null)) {
     return await evaluateInvariants(
-      { ...setup, searchConfig: withoutTermNormalization(setup.searchConfig) },
+      { ...setup, searchConfig: withoutAbstraction(withoutTermNormalization(setup.searchConfig)) },
       properties,
       keepsGraph,
       context,
@@ -293,7 +280,9 @@ function recordCounterexample(
     return reason !== null;
   });
   if (path === null) {
-    if ((explored.boundHits["largeGap"] ?? 0) > 0) return null;
+    const mayBeSpurious =
+      cluster.abstraction === "safety" || (explored.boundHits["largeGap"] ?? 0) > 0;
+    if (mayBeSpurious) return null;
     throw new Error(`${cluster.name}: cannot concretize the path that violates ${property.name}`);
   }
   reason ??= describeStepViolation(cluster, property, initial, initial);

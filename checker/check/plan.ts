@@ -67,10 +67,7 @@ const enableReductions = (
     ...(searchConfig.reductions.abstraction === "none" && { abstraction: "none" }),
   });
 
-/**
- * Disables abstraction. This is needed to record a trace or to confirm a violation found in
- * abstract states.
- */
+/** Disables abstraction, which a trace is recorded without. */
 export const withoutAbstraction = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, { abstraction: "none" });
 

@@ -195,18 +195,17 @@ function recordFindingTrace(
     const steps = concretizeGraphPath(cluster, edgesOf(evidence.path));
     return steps === null
       ? handleSpuriousPath(noConcretePath)
-      : recordTrace(header, machine, steps.flat());
+      : recordTrace(header, machine, steps);
   }
   const { stem, cycle } = evidence.lasso;
   // Values that the abstraction hides may still change during the first iterations of the cycle.
   // Add warm-up iterations until an iteration starts and ends in the same concrete state.
   for (let warmUp = 0; warmUp < maxWarmUpIterations; warmUp += 1) {
     const loopIterations = Array.from({ length: warmUp + 2 }, () => edgesOf(cycle)).flat();
-    const steps = concretizeGraphPath(cluster, [...edgesOf(stem), ...loopIterations]);
-    if (steps === null) return handleSpuriousPath(noConcretePath);
-    const path = steps.flat();
-    const start = steps.slice(0, steps.length - 2 * cycle.edges.length).flat().length;
-    const next = steps.slice(0, steps.length - cycle.edges.length).flat().length;
+    const path = concretizeGraphPath(cluster, [...edgesOf(stem), ...loopIterations]);
+    if (path === null) return handleSpuriousPath(noConcretePath);
+    const start = path.length - 2 * cycle.edges.length;
+    const next = path.length - cycle.edges.length;
     const keyAt = (stepCount: number): string =>
       machine.canonicalKey(path[stepCount - 1]?.after ?? machine.initial);
     if (keyAt(start) === keyAt(next)) return recordTrace(header, machine, path, start);

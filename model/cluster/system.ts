@@ -73,12 +73,6 @@ export interface ClusterTransitionSystem {
   readonly memberRules: readonly RaftRules[];
   /** The abstraction in effect. It is "none" if the configured abstraction would be unsound. */
   readonly abstraction: NonNullable<SearchConfig["reductions"]["abstraction"]>;
-  /**
-   * A copy of the cluster that does not normalize members after each step (see
-   * reductions/compose.ts). Traces are recorded from this copy. It is absent if no such
-   * normalization applies.
-   */
-  readonly unreduced?: ClusterTransitionSystem;
 }
 
 /** The possible results of a message's arrival at a member, or the bound that prevents it. */

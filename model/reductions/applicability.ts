@@ -13,7 +13,7 @@ import type { RaftRules, VersionRules } from "../raft/rules.ts";
  * - "renumbering": canonical.ts;
  * - "symmetry": symmetry.ts;
  * - "partialOrder": partial-order.ts;
- * - "stableTimers": stable-leader.ts and idle-members.ts;
+ * - "stableTimers": stable-leader.ts;
  * - "deadMessages": dead-messages.ts.
  */
 export type SoundnessArgumentName =

@@ -64,15 +64,6 @@ import {
 } from "./symmetry.ts";
 import type { SymmetryClasses, MemberSortKey, MemberPermutation } from "./symmetry.ts";
 import type { RaftRules } from "../raft/rules.ts";
-import {
-  isLosslessFifo,
-  deliversBeforeNextTick,
-  findStaleMembers,
-  rejectsPreVotesForShorterLogs,
-  extractStaleMemberCheckFields,
-  dropPreVotesOfStaleMembers,
-} from "./idle-members.ts";
-import type { StaleMemberCheckFields } from "./idle-members.ts";
 import type { StableLeaderReduction } from "./stable-leader.ts";
 
 /** Selects the reductions that the canonicalizer applies. */
@@ -121,8 +112,9 @@ export function createCanonicalizer(
     return createSymmetricCanonicalizer(members, normalizesTerms ? numbered : () => "", reductions);
   if (!normalizesTerms) return null;
   // Ignore members that are permanently down. No step reads their state, and their old terms would
-  // prevent all later terms from becoming dead (see the top of this file). A member that has never
-  // run is not ignored, because it may still start.
+  // prevent all later terms from becoming dead (see the top of this file), so a livelock in which
+  // leaders append entries would have infinitely many states. A member that has never run
+  // is not ignored, because it may still start.
   const ignoresDown = areCrashesPermanent && searchConfig.reductions.abstraction === "progress";
   const isIgnored = ({ up, node }: Member): boolean =>
     ignoresDown && !up && node.applied !== noIndex;
@@ -158,8 +150,7 @@ function createProgressCanonicalizer(
   // In etcd 3.6, what a leader sends depends on its followers' commit indexes, so those must be
   // kept.
   const commitsAreRead = rules.commitUpdate === "ifCommitAdvances";
-  const abstractsCommits =
-    !commitsAreRead && searchConfig.network.order === "fifo" && searchConfig.network.loss === 0;
+  const abstractsCommits = !commitsAreRead && isLosslessFifo(searchConfig);
   const signatureOf = createTermIndexSignatureFunction(
     abstractsCommits ? "termsAndCommits" : "terms",
   );
@@ -194,15 +185,11 @@ function createProgressCanonicalizer(
 }
 
 function parseSignature(signature: string, internText: (text: string) => number) {
-  const [text = "", sortKey = "", localView = "", stable = "", staleness = ""] =
-    signature.split(separator);
+  const [text = "", sortKey = "", localView = "", stable = ""] = signature.split(separator);
   const numbered = { number: internText(text), stable: internText(stable) };
-  const stalenessSummaries =
-    staleness === "" ? [] : [JSON.parse(staleness) as StaleMemberCheckFields];
   return {
     ...numbered,
     localView,
-    stalenessSummaries,
     sortKey: JSON.parse(sortKey) as MemberSortKey,
   };
 }
@@ -221,14 +208,9 @@ function createSymmetricCanonicalizer(
     searchConfig,
     stableLeader,
     termsMayDiverge,
-    rules,
     hasClients,
   }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
-  const findsStaleMembers =
-    stableLeader !== null &&
-    deliversBeforeNextTick(searchConfig) &&
-    rejectsPreVotesForShorterLogs(rules);
   const texts: string[] = [];
   const internText = memoizeByString((text) => texts.push(text) - 1);
   const parse = memoizeByString((signature) => parseSignature(signature, internText));
@@ -246,12 +228,7 @@ function createSymmetricCanonicalizer(
       );
       const localView = stableLeader?.localView(member) ?? "";
       const stable = localView === "" ? "" : stableSignature(member);
-      const staleness = findsStaleMembers
-        ? JSON.stringify(extractStaleMemberCheckFields(member))
-        : "";
-      return [numbered(processIndex, member), sortKey, localView, stable, staleness].join(
-        separator,
-      );
+      return [numbered(processIndex, member), sortKey, localView, stable].join(separator);
     },
     relabeling: (signatures) => {
       const parsed = signatures.map(parse);
@@ -266,10 +243,7 @@ function createSymmetricCanonicalizer(
       // improve the cache's hit rate.
       const signatureIds = parsed.map(({ number, stable }) => (timers === null ? number : stable));
       const ordered = signatureIds.sort((a, b) => a - b);
-      const staleMembers = findStaleMembers(
-        parsed.flatMap(({ stalenessSummaries }) => stalenessSummaries),
-      );
-      const key = `${ordered.join()} ${permutation?.join() ?? ""} ${timers === null} ${staleMembers.join()}`;
+      const key = `${ordered.join()} ${permutation?.join() ?? ""} ${timers === null}`;
       const cached = cache.get(key);
       if (cached !== undefined) return cached;
       const signatureTexts = ordered.map((number) => texts[number] ?? "");
@@ -286,11 +260,9 @@ function createSymmetricCanonicalizer(
             : null,
         (numbering) => {
           const base = createRelabeling(numbering, permutation, searchConfig);
-          const withoutStale =
-            staleMembers.length === 0 ? base : withStalePreVotesDropped(base, staleMembers, rules);
           return timers === null
-            ? withoutStale
-            : withTimersCleared(withoutStale, timers, isLosslessFifo(searchConfig));
+            ? base
+            : withTimersCleared(base, timers, isLosslessFifo(searchConfig));
         },
         stableLeader !== null,
       );
@@ -302,6 +274,10 @@ function createSymmetricCanonicalizer(
     ),
   };
 }
+
+/** Tests whether channels are FIFO and lose no messages. */
+const isLosslessFifo = ({ network: { loss, order } }: SearchConfig): boolean =>
+  loss === 0 && order === "fifo";
 
 /** Applies an optional relabeling, and then clears each member's timers with `change`. */
 const withTimersCleared = (
@@ -325,21 +301,6 @@ const withoutClocks = (environment: ClusterEnvironment): ClusterEnvironment => (
   clocks: environment.clocks.map(() => 0),
 });
 
-/** Removes the pre-votes of stale members (see idle-members.ts), and then applies a relabeling. */
-const withStalePreVotesDropped = (
-  base: CanonicalStateRelabeling | null,
-  staleMembers: readonly number[],
-  rules: RaftRules,
-): CanonicalStateRelabeling => ({
-  ...base,
-  key: `${base?.key ?? ""} without ${staleMembers.join()}`,
-  boundHit: base?.boundHit ?? null,
-  apply: (processIndex, member) => {
-    const rest = dropPreVotesOfStaleMembers(processIndex, member, staleMembers, rules);
-    return base?.apply(processIndex, rest) ?? rest;
-  },
-});
-
 /**
  * The separator between the parts of a member's signature (see {@link ClusterCanonicalizer}). No
  * part contains this character.
@@ -349,8 +310,8 @@ const separator = " ";
 /**
  * Returns the relabeling for a state in which a large gap between indexes may have shrunk. The true
  * length of such a gap is unknown, so after a step shortens it by one, it may or may not be shorter
- * than `smallGap`. A safety search explores both cases. Any violation that it finds is then
- * confirmed by a search without this abstraction.
+ * than `smallGap`. A safety search explores both cases. A violation is reported only if a concrete
+ * execution follows its path.
  */
 function relabelForBothGaps(
   numberingIf: (isSmall: boolean) => TermIndexRenumbering | null,

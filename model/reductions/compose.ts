@@ -12,14 +12,6 @@ import type { ClusterTransitionSystem } from "../cluster/system.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import { createDeadMessageFilter } from "./dead-messages.ts";
 import { findAmpleTransition } from "./partial-order.ts";
-import {
-  markFirstDeliveryAmpleIfStable,
-  isLosslessFifo,
-  deliversBeforeNextTick,
-  createAmpleDeliveryRunner,
-  abstractTimerForSafetySearch,
-  clearIrrelevantTimer,
-} from "./idle-members.ts";
 import { createCanonicalizer } from "./canonical.ts";
 import { mayTermsDiverge, selectReductions } from "./registry.ts";
 import { createStableLeaderReduction } from "./stable-leader.ts";
@@ -64,11 +56,7 @@ export function createReducedCluster(
   };
   if (searchConfig.network.timers === "free")
     return withFreeTimers(cluster, scenario, searchConfig, selected.includes("dead messages"));
-  if (stableLeader === null) return cluster;
-  return (abstraction === "safety" ? withSafetyAbstraction : withProgressAbstraction)(
-    cluster,
-    searchConfig,
-  );
+  return cluster;
 }
 
 /**
@@ -94,86 +82,29 @@ function withFreeTimers(
     const normalized = node === member.node ? member : { ...member, node };
     return dropsMessages ? dropDeadMessages(normalized) : normalized;
   };
-  const normalize = (_processIndex: number, member: Member): Member => normalizeMember(member);
   const [{ localStates, shared }] = cluster.initial;
   const initial = [{ localStates: localStates.map(normalizeMember), shared }] as const;
-  return withNormalizedMembers({ ...cluster, initial }, normalize);
-}
-
-/**
- * Adds the abstraction for safety searches, which takes ample deliveries (see partial-order.ts)
- * immediately and normalizes the timers of idle members (see idle-members.ts). On a synchronous
- * network, each delivery remains a separate step, because it must update the shared count of
- * messages in flight.
- */
-function withSafetyAbstraction(
-  cluster: ClusterTransitionSystem,
-  searchConfig: SearchConfig,
-): ClusterTransitionSystem {
-  const takeAmpleDeliveries = createAmpleDeliveryRunner(
-    cluster.transitions,
-    cluster.compactLocalStateKey,
-  );
-  const normalize = (processIndex: number, member: Member): Member =>
-    abstractTimerForSafetySearch(
-      searchConfig.network.delay === "sync" ? member : takeAmpleDeliveries(processIndex, member),
-      cluster.rules,
-      searchConfig,
-    );
-  const withOrderedDeliveries: ClusterTransitionSystem = {
-    ...cluster,
-    transitions: (processIndex, member) =>
-      markFirstDeliveryAmpleIfStable(
-        cluster.transitions(processIndex, member),
-        member,
-        cluster.rules,
-      ),
-  };
-  return withNormalizedMembers(
-    isLosslessFifo(searchConfig) ? withOrderedDeliveries : cluster,
-    normalize,
-  );
-}
-
-/**
- * Adds the abstraction for progress searches, which check liveness and worst-case bounds. It takes
- * ample deliveries immediately, and clears timers that a message in flight will reset.
- */
-function withProgressAbstraction(
-  cluster: ClusterTransitionSystem,
-  searchConfig: SearchConfig,
-): ClusterTransitionSystem {
-  const takeAmpleDeliveries = createAmpleDeliveryRunner(
-    cluster.transitions,
-    cluster.compactLocalStateKey,
-  );
-  return withNormalizedMembers(cluster, (processIndex, member) => {
-    const next = takeAmpleDeliveries(processIndex, member);
-    return deliversBeforeNextTick(searchConfig) ? clearIrrelevantTimer(next, cluster.rules) : next;
-  });
+  return withNormalizedMembers({ ...cluster, initial }, normalizeMember);
 }
 
 /** Returns a cluster that applies `normalize` to a member's new state after each of its steps. */
 function withNormalizedMembers(
   cluster: ClusterTransitionSystem,
-  normalize: (processIndex: number, member: Member) => Member,
+  normalize: (member: Member) => Member,
 ): ClusterTransitionSystem {
-  const normalizeOutcome =
-    (processIndex: number) =>
-    <Step extends { readonly localState: Member }>(step: Step): Step => ({
-      ...step,
-      localState: normalize(processIndex, step.localState),
-    });
+  const normalizeOutcome = <Step extends { readonly localState: Member }>(step: Step): Step => ({
+    ...step,
+    localState: normalize(step.localState),
+  });
   return {
     ...cluster,
-    unreduced: cluster.unreduced ?? cluster,
     transitions: (processIndex, member) => {
       const result = cluster.transitions(processIndex, member);
-      return { ...result, transitions: result.transitions.map(normalizeOutcome(processIndex)) };
+      return { ...result, transitions: result.transitions.map(normalizeOutcome) };
     },
     receive: (processIndex, member, message) => {
       const result = cluster.receive(processIndex, member, message);
-      return { ...result, outcomes: result.outcomes.map(normalizeOutcome(processIndex)) };
+      return { ...result, outcomes: result.outcomes.map(normalizeOutcome) };
     },
   };
 }

@@ -251,17 +251,13 @@ function mayGrant(
   return !(rules.checkQuorum && isInLease);
 }
 
-/** Clears the timers. An impossibly long timeout marks the member as part of a stable cluster. */
+/** Clears the timers. The timeout is longer than any that can be drawn, so it never expires. */
 function withoutTimers(member: Member, rules: RaftRules): Member {
   const { node } = member;
   const progress = node.progress.map((peer) => ({ ...peer, recentActive: true }));
   const timer = { electionElapsed: 0, timeout: 2 * rules.electionTick, timeoutOpen: false };
   return { ...member, node: { ...node, ...timer, progress } };
 }
-
-/** Tests whether `withoutTimers` has marked the member as part of a stable cluster. */
-export const isInStableCluster = ({ node }: Member, { electionTick }: RaftRules): boolean =>
-  node.timeout === 2 * electionTick;
 
 function createRepresentativeMember(
   processIndex: number,

@@ -255,25 +255,6 @@ test("a safety search clears the timers of a stable cluster, and also its clocks
 });
 
 const stale: MemberFixtureOverrides = { role: "preCandidate", lead: 0, log: buildLog("444") };
-const withPreVote = { rules: buildRules({ preVote: true }) };
-
-test("a safety search without message delay cancels the pre-vote of a member with a stale log", () => {
-  const reduce = (...args: Parameters<typeof createCanonicalize>) =>
-    createCanonicalize(...args)({ lead: 0 }, { lead: 0 }, stale).nodes[2]!;
-  assertFieldsEqual(reduce(safety, withPreVote), { role: "follower", term: 2 });
-  assertFieldsEqual(reduce(safety, { ...withPreVote, normalizesTerms: false }), {
-    role: "follower",
-    term: 5,
-  });
-  assert.equal(reduce(safety).role, "preCandidate");
-  assert.equal(reduce({ ...safety, delay: 1 }, withPreVote).role, "preCandidate");
-  assert.equal(reduce({ symmetry: true }, withPreVote).role, "preCandidate");
-});
-
-test("a safety search keeps the pre-votes of two members whose logs are equally short", () => {
-  const { nodes } = createCanonicalize(safety, withPreVote)({ lead: 0 }, stale, stale);
-  assertFieldsEqual(nodes, [{}, { role: "preCandidate" }, { role: "preCandidate" }]);
-});
 
 test("caches relabelings, and gives different relabelings different keys", () => {
   const states = [
@@ -281,11 +262,9 @@ test("caches relabelings, and gives different relabelings different keys", () =>
     [leader, { commit: 4 }, {}],
     [leader, { lead: 0 }, {}],
     [leader, {}, { lead: 0 }],
-    [leader, {}, stale],
-    [leader, {}, { ...stale, lead: 1 }],
     [{}, {}, stale],
   ];
-  const canonicalize = createCanonicalize(safety, withPreVote);
+  const canonicalize = createCanonicalize(safety);
   assert.equal(
     new Set(states.map((state) => canonicalize(...state).relabeling!.key)).size,
     states.length,
@@ -315,7 +294,7 @@ test("reports the largeGap bound even when other reductions also apply", () => {
   const last = largeGap - 5;
   const short = { commit: last, log: { base: { term: 4, last }, runs: [] } };
   const long = { ...short, log: { ...short.log, runs: [{ term: 5, last: last + 1 }] } };
-  const canonicalize = createCanonicalize(safety, withPreVote);
+  const canonicalize = createCanonicalize(safety);
   assert.equal(canonicalize(long, long, { ...stale, ...short }).relabeling!.boundHit, "largeGap");
   assert.equal(
     canonicalize({ ...leader, ...long, progress: [] }, long, long).relabeling!.boundHit,

@@ -194,16 +194,9 @@ test("a response to a leader is not dead if the log may grow or a read ID may be
 test("a cluster's abstraction field names the abstraction that is applied, which may not be the requested one", () => {
   for (const loss of [0, 1]) {
     for (const config of [{ loss }, { loss, abstraction: "safety", delay: 2 } as const]) {
-      assertFieldsEqual(createCluster(config), { abstraction: "none", unreduced: undefined });
+      assertFieldsEqual(createCluster(config), { abstraction: "none" });
     }
-    const cluster = createCluster({ loss, abstraction: "safety" });
-    const member = buildMember(oldVote);
-    assert.equal(cluster.abstraction, "safety");
-    assert.equal(
-      cluster.unreduced!.receive(0, member, oldVote.inbox[0]!.message).outcomes[0]!.localState.inbox
-        .length,
-      2,
-    );
+    assert.equal(createCluster({ loss, abstraction: "safety" }).abstraction, "safety");
   }
   assert.equal(createCluster({ termNormalization: false }).canonical, null);
   assert.deepEqual(createCluster().canonical!.symmetries, []);
@@ -217,19 +210,14 @@ test("a cluster's abstraction field names the abstraction that is applied, which
 const receive = (config: SearchConfigOverrides, fields: MemberFixtureOverrides, message: Message) =>
   createCluster(config).receive(0, buildMember(fields), message).outcomes[0]!.localState;
 
-test("abstractions consume an ignored message on arrival", () => {
+test("with free timers, a dead message is dropped on arrival", () => {
   const free = { timers: "free", delay: "async", skew: "async" } as const;
   assertAcceptsAndRejects(
     (config: SearchConfigOverrides) =>
       receive(config, {}, oldVote.inbox[0]!.message).inbox.length === 0,
     {
-      yes: [
-        { abstraction: "safety" },
-        { abstraction: "progress" },
-        { abstraction: "safety", loss: 1 },
-        free,
-      ],
-      no: [{}, { abstraction: "safety", delay: "sync" }, { ...free, abstraction: "none" }],
+      yes: [free],
+      no: [{}, { abstraction: "safety" }, { ...free, abstraction: "none" }],
     },
   );
   const heartbeat = buildMessage("MsgHeartbeat");
@@ -239,26 +227,6 @@ test("abstractions consume an ignored message on arrival", () => {
   );
   const down = { up: false, electionElapsed: 2 };
   assert.deepEqual(receive(free, down, heartbeat), buildMember(down));
-});
-
-test("the safety abstraction resets the timeout, and the progress abstraction resets the elapsed ticks", () => {
-  const receiveHeartbeat = (config: SearchConfigOverrides) =>
-    receive(config, { electionElapsed: 2, timeout: 7 }, buildMessage("MsgHeartbeat")).node;
-  assertFieldsEqual(receiveHeartbeat({ abstraction: "safety" }), {
-    electionElapsed: 2,
-    timeout: 5,
-  });
-  assertFieldsEqual(receiveHeartbeat({ abstraction: "progress" }), {
-    electionElapsed: 0,
-    timeout: 7,
-  });
-  assertFieldsEqual(receiveHeartbeat({ abstraction: "progress", delay: 1 }), {
-    electionElapsed: 2,
-    timeout: 7,
-  });
-  const stable = withMessage({ timeout: 10 }, "MsgHeartbeat");
-  assert.ok(hasAmple(stable, createCluster({ abstraction: "safety" })));
-  assert.ok(!hasAmple(stable, createCluster({ abstraction: "safety", order: "any" })));
 });
 
 test("a fast-forward tick after a restart is not ample if it sends pre-vote requests", () => {

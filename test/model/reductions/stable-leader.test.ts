@@ -7,10 +7,7 @@ import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InFlightMessage } from "../../../model/cluster/member.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
-import {
-  createStableLeaderReduction,
-  isInStableCluster,
-} from "../../../model/reductions/stable-leader.ts";
+import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
   buildSearchConfig,
@@ -223,11 +220,9 @@ test("the state that represents a stable cluster has a fully replicated log", ()
   });
 });
 
-test("isInStableCluster recognizes a member whose timers were removed by withoutTimers", () => {
+test("withoutTimers clears the election timer and marks every peer as active", () => {
   const member = buildMember({ ...leader, electionElapsed: 3 });
   const stable = delayed.withoutTimers(member);
   const progress = [1, 2, 3].map((id) => buildPeerProgress(id, { recentActive: true }));
   assert.deepEqual(stable, buildMember({ ...leader, timeout: 10, timeoutOpen: false, progress }));
-  assert.ok(isInStableCluster(stable, buildRules()));
-  assert.ok(!isInStableCluster(member, buildRules()));
 });
