@@ -26,7 +26,6 @@ import type {
 import { EndlessDeliveryError } from "../analysis/markov/schedule.ts";
 import { describeAssumptions } from "../report/assumptions.ts";
 import { combineVerdicts, isInconclusiveVerdict } from "../report/expectations.ts";
-import { omitsRealExecutions, modelOmitsExecutionsMessage } from "./omitted-executions.ts";
 import { syncNetworkOverrides } from "./describe-network.ts";
 import { areOddsExact, computeRecoveryTimeOdds, listFaultsWithoutProbability } from "./odds.ts";
 import { evaluateProperties } from "./evaluate.ts";
@@ -96,7 +95,6 @@ export async function computeProgressRow(
     ticks === null ? null : (ticks * scenario.tickMs) / 1000;
   const withheld = worstCaseMetrics.flatMap((name) => worstFinding(name)?.withheld ?? []);
   const notes = uniq(withheld.map(({ verdict, reason }) => `${verdict}: ${reason}`));
-  if (omitsRealExecutions(setup)) notes.push(modelOmitsExecutionsMessage);
   const row: VariantComparisonRow = {
     variant: variant.name,
     safety: "unknown",

@@ -9,7 +9,6 @@ import { verifyAbsentMemberCannotDisrupt } from "../abstraction/absent-member.ts
 import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
 import { buildCheckConfigurationSummary, describeAssumptions } from "../report/assumptions.ts";
 import type { CheckResultsForConfiguration } from "../report/check.ts";
-import { omitsRealExecutions } from "./omitted-executions.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { withoutStateSpaceReductions } from "./plan.ts";
 import type { SearchContext } from "./search-context.ts";
@@ -39,9 +38,7 @@ export async function evaluateWithAbsentMemberProof(
   context: SearchContext,
 ): Promise<CheckResultsForConfiguration | null> {
   const consequences = listConsequences(requested);
-  const isDisabled =
-    requestedSetup.searchConfig.reductions.abstraction === "none" ||
-    omitsRealExecutions(requestedSetup);
+  const isDisabled = requestedSetup.searchConfig.reductions.abstraction === "none";
   if (consequences.length === 0 || isDisabled) return null;
   const searchConfig = withoutStateSpaceReductions(requestedSetup.searchConfig);
   const setup = { ...requestedSetup, searchConfig };

@@ -26,7 +26,6 @@ import {
   describeStepViolation,
   concretizePath,
 } from "./concretize.ts";
-import { withholdIfModelOmitsExecutions } from "./omitted-executions.ts";
 import { evaluateProgressProperty } from "./progress.ts";
 import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
 import { pickSearchResultForProperty, exploreAndAnalyzeProgress } from "./progress-search.ts";
@@ -318,7 +317,7 @@ function buildInvariantResult(
       describeLimitingBound(bound, explored.boundHits[bound] ?? 0, searchConfig),
     ),
   ];
-  return withholdIfModelOmitsExecutions(setup, {
+  return {
     variant: variant.name,
     scenario: scenario.name,
     ...searchConfig,
@@ -328,7 +327,7 @@ function buildInvariantResult(
     ...(vacuity !== null && { reason: vacuity }),
     ...(trace === null ? {} : { reason: trace.reason, depth: trace.steps.length }),
     ...(notes.length > 0 && { notes }),
-  });
+  };
 }
 
 /** Lists the search bounds that were hit and could have hidden a violation. */

@@ -30,7 +30,6 @@ import type { LastElectionDistribution } from "../analysis/markov/distribution.t
 import { createMarkovChainBuilder } from "../analysis/markov/chain.ts";
 import type { MarkovChainBuilder } from "../analysis/markov/chain.ts";
 import { UsageError } from "../usage-error.ts";
-import { omitsRealExecutions } from "./omitted-executions.ts";
 import { toFlagName } from "./flags.ts";
 import { withMarkovChainReductions } from "./plan.ts";
 import { pickDefined, resolveModelOptions } from "./resolve.ts";
@@ -182,11 +181,6 @@ function listSimplifications(setup: ModelSetup): string[] {
     cluster.some(({ condition }) => condition === "isolated")
   ) {
     simplifications.push("The limit on campaigns of partitioned members is not applied.");
-  }
-  if (omitsRealExecutions(setup)) {
-    simplifications.push(
-      "hashicorp/raft does not use ticks, and its recovery time depends on which response arrives first. With a slow member, recovery can take much longer.",
-    );
   }
   return simplifications;
 }

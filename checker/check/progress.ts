@@ -17,11 +17,6 @@ import { metricUnitNames } from "../properties/properties.ts";
 import type { ProgressProperty, WorstCaseMetric } from "../properties/properties.ts";
 import { createUnreducedStateMachine, concretizeGraphPath } from "./concretize.ts";
 import type { StatePathEdge } from "./concretize.ts";
-import {
-  omitsRealExecutions,
-  modelOmitsExecutionsMessage,
-  withholdProgressGuarantees,
-} from "./omitted-executions.ts";
 import { resolveEffectiveReductions, withoutAbstraction } from "./plan.ts";
 import { createTransitionSystemForSetup } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
@@ -64,8 +59,6 @@ export function evaluateProgressProperty(
         ]
       : []),
   ];
-  if (verdict !== "violated" && omitsRealExecutions(search.setup))
-    notes.push(modelOmitsExecutionsMessage);
   const trace =
     evidence === null
       ? null
@@ -128,17 +121,13 @@ function decideProperty(
 
 /**
  * Downgrades the findings that the search does not prove. A finding is downgraded if it is vacuous,
- * if an execution that the model omits could contradict it, or if its path in the state graph does
- * not correspond to a concrete execution.
+ * or if its path in the state graph does not correspond to a concrete execution.
  */
 export function downgradeUnprovenProgressResults(
   findings: ProgressFindings,
   search: FinishedSearch,
 ): ProgressFindings {
-  const supported = withholdVacuousProgress(findings, search);
-  const progress = omitsRealExecutions(search.setup)
-    ? withholdProgressGuarantees(supported)
-    : supported;
+  const progress = withholdVacuousProgress(findings, search);
   if (progress.limitingBounds["largeGap"] === undefined) return progress;
   const hasConcretePath = ({
     name,

@@ -5,7 +5,6 @@ import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import {
   leaseReadsSuffix,
   mutantVariants,
-  nonEtcdVariants,
   etcdVariants,
   withLeaseReads,
 } from "../../model/cluster/variants.ts";
@@ -80,11 +79,7 @@ export interface ModelSetupOptions
   readonly searchConfig?: SearchConfigOverrides;
 }
 
-export const variantsAndMutants: readonly RaftVariant[] = [
-  ...etcdVariants,
-  ...nonEtcdVariants,
-  ...mutantVariants,
-];
+export const variantsAndMutants: readonly RaftVariant[] = [...etcdVariants, ...mutantVariants];
 
 /**
  * Applies trusted options to a variant and a scenario. User input must go through
@@ -126,23 +121,6 @@ export function buildModelSetup(
       `${variant.name}: reads on the asynchronous network use a timer abstraction that is not verified for variant modules. Use --network sync or --delay N.`,
     );
   }
-  // Reject client reads for hashicorp/raft, because they are not modeled. The library is identified
-  // by its free-running timers, which no other library has.
-  const allRules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];
-  if (
-    allRules.some(({ followerTimer }) => followerTimer === "freeRunning") &&
-    (budgets.reads ?? 0) > 0
-  )
-    throw new UsageError(
-      `${variant.name}: client reads are modeled only for etcd. Use an etcd variant or a scenario without client reads.`,
-    );
-  if (
-    variant.rules.module !== undefined &&
-    allRules.some(({ followerTimer }) => followerTimer === "freeRunning")
-  )
-    throw new UsageError(
-      `${scenario.name}: memberOverrides: a variant module cannot use followerTimer "freeRunning", because that timer does not draw concrete timeouts. Remove this override.`,
-    );
   return {
     variant,
     scenario: {
@@ -240,9 +218,7 @@ function findScenario(name: string): Scenario {
 function withPreVote(variant: RaftVariant, preVote: boolean | undefined): RaftVariant {
   if (preVote === undefined || preVote === variant.rules.preVote) return variant;
   const rules = { ...variant.rules, preVote };
-  const known = [...etcdVariants, ...nonEtcdVariants].find((variant) =>
-    isJsonEqual(variant.rules, rules),
-  );
+  const known = etcdVariants.find((variant) => isJsonEqual(variant.rules, rules));
   return known ?? { ...variant, name: `${variant.name}${preVote ? "+" : "+no-"}prevote`, rules };
 }
 

@@ -6,7 +6,6 @@ import { pathToFileURL } from "node:url";
 
 import {
   mutantVariants,
-  nonEtcdVariants,
   etcdVariants,
   findReleaseVariant,
   latestKnownPatchVersions,
@@ -90,9 +89,7 @@ export function findBuiltInVariant(name: string): RaftVariant | null {
     return base && withLeaseReads(base);
   }
   const fullName = name.replace(/^v?(?=3\.\d)/, "etcd-");
-  const listed = [...etcdVariants, ...nonEtcdVariants, ...mutantVariants].find(
-    (variant) => variant.name === fullName,
-  );
+  const listed = [...etcdVariants, ...mutantVariants].find((variant) => variant.name === fullName);
   if (listed !== undefined) return listed;
   const [, minor = "", patch] = /^etcd-(3\.\d+)(?:\.(\d+))?(?:\+[\w+-]+)?$/.exec(fullName) ?? [];
   const latest = latestKnownPatchVersions[minor];
@@ -114,8 +111,7 @@ function buildVariant(text: string, where: string): RaftVariant {
     extends: extended,
     rules,
   } = unwrapOrThrowUsageError(parseQuorateDocument("quorate-variant", text), where);
-  const builtIn = [...etcdVariants, ...nonEtcdVariants];
-  const known = findBuiltInVariant(extended) ?? findBase(extended, builtIn, "variant", where);
+  const known = findBuiltInVariant(extended) ?? findBase(extended, etcdVariants, "variant", where);
   rejectBuiltInName(name, findBuiltInVariant(name) === null ? [] : [{ name }], "variant", where);
   return {
     name,

@@ -14,7 +14,6 @@ import type { ModelOptions } from "../../traces/schema/options.ts";
 import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { hasInconclusiveCell, addSafetyVerdictToRow } from "../check/comparison.ts";
 import { assertDistinctModuleNames } from "../modules/load.ts";
-import { omitsRealExecutions } from "../check/omitted-executions.ts";
 import { runInterruptibleSearch } from "../check/search-context.ts";
 import type { SearchLimitOptions } from "../check/search-context.ts";
 import { describeAssumptions, formatTableAssumptions } from "../report/assumptions.ts";
@@ -385,10 +384,7 @@ function formatFooter(
   directory: string | null,
 ): readonly string[] {
   const traces = sumBy(found, ({ row }) => Object.keys(row.traces).length);
-  const undecided = found.filter(
-    ({ job, row }) =>
-      row.safety === "unknown" && row.stopReason !== null && !omitsRealExecutions(job.setup),
-  );
+  const undecided = found.filter(({ row }) => row.safety === "unknown" && row.stopReason !== null);
   return [
     ...undecided
       .slice(0, 1)

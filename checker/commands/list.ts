@@ -1,6 +1,6 @@
 /** `quorate list`: prints the names that other commands accept. */
 
-import { mutantVariants, nonEtcdVariants, etcdVariants } from "../../model/cluster/variants.ts";
+import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
 import { searchOptionDescriptions } from "../../model/cluster/config.ts";
 import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
@@ -19,7 +19,6 @@ const reductionFlags = ["termNormalization", "por", "symmetry", "abstraction"];
 const topics = {
   variants: [
     ...etcdVariants.filter((variant) => !combinations.includes(variant)),
-    ...nonEtcdVariants,
     {
       name: "etcd-library",
       description:

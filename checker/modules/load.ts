@@ -227,11 +227,6 @@ function registerModule(
       throw new UsageError(`${file}: variant.extends: ${error.message}`);
     throw error;
   }
-  if (rules.followerTimer === "freeRunning") {
-    throw new UsageError(
-      `${file}: variant.extends: ${module.extends} uses followerTimer "freeRunning", which variant modules do not support; expected an etcd variant.`,
-    );
-  }
   registerEvaluated(file, hash, evaluated);
   return {
     name: module.name ?? toVariantName(file),

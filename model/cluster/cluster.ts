@@ -22,7 +22,6 @@ import {
   enqueueMessage,
 } from "./member.ts";
 import type { Member } from "./member.ts";
-import { hasHeardLeaderOrCandidate } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
 import { listEnabledMemberTransitions } from "./transitions.ts";
 import { createStepCache } from "./step-cache.ts";
@@ -105,7 +104,6 @@ export function createUnreducedCluster(
         : clusterBoundNames,
     steps,
     isLinkUp,
-    hasHeardLeaderOrCandidate,
     rules,
     memberRules,
     abstraction: "none",

@@ -8,7 +8,6 @@ import type {
   ObservableEnvironmentState,
 } from "./environment.ts";
 import type { Member, ObservableMemberState, isLinkUp } from "./member.ts";
-import type { hasHeardLeaderOrCandidate } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
 import type { StepCache } from "./step-cache.ts";
 import type { SearchConfig } from "./config.ts";
@@ -67,7 +66,6 @@ export interface ClusterTransitionSystem {
    * link is broken in that direction.
    */
   readonly isLinkUp: typeof isLinkUp;
-  readonly hasHeardLeaderOrCandidate: typeof hasHeardLeaderOrCandidate;
   readonly rules: RaftRules;
   /** The rules of each member, including overrides. */
   readonly memberRules: readonly RaftRules[];

@@ -28,7 +28,7 @@ import { createNextReadIndexRequest } from "./reads.ts";
 import type { SearchConfig } from "./config.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import type { LinkAndPauseFaultConfig } from "./scenarios.ts";
-import { hasHeardLeaderOrCandidate, computeMaxElectionTimeout } from "../raft/election.ts";
+import { computeMaxElectionTimeout } from "../raft/election.ts";
 import { lastIndex } from "../raft/log.ts";
 import { canProposeConfChange } from "../raft/leader.ts";
 import { membershipOf } from "../raft/membership.ts";
@@ -210,10 +210,7 @@ function listExpiryChoices(
 ): readonly boolean[] {
   const probability = steps.expiryProbability(node);
   if (probability !== null) return probability > 0 ? [false, true] : [false];
-  const longest = computeMaxElectionTimeout(
-    rulesForMember(memberRules, node.id - 1),
-    hasHeardLeaderOrCandidate(node),
-  );
+  const longest = computeMaxElectionTimeout(rulesForMember(memberRules, node.id - 1));
   const reached = node.role !== "leader" && node.electionElapsed + 1 >= node.timeout;
   const mayExpireLater = node.timeout < longest;
   return reached && node.timeoutOpen && mayExpireLater ? [false, true] : [false];
@@ -358,7 +355,7 @@ function nextChange(
   const { role, progress, log } = node;
   if (changes.length === 0 || role !== "leader") return null;
   const rules = rulesForMember(memberRules, node.id - 1);
-  if (!canProposeConfChange(node, rules)) return null;
+  if (!canProposeConfChange(node)) return null;
   const { voters, learners } = membershipOf(node, rules);
   const isDone = ({ kind, member }: ConfChange): boolean =>
     kind === "remove"

@@ -1,6 +1,5 @@
 /**
- * The built-in variants: releases of etcd with their options and individual fixes, other libraries,
- * and mutants.
+ * The built-in variants: releases of etcd with their options and individual fixes, and mutants.
  */
 
 import type { MutationName, VersionRules } from "../raft/rules.ts";
@@ -72,25 +71,6 @@ export const etcd3_6RaftRules: VersionRules = {
   knownMatch: "replicates",
   snapshotEnds: "onceLogConnects",
   staleRejection: "aboveMatch",
-};
-
-/**
- * The rules of hashicorp/raft 1.3 (raft.go, replication.go), which Consul, Nomad and Vault use. The
- * model omits some executions of that library. See checker/README.md for the differences.
- */
-const hashicorp13Rules: VersionRules = {
-  ...etcd3_4RaftRules,
-  answersOldLeader: "always",
-  voteNeeds: "noVote",
-  restartTicks: "none",
-  lease: "untilTimeout",
-  refusedVote: "answered",
-  repeatedVote: "granted",
-  deposedTerm: "own",
-  lostCampaign: "waits",
-  followerTimer: "freeRunning",
-  changeTakesEffect: "onceInLog",
-  changeNeeds: "ownTermCommitted",
 };
 
 /** A named set of protocol rules that can be checked. */
@@ -188,19 +168,6 @@ export const etcdVariants: readonly RaftVariant[] = [
       restartTicks: "none",
     },
   ),
-];
-
-/** Variants of other Raft libraries. Commands use them only if the user selects them by name. */
-export const nonEtcdVariants: readonly RaftVariant[] = [
-  variant(
-    "hashicorp-raft-1.3",
-    "The Raft library that Consul, Nomad and Vault use, before PreVote was added.",
-    hashicorp13Rules,
-  ),
-  variant("hashicorp-raft-1.7", "hashicorp/raft with PreVote, as in Nomad 1.9 and Vault 1.21.", {
-    ...hashicorp13Rules,
-    preVote: true,
-  }),
 ];
 
 /**

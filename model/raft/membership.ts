@@ -1,25 +1,21 @@
 /**
  * Derives the membership from the log (Raft dissertation §4; etcd's confchange and tracker
  * packages). In etcd, a change takes effect when it is applied, whereas in the dissertation it
- * takes effect as soon as it is appended. The rule `changeTakesEffect` selects between the two
- * behaviors.
+ * takes effect as soon as it is appended.
  */
 
 import { quorumSize } from "./node.ts";
 import type { ConfChange, RaftLog, Membership, NodeState } from "./node.ts";
 import type { LogIndex, NodeId } from "./ids.ts";
-import { entriesAfter, lastIndex, termAt } from "./log.ts";
-import type { RaftRules, ClusterSettings, VersionRules } from "./rules.ts";
-
-type MembershipRules = ClusterSettings & Pick<VersionRules, "changeTakesEffect">;
+import { entriesAfter, termAt } from "./log.ts";
+import type { RaftRules, ClusterSettings } from "./rules.ts";
 
 /** Returns the voters and learners that are in effect at this member. */
 export function membershipOf(
   { log, applied }: NodeState,
-  { members, changeTakesEffect }: MembershipRules,
+  { members }: ClusterSettings,
 ): Membership {
-  const index = changeTakesEffect === "onceInLog" ? lastIndex(log) : (applied ?? log.base.last);
-  return membershipAt(log, index) ?? { voters: members, learners: [] };
+  return membershipAt(log, applied ?? log.base.last) ?? { voters: members, learners: [] };
 }
 
 function membershipAt(log: RaftLog, index: LogIndex): Membership | undefined {
@@ -29,7 +25,7 @@ function membershipAt(log: RaftLog, index: LogIndex): Membership | undefined {
   return changes.reduce((before, { change }) => applyConfChange(before, change), membership);
 }
 
-export const votersOf = (node: NodeState, settings: MembershipRules): readonly NodeId[] =>
+export const votersOf = (node: NodeState, settings: ClusterSettings): readonly NodeId[] =>
   membershipOf(node, settings).voters;
 
 /** Returns the size of a majority of the voters (Raft §5.2, §5.3). */
@@ -37,7 +33,7 @@ export const voterQuorumSize = (node: NodeState, rules: RaftRules): number =>
   quorumSize(votersOf(node, rules).length) - (rules.bug === "minorityQuorum" ? 1 : 0);
 
 /** Tests whether the member is a voter, and so may campaign (raft.go `promotable`). */
-export const isPromotable = (node: NodeState, settings: MembershipRules): boolean =>
+export const isPromotable = (node: NodeState, settings: ClusterSettings): boolean =>
   node.applied === undefined || votersOf(node, settings).includes(node.id);
 
 interface IndexedConfChange {

@@ -1,5 +1,5 @@
 /**
- * The protocol rules as plain data. Each difference between versions or libraries is one rule,
+ * The protocol rules as plain data. Each difference between etcd versions is one rule,
  * which has a description and a list of values. `quorate list rules` prints them. Unless another
  * source is given, the rules follow raft.go of etcd 3.1.4 to 3.6.
  */
@@ -45,7 +45,6 @@ export const requiredRuleDefinitions = {
     "checkQuorum",
     "checkQuorumOrPreVote",
     "always",
-    "never",
   ),
   lowerTermPreVote: rule(
     "Whether a pre-vote request with a lower term is ignored or rejected.",
@@ -173,126 +172,17 @@ const readRuleDefinitions = {
   ),
 };
 
-/**
- * The rules that model other Raft implementations.
- * The first value of each rule is the default, and matches etcd.
- */
-export const nonEtcdRuleDefinitions = {
-  preVoteNeeds: rule(
-    "When a pre-vote is granted: for any later term, only if the member has not voted for another candidate, or whenever no leader is known, regardless of the logs.",
-    "laterTerm",
-    "freeVote",
-    "noLeader",
-  ),
-  preCandidateVote: rule(
-    "Whether a new pre-candidate keeps or clears its persisted vote.",
-    "kept",
-    "cleared",
-  ),
-  grantedPreVote: rule(
-    "Whether granting a pre-vote resets the election timer.",
-    "changesNothing",
-    "resetsTimer",
-  ),
-  preVoteTerm: rule(
-    "Whether a pre-vote request carries the next term or the current one.",
-    "next",
-    "present",
-  ),
-  candidateOnPreVote: rule(
-    "Whether a candidate answers or ignores a pre-vote request whose term equals the candidate's own term.",
-    "answers",
-    "ignores",
-  ),
-  candidateOnTimeout: rule(
-    "With PreVote, whether a candidate that times out requests pre-votes again or campaigns directly.",
-    "preCampaigns",
-    "campaigns",
-  ),
-  lease: rule(
-    "When a member that knows a leader rejects vote requests: only with CheckQuorum, always, or until its own timer expires.",
-    "withCheckQuorum",
-    "always",
-    "untilTimeout",
-  ),
-  refusedVote: rule(
-    "How a member handles a vote request that has a lower term or arrives during a lease. etcd ignores it. hashicorp/raft sends a rejection, and its candidates discard late responses.",
-    "silent",
-    "answered",
-  ),
-  repeatedVote: rule(
-    "Whether a repeated vote request is granted without comparing logs.",
-    "comparesLogs",
-    "granted",
-  ),
-  deposedTerm: rule(
-    "Whether a leader that receives a response with a higher term adopts that term when it steps down, or keeps its current term.",
-    "higher",
-    "own",
-  ),
-  lostCampaign: rule(
-    "Whether a candidate that can no longer win becomes a follower or waits for its timeout.",
-    "follows",
-    "waits",
-  ),
-  /**
-   * Messages do not reset a free-running timer. When it expires, the follower campaigns only if it
-   * has neither heard from a leader nor granted a vote for a whole election timeout; otherwise the
-   * timer starts again. The follower therefore campaigns one to three election timeouts after the
-   * last contact.
-   */
-  followerTimer: rule(
-    "Whether a follower's timer restarts or keeps running after a leader's message, a granted vote or a higher term.",
-    "restarts",
-    "freeRunning",
-  ),
-  timeoutDrawn: rule(
-    "When the random election timeout is drawn: at every reset, or once per process.",
-    "atReset",
-    "once",
-  ),
-  idleFollower: rule(
-    "Whether an idle follower's election timer keeps running, or is suspended until the follower receives a leader's message or a vote request.",
-    "ticks",
-    "hibernatesUntilLeaderMessage",
-    "hibernatesUntilVoteRequest",
-  ),
-  rejectedAppend: rule(
-    "Whether a rejected append resets the follower's election timer.",
-    "resetsTimer",
-    "changesNothing",
-  ),
-  changeTakesEffect: rule("When a membership change takes effect.", "onceApplied", "onceInLog"),
-  changeNeeds: rule(
-    "When a leader accepts a membership change: once all entries of earlier terms are applied, always, or once it has committed an entry of its own term.",
-    "allApplied",
-    "nothing",
-    "ownTermCommitted",
-  ),
-  learnerVotes: rule(
-    "Whether a member votes while it considers itself a learner.",
-    "always",
-    "never",
-  ),
-  snapshotKeeps: rule(
-    "Which entries survive when a log conflicts with a snapshot.",
-    "nothing",
-    "conflictingEntries",
-  ),
-};
-
 /** The rules that a variant may omit. */
 export const optionalRuleDefinitions = {
   ...ruleDefinitionsAfterEtcd34,
   ...readRuleDefinitions,
-  ...nonEtcdRuleDefinitions,
 };
 
 type ValuesOf<Rules extends Readonly<Record<string, RaftRuleDefinition>>> = {
   readonly [Name in keyof Rules]: Rules[Name]["values"][number];
 };
 
-/** The rule values that define the behavior of one version of a Raft library. */
+/** The rule values that define the behavior of one version of etcd's Raft library. */
 export interface VersionRules
   extends
     ValuesOf<typeof requiredRuleDefinitions>,

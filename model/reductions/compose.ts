@@ -34,7 +34,7 @@ export function createReducedCluster(
   );
   const hasClients = unreducedCluster.initial[0].shared.clients !== undefined;
   const { abstraction = "none" } = searchConfig.reductions;
-  const termsMayDiverge = mayTermsDiverge(rules, scenario);
+  const termsMayDiverge = mayTermsDiverge(scenario);
   const stableLeader = selected.includes("stable leader")
     ? createStableLeaderReduction(rules, searchConfig, scenario.budgets)
     : null;

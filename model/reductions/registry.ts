@@ -68,10 +68,7 @@ const definitions = {
         rules,
         scenario,
       } = model;
-      if (
-        (abstraction !== "progress" && abstraction !== "safety") ||
-        mayTermsDiverge(rules, scenario)
-      )
+      if ((abstraction !== "progress" && abstraction !== "safety") || mayTermsDiverge(scenario))
         return false;
       return createStableLeaderReduction(rules, model, scenario.budgets) !== null;
     },
@@ -123,7 +120,7 @@ export function selectReductions(
 /**
  * Tests whether a member can fall arbitrarily many terms behind, because it is down or unreachable.
  */
-export function mayTermsDiverge(rules: RaftRules, scenario: Scenario): boolean {
+export function mayTermsDiverge(scenario: Scenario): boolean {
   const {
     broken,
     flappingLinks,
@@ -136,7 +133,6 @@ export function mayTermsDiverge(rules: RaftRules, scenario: Scenario): boolean {
   return (
     [broken, flappingLinks, pauseTicks, memberOverrides].some((fault) => fault !== undefined) ||
     steps.length > 0 ||
-    rules.answersOldLeader === "never" ||
     budgets.crashes > budgets.restarts ||
     cluster.some(({ condition }) => condition === "down" || condition === "isolated")
   );

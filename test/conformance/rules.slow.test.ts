@@ -30,9 +30,6 @@ const exceptions: Readonly<Record<string, string>> = {
   "repeatedRead=none": serverRule,
   "earlyRead=postponed":
     "only the recording of 3.4.23 contains reads, and that release does postpone them",
-  "learnerVotes=never": "the library's interaction tests cover it",
-  "repeatedVote=granted":
-    "it matters only after a partially persisted vote, which the known bug hashicorp-661-torn-vote covers",
   "snapshotEnds=onceHeld": "the library's interaction tests cover it",
   "tally=atLeast":
     "with three or five voters, both values end a campaign as soon as the grants or the rejections reach a quorum",

@@ -29,11 +29,7 @@ import type { Message, MessageType } from "../../model/raft/message.ts";
 import { appendEntryRuns, expandEntryTerms } from "../../model/raft/log.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { stepNode } from "../../model/raft/step.ts";
-import {
-  etcd3_1_4RaftRules,
-  etcd3_4RaftRules,
-  nonEtcdVariants,
-} from "../../model/cluster/variants.ts";
+import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "../../model/cluster/variants.ts";
 import { formatRaftEventAsLogLine } from "../../traces/logs/etcd/raft-lines.ts";
 
 /**
@@ -114,9 +110,8 @@ function runCommand(command: string, cluster: ScriptCluster): readonly string[] 
 function parseRules(version: string, fields: Readonly<Record<string, string>>): RaftRules {
   const values = Object.entries(fields).map(([name, text]) => [name, JSON.parse(text) as unknown]);
   const { members = 3, ...rules } = Object.fromEntries(values) as { members?: number };
-  const nonEtcdRules = nonEtcdVariants.find(({ name }) => name === version)?.rules;
   return {
-    ...(nonEtcdRules ?? (version === "3.1" ? etcd3_1_4RaftRules : etcd3_4RaftRules)),
+    ...(version === "3.1" ? etcd3_1_4RaftRules : etcd3_4RaftRules),
     electionTick: 3,
     heartbeatTick: 1,
     maxInflight: 256,

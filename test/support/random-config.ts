@@ -14,7 +14,7 @@ import { UsageError } from "../../checker/usage-error.ts";
 import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
-import { mutantVariants, nonEtcdVariants, etcdVariants } from "../../model/cluster/variants.ts";
+import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
 import {
   mutationNames,
   optionalRuleDefinitions,
@@ -80,7 +80,7 @@ const arbitraryVariantFile = fc
   }));
 
 const variant = fc.oneof(
-  fc.constantFrom(...[...etcdVariants, ...nonEtcdVariants].map(({ name }) => name)),
+  fc.constantFrom(...etcdVariants.map(({ name }) => name)),
   arbitraryVariantFile,
   fc.constantFrom(...mutantVariants.map(({ name }) => name)),
 );

@@ -5,8 +5,6 @@
  * immediately. Only the timeouts are random.
  */
 
-import { range, sumBy } from "es-toolkit";
-
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
@@ -90,15 +88,10 @@ function tickMember(
   const rules = cluster.memberRules[processIndex] ?? cluster.rules;
   const { node } = memberAt(branch, processIndex);
   const { role, electionElapsed, timeout, timeoutOpen } = node;
-  const freeRunning =
-    rules.followerTimer === "freeRunning" && cluster.hasHeardLeaderOrCandidate(node);
   const reachesLowerBound = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
-  const computeProbability = freeRunning
-    ? computeFreeRunningExpiryProbability
-    : computeTimeoutExpiryProbability;
   const expiryProbability =
     cluster.steps.expiryProbability(node) ??
-    (reachesLowerBound ? computeProbability(timeout, rules.electionTick) : 0);
+    (reachesLowerBound ? computeTimeoutExpiryProbability(timeout, rules.electionTick) : 0);
   const tick = (fires: boolean, probability: number): readonly Branch[] =>
     probability === 0
       ? []
@@ -123,27 +116,6 @@ function tickMember(
  */
 export const computeTimeoutExpiryProbability = (timeout: number, electionTick: number): number =>
   1 / (2 * electionTick - timeout);
-
-/**
- * Returns the probability that a free-running timer (`RaftRules.followerTimer`) expires `timeout`
- * ticks after the last message, given that it has not expired earlier. When that message arrives,
- * the probability that the timer has r ticks left is proportional to the probability that a timer
- * period lasts at least r ticks. If r is below `electionTick`, the member still has contact with
- * the leader and starts another period.
- */
-export function computeFreeRunningExpiryProbability(timeout: number, electionTick: number): number {
-  const periods = range(electionTick, 2 * electionTick);
-  const weights = new Map<number, number>();
-  const addWeight = (ticks: number, weight: number): void =>
-    void weights.set(ticks, (weights.get(ticks) ?? 0) + weight);
-  for (let remaining = 1; remaining < 2 * electionTick; remaining += 1) {
-    const weight = periods.filter((period) => period >= remaining).length;
-    if (remaining >= electionTick) addWeight(remaining, weight);
-    else for (const period of periods) addWeight(remaining + period, weight / electionTick);
-  }
-  const tailWeight = sumBy([...weights], ([ticks, weight]) => (ticks >= timeout ? weight : 0));
-  return (weights.get(timeout) ?? 0) / tailWeight;
-}
 
 /**
  * Thrown if the members of a variant module exchange messages forever, so that time cannot advance.

@@ -321,7 +321,7 @@ test("invariants about leaders are vacuous if no leader is elected", async () =>
   assert.ok(names.includes("ElectionSafety") && !names.includes("VoteOncePerTerm"), names.join());
 });
 
-slowTest("safety holds for every value of every rule except preCandidateVote=cleared", async () => {
+slowTest("safety holds for every value of every rule", async () => {
   const { variant } = createAsyncNetworkSetup("etcd-3.5");
   const unverified: string[] = [];
   for (const [name, { values }] of Object.entries({
@@ -339,7 +339,7 @@ slowTest("safety holds for every value of every rule except preCandidateVote=cle
       if (!isVerified) unverified.push(`${name}=${value}: ${[...counterexamples.keys()][0]?.name}`);
     }
   }
-  assert.deepEqual(unverified, ["preCandidateVote=cleared: VoteOncePerTerm"]);
+  assert.deepEqual(unverified, []);
 });
 
 slowTest("stepNodeUnfrozen agrees with stepNode, and leaves its argument unchanged", async () => {

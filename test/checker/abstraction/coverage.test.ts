@@ -141,10 +141,7 @@ const exactSearches: readonly (readonly [string, ModelSetupOptions])[] = [
     "etcd-3.1.4",
     { budgets: { expiries: 2 }, searchConfig: { delay: "async", order: "any", dup: 1 } },
   ],
-  [
-    "hashicorp-raft-1.3",
-    { budgets: { expiries: 2, heartbeats: 1 }, searchConfig: { delay: "async" } },
-  ],
+  ["raft-basic", { budgets: { expiries: 2, heartbeats: 1 }, searchConfig: { delay: "async" } }],
   [
     "etcd-3.6",
     { budgets: { proposals: 1, expiries: 1 }, searchConfig: { delay: "async", loss: 1 } },

@@ -13,7 +13,6 @@ import {
 import { computeLastElectionDistribution } from "../../../checker/analysis/markov/distribution.ts";
 import {
   applyRestartTickAdvance,
-  computeFreeRunningExpiryProbability,
   tickAndDeliverAll,
 } from "../../../checker/analysis/markov/schedule.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
@@ -79,22 +78,6 @@ test("a tick branches on whether the timeout expires, and delivers all resulting
   assertFieldsEqual(tickFirst([leader, { log: buildLog("444") }, {}]), [
     { members: [{ up: true }, down, { up: true }] },
   ]);
-});
-
-test("the expiry probability of a free-running timer depends on whether the follower has a leader", () => {
-  // If each timer period lasts 2 or 3 ticks, the follower times out 2, 3 or 4 ticks after the last
-  // message, with probabilities 2/5, 2/5 and 1/5. The expected values below are conditional on the
-  // follower not having timed out earlier.
-  assertApproximatelyEqual(
-    [2, 3, 4].map((ticks) => computeFreeRunningExpiryProbability(ticks, 2)),
-    [2 / 5, 2 / 3, 1],
-  );
-  const expiry = (lead: number) =>
-    tickFirst([{ lead, electionElapsed: 1, timeout: 2 }, down, down], {
-      electionTick: 2,
-      followerTimer: "freeRunning",
-    })[0]!.probability;
-  assertApproximatelyEqual([expiry(2), expiry(0)], [0.4, 0.5]);
 });
 
 test("restarted members fast-forward their timers as soon as their peers connect", () => {

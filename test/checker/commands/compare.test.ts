@@ -20,17 +20,6 @@ test("exits with 3 and gives the reason when a verdict is vacuous", async () => 
   assert.match(out, /vacuous: no member is ever leader/);
 });
 
-test("reports unknown and exits with 3 for a variant that is modeled only partially", async () => {
-  const { code, out } = await compare(
-    "etcd-3.5 hashicorp-raft-1.7 --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --election-tick 3",
-  );
-  assert.equal(code, 3);
-  assert.match(out, /^safety +holds +unknown$/m);
-  assert.match(out, /^StableLeaderReachable +holds +unknown$/m);
-  assert.doesNotMatch(out, /stop\s+reason/);
-  assert.match(out, /^Reductions etcd-3\.5: [^:]+\n +hashicorp-raft-1\.7: lazy timeouts/m);
-});
-
 test("JSON output lists the applied reductions and omits the mean recovery time on a lossy network", async () => {
   const { out } = await compare("etcd-3.5 --loss 0,1 --max-states 300 --json");
   const [reliable, lossy] = unwrapOrThrowUsageError(

@@ -182,14 +182,6 @@ test("rejects two different variants with the same name", async () => {
 test("rejects unsupported ways of specifying or configuring a module", () => {
   const file = writeModule("");
   assert.throws(() => resolveVariant(`${file}+prevote`), /Use --pre-vote/);
-  const scenario = {
-    format: "quorate-scenario",
-    version: 2,
-    name: "mixed",
-    extends: "rejoin",
-    memberOverrides: { "mn-1": { followerTimer: "freeRunning" } },
-  } as const;
-  assert.throws(() => buildModelSetup(file, { scenario }), /cannot use followerTimer/);
   assert.throws(
     () => odds({ variant: { variant: unchanged } as never }),
     /variant\.variant: unknown field/,

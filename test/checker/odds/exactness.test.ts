@@ -4,11 +4,10 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { computeFreeRunningExpiryProbability } from "../../../checker/analysis/markov/schedule.ts";
 import { areOddsExact, computeRecoveryTimeOdds } from "../../../checker/check/odds.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
-import { createHigherTermRejoinScenario } from "../../integration/hashicorp-raft/scenario.ts";
+import type { ScenarioFile } from "../../../traces/schema/documents.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import {
   computeMaxSamplingError,
@@ -63,16 +62,20 @@ test("the distribution is exact with oneEntryPerAppend and differs from the one 
   // The leader steps down while the first member is still catching up. That member then votes for
   // the rejoining member, unless one batched append has already brought it up to date.
   const setupWith = (oneEntryPerAppend: boolean): ModelSetup => {
-    const base = createHigherTermRejoinScenario(1);
-    const cluster = base.cluster!.map((member, i) => ({
-      ...member,
-      log: [{ term: 7, last: [15, 20, 18][i]! }],
-      commit: 15,
-    }));
-    return buildModelSetup("etcd-3.5", {
-      scenario: { ...base, cluster, oneEntryPerAppend },
-      electionTick: 3,
-    });
+    const withLog = (last: number) => ({ term: 7, log: [{ term: 7, last }], commit: 15 });
+    const scenario: ScenarioFile = {
+      format: "quorate-scenario",
+      version: 2,
+      name: "rejoin-ahead",
+      extends: "rejoin",
+      oneEntryPerAppend,
+      cluster: [
+        { ...withLog(15), name: "mn-0" },
+        { ...withLog(20), name: "sn-2", role: "leader" },
+        { ...withLog(18), name: "mn-1", condition: "restarted", term: 8, vote: "mn-1" },
+      ],
+    };
+    return buildModelSetup("etcd-3.5", { scenario, electionTick: 3 });
   };
   const [single, batched] = [
     computeRecoveryTimeOdds(setupWith(true)),
@@ -83,27 +86,4 @@ test("the distribution is exact with oneEntryPerAppend and differs from the one 
   const sample = sampleRecoveryTicks(setupWith(true), { runs, seed: 1, patience: 1 });
   assert.ok(computeKsDistance(sample, single.distribution) < computeMaxSamplingError(runs, 200));
   assert.ok(computeKsDistance(sample, batched.distribution) > computeMaxSamplingError(runs, 200));
-});
-
-test("computeFreeRunningExpiryProbability agrees with a brute-force enumeration", () => {
-  for (const electionTick of [2, 3, 5]) {
-    // Enumerate every possible timer period, and every tick within that period at which the last
-    // heartbeat may arrive. If fewer than electionTick ticks remain in the period, the timer runs
-    // for one more period.
-    const periods = Array.from({ length: electionTick }, (_, i) => electionTick + i);
-    const expiries: number[] = [];
-    for (const period of periods) {
-      for (let left = 1; left <= period; left += 1) {
-        for (const next of periods) expiries.push(left >= electionTick ? left : left + next);
-      }
-    }
-    for (const ticks of new Set(expiries)) {
-      const remaining = expiries.filter((expiry) => expiry >= ticks);
-      const expected = remaining.filter((expiry) => expiry === ticks).length / remaining.length;
-      assert.ok(
-        Math.abs(computeFreeRunningExpiryProbability(ticks, electionTick) - expected) < 1e-12,
-        `${ticks} ticks`,
-      );
-    }
-  }
 });

@@ -137,20 +137,6 @@ test("a report lists the fault budgets that no execution used", async () => {
   assert.match(checks[0]?.notes?.join() ?? "", /do not occur in any execution: client writes/);
 });
 
-test("reports unknown instead of holds for hashicorp/raft, whose model omits some executions", async () => {
-  const variant = "hashicorp-raft-1.7";
-  assert.equal(await verdicts({ variant, network: "async", maxEntries: 1 }, "NoPanic"), "unknown");
-  const healthy = { variant, scenario: "leader-crash", crashes: 0, restarts: 0, proposals: 0 };
-  const { checks, results } = await check(
-    { ...healthy, electionTick: 3 },
-    { properties: ["NoPanic", "StableLeaderReachable"] },
-  );
-  assert.deepEqual(
-    [checks[0]?.complete, ...results.map(({ verdict }) => verdict)],
-    [true, "unknown", "unknown"],
-  );
-});
-
 test("the term-by-term search reports unknown if the rules break one of its assumptions", async () => {
   const variant = "mutant:pre-vote-changes-term";
   const { checks, results } = await check(

@@ -78,22 +78,6 @@ test("the worst-case time includes the tick in which the election happens", asyn
   assert.equal(distribution.at(-1)?.[0], 5, "the longest possible recovery should take 5 ticks");
 });
 
-test("skips a reduction that is unsound for the variant's rules", async () => {
-  const variant = {
-    format: "quorate-variant",
-    version: 2,
-    name: "custom",
-    extends: "etcd-3.5",
-    rules: { rejectedAppend: "changesNothing" },
-  } as const;
-  const others = [member("mn-0", { term: 5, vote: "sn-2" }), member("mn-1", { term: 5 })];
-  const cluster = [...others, { ...leader, term: 5 }];
-  const config = { variant, scenario: scenario({ cluster, electionTick: 3 }) };
-  assert.deepEqual(await checkAndReplay(config, "TimeToStableLeader"), {
-    TimeToStableLeader: "unbounded",
-  });
-});
-
 test("finds the livelock cycle when a member is permanently down", async () => {
   const cluster = [member("mn-0"), member("mn-1", { condition: "down" }), leader];
   const config = { variant: "etcd-3.4", scenario: scenario({ cluster, electionTick: 2 }) };

@@ -4,7 +4,6 @@ import test from "node:test";
 
 import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "../../../model/cluster/variants.ts";
 import {
-  hasHeardLeaderOrCandidate,
   computeMaxElectionTimeout,
   createTimeoutWithLowerBound,
 } from "../../../model/raft/election.ts";
@@ -85,12 +84,8 @@ test("starting a pre-vote keeps the term and the vote, unless a rule changes the
     sent: [{ type: "MsgPreVote", term: 6 }, { context: "" }],
   });
   assert.equal(timeOut({ preCandidateKeeps: "votesAndLead" }).node.lead, 2);
-  assert.equal(timeOut({ preCandidateVote: "cleared" }).node.vote, 0);
-  assert.equal(timeOut({ preVoteTerm: "present" }).sent[0]!.term, 5);
   assert.equal(timeOut({ bug: "preVoteChangesTerm" }).node.term, 6);
   assert.equal(timeOut({}, "candidate").node.role, "preCandidate");
-  assert.equal(timeOut({ candidateOnTimeout: "campaigns" }).node.role, "preCandidate");
-  assert.equal(timeOut({ candidateOnTimeout: "campaigns" }, "candidate").node.role, "candidate");
 });
 
 test("a member that is not eligible to campaign does not start an election when it ticks", () => {
@@ -107,13 +102,6 @@ test("a member that is not eligible to campaign does not start an election when 
     { kind: "switchedConfiguration", voters: [1, 2, 3] },
   ]);
   assert.equal(tickOnce({}).node.electionElapsed, 1);
-  assert.deepEqual(
-    [{}, candidate, { electionElapsed: 1 }].map(
-      (node) =>
-        tickOnce(node, { idleFollower: "hibernatesUntilLeaderMessage" }).node.electionElapsed,
-    ),
-    [0, 1, 2],
-  );
 });
 
 test("a candidate wins with a quorum of votes, and counts each voter once", () => {
@@ -174,11 +162,7 @@ test("the tally rule decides when a campaign is lost or won", () => {
       "follower",
     {
       yes: [{}, { tally: "exactly" }, { members: [1, 2, 3, 4] }],
-      no: [
-        { lostCampaign: "waits" },
-        { members: [1, 2, 3, 4], tally: "exactly" },
-        { members: [1, 2, 3, 4, 5] },
-      ],
+      no: [{ members: [1, 2, 3, 4], tally: "exactly" }, { members: [1, 2, 3, 4, 5] }],
     },
   );
   const ahead = { ...candidate, votes: [1, 3].map((from) => ({ from, granted: true })) };
@@ -200,39 +184,12 @@ test("a member grants a vote only if it has not voted for anyone else and the ca
   assertFieldsEqual(deliverToNode({}, "MsgVote", upToDate), rejected);
   assertFieldsEqual(deliverToNode({}, "MsgVote", upToDate, { voteNeeds: "noVote" }), granted);
   assertFieldsEqual(
-    deliverToNode(candidate, "MsgVote", upToDate, { preVoteTerm: "present" }),
-    rejected,
-  );
-  assertFieldsEqual(
     deliverToNode(candidate, "MsgVote", upToDate, { bug: "twoVotesInOneTerm" }),
     granted,
   );
   assertFieldsEqual(deliverToNode({ vote: 3 }, "MsgVote", staleLog), rejected);
-  assertFieldsEqual(
-    deliverToNode({ vote: 3 }, "MsgVote", staleLog, { repeatedVote: "granted" }),
-    granted,
-  );
-  assertFieldsEqual(
-    deliverToNode({ vote: 3 }, "MsgPreVote", staleLog, { repeatedVote: "granted" }),
-    rejected,
-  );
-  assertFieldsEqual(
-    deliverToNode({ lead: 0 }, "MsgVote", staleLog, {
-      repeatedVote: "granted",
-      preVoteNeeds: "noLeader",
-    }),
-    rejected,
-  );
   const learner = { lead: 0, ...buildNodeMembershipFields([2, 3], [1]) };
   assertFieldsEqual(deliverToNode(learner, "MsgVote", upToDate), granted);
-  assertFieldsEqual(
-    deliverToNode(learner, "MsgVote", upToDate, { learnerVotes: "never" }),
-    ignored,
-  );
-  assertFieldsEqual(
-    deliverToNode({ lead: 0 }, "MsgVote", upToDate, { learnerVotes: "never" }),
-    granted,
-  );
 });
 
 test("a pre-vote is granted without being recorded", () => {
@@ -242,65 +199,19 @@ test("a pre-vote is granted without being recorded", () => {
     sent: [{ type: "MsgPreVoteResp", term: 6, reject: false }],
   });
   assertFieldsEqual(
-    deliverToNode(voter, "MsgPreVote", nextTermRequest, {
-      grantedPreVote: "resetsTimer",
-      preVoteGrantTerm: "voters",
-    }),
-    { node: candidate, sent: [{ term: 5 }] },
-  );
-  assertFieldsEqual(
-    deliverToNode(voter, "MsgPreVote", nextTermRequest, { preVoteNeeds: "freeVote" }),
-    rejected,
-  );
-  assertFieldsEqual(
-    deliverToNode({ electionElapsed: 5 }, "MsgPreVote", nextTermRequest, {
-      preVoteNeeds: "noLeader",
-    }),
-    rejected,
+    deliverToNode(voter, "MsgPreVote", nextTermRequest, { preVoteGrantTerm: "voters" }),
+    { node: voter, sent: [{ term: 5 }] },
   );
   assertFieldsEqual(deliverToNode(voter, "MsgPreVote", upToDate), rejected);
-  assertFieldsEqual(
-    deliverToNode(voter, "MsgPreVote", upToDate, { preVoteTerm: "present" }),
-    granted,
-  );
-  const ignoring = { candidateOnPreVote: "ignores" } as const;
-  assertFieldsEqual(deliverToNode(voter, "MsgPreVote", upToDate, ignoring), ignored);
-  assertFieldsEqual(deliverToNode(voter, "MsgPreVote", nextTermRequest, ignoring), granted);
-  assertFieldsEqual(deliverToNode(voter, "MsgVote", upToDate, ignoring), rejected);
-  assertFieldsEqual(deliverToNode({}, "MsgPreVote", upToDate, ignoring), rejected);
-});
-
-test("a rejected vote request ends hibernation only under hibernatesUntilVoteRequest", () => {
-  assert.equal(deliverToNode({}, "MsgVote").node.electionElapsed, 0);
-  assert.deepEqual(
-    [{}, expiring].map(
-      (node) =>
-        deliverToNode(node, "MsgVote", {}, { idleFollower: "hibernatesUntilVoteRequest" }).node
-          .electionElapsed,
-    ),
-    [1, 4],
-  );
 });
 
 test("a member ignores vote requests during a lease, unless they are part of a leader transfer", () => {
-  const untilTimeout = { lease: "untilTimeout" } as const;
   assertAcceptsAndRejects(
     ([node, rules]: [FixtureOverrides<NodeState>, FixtureOverrides<RaftRules>?]) =>
       deliverToNode(node, "MsgVote", nextTermRequest, rules).node.term === 5,
     {
-      yes: [
-        [expiring],
-        [{ lead: 3 }],
-        [{}, { checkQuorum: false, lease: "always" }],
-        [{ electionElapsed: 5 }, untilTimeout],
-      ],
-      no: [
-        [{ electionElapsed: 5 }],
-        [{ lead: 0 }],
-        [{}, { checkQuorum: false }],
-        [{ lead: 3 }, untilTimeout],
-        [{ lead: 0 }, untilTimeout],
-      ],
+      yes: [[expiring], [{ lead: 3 }]],
+      no: [[{ electionElapsed: 5 }], [{ lead: 0 }], [{}, { checkQuorum: false }]],
     },
   );
   assertFieldsEqual(deliverToNode(expiring, "MsgVote", nextTermRequest), {
@@ -308,14 +219,9 @@ test("a member ignores vote requests during a lease, unless they are part of a l
     events: [{ kind: "leaseNotExpired", type: "MsgVote", remaining: 1 }],
   });
   assertFieldsEqual(
-    deliverToNode({}, "MsgVote", nextTermRequest, { refusedVote: "answered" }),
-    rejected,
+    deliverToNode({}, "MsgVote", { ...nextTermRequest, context: "CampaignTransfer" }),
+    granted,
   );
-  for (const rules of [{}, untilTimeout])
-    assertFieldsEqual(
-      deliverToNode({}, "MsgVote", { ...nextTermRequest, context: "CampaignTransfer" }, rules),
-      granted,
-    );
 });
 
 test("records the sender as the leader only for messages that a leader sends, except in etcd 3.1", () => {
@@ -333,11 +239,10 @@ test("replies to a message with a lower term only if the rules require it for th
   assert.deepEqual(findAnsweredTypes(), ["MsgApp", "MsgPreVote", "MsgHeartbeat"]);
   assert.deepEqual(
     findAnsweredTypes({
-      answersOldLeader: "never",
+      checkQuorum: false,
       lowerTermPreVote: "ignored",
-      refusedVote: "answered",
     }),
-    ["MsgVote"],
+    [],
   );
   assertAcceptsAndRejects(
     (rules: FixtureOverrides<RaftRules>) =>
@@ -351,33 +256,6 @@ test("replies to a message with a lower term only if the rules require it for th
 
 const responses = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp", "MsgPreVoteResp"] as const;
 
-test("in hashicorp/raft, a member handles a response only while in the role that sent the request", () => {
-  const rpc = { refusedVote: "answered", deposedTerm: "own" } as const;
-  const findHandledResponses = (
-    node: FixtureOverrides<NodeState>,
-    term = 7,
-    rules: FixtureOverrides<RaftRules> = rpc,
-  ) =>
-    responses.filter((type) =>
-      deliverToNode(node, type, { term, reject: true }, rules).logged.includes("becameFollower"),
-    );
-  assert.deepEqual(findHandledResponses({}, 6, {}), responses);
-  assert.deepEqual(findHandledResponses({}), []);
-  assert.deepEqual(findHandledResponses(candidate), ["MsgVoteResp"]);
-  assert.deepEqual(findHandledResponses(preCandidate), ["MsgPreVoteResp"]);
-  assert.deepEqual(findHandledResponses(preCandidate, 6), []);
-  assert.deepEqual(findHandledResponses(buildLeader()), ["MsgAppResp", "MsgHeartbeatResp"]);
-  assert.equal(
-    deliverToNode(preCandidate, "MsgPreVoteResp", { term: 6 }, rpc).node.role,
-    "candidate",
-  );
-  assertAcceptsAndRejects(
-    (type: MessageType) => deliverToNode(buildLeader(), type, { term: 7 }, rpc).node.term === 5,
-    { yes: responses, no: ["MsgApp"] },
-  );
-  assert.equal(deliverToNode(buildLeader(), "MsgAppResp", { term: 7 }).node.term, 7);
-});
-
 test("drops responses from non-members", () => {
   assertAcceptsAndRejects(
     (type: MessageType) =>
@@ -390,46 +268,33 @@ test("drops responses from non-members", () => {
   );
 });
 
-test("a free-running timer is not reset by a new term, and can run for almost three election timeouts", () => {
-  const rules = buildRules({ followerTimer: "freeRunning" });
+test("a new term draws a new timeout, and a heartbeat resets only the elapsed ticks", () => {
   const timer = { electionElapsed: 3, timeout: 7, timeoutOpen: false };
   const fresh = { electionElapsed: 0, timeout: 5, timeoutOpen: true };
-  assertFieldsEqual(deliverToNode(timer, "MsgAppResp", { term: 6 }, rules).node, timer);
   assertFieldsEqual(deliverToNode(timer, "MsgAppResp", { term: 6 }).node, fresh);
-  assertFieldsEqual(
-    deliverToNode({ ...candidate, ...timer }, "MsgAppResp", { term: 6 }, rules).node,
-    fresh,
-  );
-  assertFieldsEqual(deliverToNode(timer, "MsgHeartbeat", {}, rules).node, fresh);
   assertFieldsEqual(deliverToNode(timer, "MsgHeartbeat").node, { ...timer, electionElapsed: 0 });
-  assert.deepEqual(
-    [
-      computeMaxElectionTimeout(rules, true),
-      computeMaxElectionTimeout(rules, false),
-      computeMaxElectionTimeout(buildRules(), true),
-    ],
-    [13, 9, 9],
-  );
-  assert.equal(createTimeoutWithLowerBound(9, rules).timeoutOpen, false);
-  assertAcceptsAndRejects(
-    (node: FixtureOverrides<NodeState>) => hasHeardLeaderOrCandidate(buildNode(node)),
-    {
-      yes: [{}, { lead: 0, vote: 2 }],
-      no: [{ lead: 0 }, candidate],
-    },
-  );
+  assert.equal(computeMaxElectionTimeout(buildRules()), 9);
+  assert.equal(createTimeoutWithLowerBound(9, buildRules()).timeoutOpen, false);
 });
 
-test("a member keeps the last random timeout drawn in a step, unless the timeout is drawn only at startup", () => {
+test("a response with a higher term makes a member a follower in that term", () => {
+  for (const node of [{}, buildLeader()]) {
+    for (const type of responses) {
+      assertFieldsEqual(deliverToNode(node, type, { term: 7, reject: true }).node, {
+        role: "follower",
+        term: 7,
+      });
+    }
+  }
+});
+
+test("a member keeps the last random timeout drawn in a step", () => {
   const node = buildNode({ electionElapsed: 5, timeout: 6, timeoutOpen: false });
   const input: NodeInput = { kind: "tick", fires: false, draws: [7, 8] };
-  const once = buildRules({ timeoutDrawn: "once" });
   assertFieldsEqual(stepNode(node, input, buildRules({ members: [1] })), {
     drawn: 2,
     node: { timeout: 8, timeoutOpen: false },
   });
-  assertFieldsEqual(stepNode(node, input, once), { drawn: 0, node: { timeout: 6 } });
-  assert.equal(stepNode(node, { kind: "restart", advance: 0, draws: [7] }, once).node.timeout, 7);
 });
 
 test("a restart keeps only the hard state and the log", () => {

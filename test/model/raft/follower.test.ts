@@ -14,7 +14,6 @@ import {
   listUnappliedConfChanges,
 } from "../../../model/raft/membership.ts";
 import { asLogIndex, asTerm } from "../../../model/raft/ids.ts";
-import type { RaftRules } from "../../../model/raft/rules.ts";
 import { assertFieldsEqual } from "../../support/assertions.ts";
 import {
   buildLog,
@@ -22,7 +21,6 @@ import {
   buildRules,
   buildNodeMembershipFields,
 } from "../../support/builders.ts";
-import type { FixtureOverrides } from "../../support/builders.ts";
 import { applyInputToNode, deliverToNode } from "./inputs.ts";
 
 const appendAfter = (index: number, logTerm: number, term: number, last: number) => ({
@@ -87,17 +85,12 @@ test("rejects a mismatched append with a hint that gives the last index at which
   );
 });
 
-test("a rejected append resets the election timer, unless the rejectedAppend rule is changesNothing and the log has no entry of the leader's term", () => {
-  const elapsedAfter = (log: string, rules: FixtureOverrides<RaftRules>) =>
-    deliverToNode(
-      { electionElapsed: 2, log: buildLog(log) },
-      "MsgApp",
-      { index: 9, logTerm: 5 },
-      rules,
-    ).node.electionElapsed;
-  assert.equal(elapsedAfter("444", {}), 0);
-  assert.equal(elapsedAfter("444", { rejectedAppend: "changesNothing" }), 2);
-  assert.equal(elapsedAfter("445", { rejectedAppend: "changesNothing" }), 0);
+test("a rejected append resets the election timer", () => {
+  const follower = { electionElapsed: 2, log: buildLog("444") };
+  assertFieldsEqual(deliverToNode(follower, "MsgApp", { index: 9, logTerm: 5 }), {
+    node: { electionElapsed: 0 },
+    sent: [{ reject: true }],
+  });
 });
 
 test("a heartbeat raises the commit index, and causes a panic if that index is beyond the log", () => {
@@ -133,19 +126,13 @@ test("a snapshot replaces the log only if the log lacks the snapshot's last entr
     deliverToNode({}, "MsgSnap", { index: 6, logTerm: 4 }).node,
     buildNode({ commit: 6, log: buildLog("444444|") }),
   );
-  const keeping = { snapshotKeeps: "conflictingEntries" } as const;
-  assert.deepEqual(
-    deliverToNode({}, "MsgSnap", { index: 6, logTerm: 4 }, keeping).node,
-    buildNode({ commit: 6 }),
-  );
   const membership = { voters: [1, 2], learners: [3] };
   assertFieldsEqual(
-    deliverToNode(
-      buildNodeMembershipFields([1, 2]),
-      "MsgSnap",
-      { index: 7, logTerm: 5, membership },
-      keeping,
-    ),
+    deliverToNode(buildNodeMembershipFields([1, 2]), "MsgSnap", {
+      index: 7,
+      logTerm: 5,
+      membership,
+    }),
     {
       node: { commit: 7, applied: 7, log: { base: { term: 5, last: 7, membership }, runs: [] } },
       sent: [{ type: "MsgAppResp", index: 7 }],
@@ -207,7 +194,7 @@ test("MsgTimeoutNow makes a voting follower campaign without a pre-vote", () => 
   ]);
 });
 
-test("a membership change takes effect when it is applied, or when it is appended if the changeTakesEffect rule is onceInLog", () => {
+test("a membership change takes effect when it is applied", () => {
   const cases = [
     ["addVoter", 2, [1, 2, 3], []],
     ["addLearner", 1, [3], [1, 2]],
@@ -217,7 +204,7 @@ test("a membership change takes effect when it is applied, or when it is appende
   for (const [kind, member, voters, learners] of cases) {
     const node = buildNode(buildNodeMembershipFields([1, 3], [2], { kind, member }));
     assert.deepEqual(membershipOf(node, buildRules()), { voters: [1, 3], learners: [2] });
-    assert.deepEqual(membershipOf(node, buildRules({ changeTakesEffect: "onceInLog" })), {
+    assert.deepEqual(membershipOf(buildNode({ ...node, commit: 6, applied: 6 }), buildRules()), {
       voters,
       learners,
     });

@@ -287,18 +287,11 @@ test("accepts one membership change at a time", () => {
     },
     events: [{ kind: "refusedChange", index: 7, applied: 6 }],
   });
-  const ownTerm = { changeNeeds: "ownTermCommitted" } as const;
   assertAcceptsAndRejects(
-    ([node, rules]: [FixtureOverrides<NodeState>, FixtureOverrides<RaftRules>?]) =>
-      canProposeConfChange(buildLeader(node), buildRules(rules)),
+    (node: FixtureOverrides<NodeState>) => canProposeConfChange(buildLeader(node)),
     {
-      yes: [
-        [{ pendingConfIndex: 6 }],
-        [{ commit: 3 }],
-        [{}, ownTerm],
-        [first.node, { changeNeeds: "nothing" }],
-      ],
-      no: [[{ pendingConfIndex: 6, applied: 5 }], [{ commit: 3 }, ownTerm]],
+      yes: [{ pendingConfIndex: 6 }, { commit: 3 }],
+      no: [{ pendingConfIndex: 6, applied: 5 }],
     },
   );
 });

@@ -13,7 +13,6 @@ import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";
 import {
   mutationNames,
-  nonEtcdRuleDefinitions,
   optionalRuleDefinitions,
   requiredRuleDefinitions,
 } from "../../../model/raft/rules.ts";
@@ -70,18 +69,13 @@ const withCondition = (condition: string) => ({
   })) as unknown as InitialMemberSpec[],
 });
 
-test("every reduction applies to etcd's rules, and all except stableTimers apply to other libraries' rules", () => {
+test("every reduction applies to every value of every rule", () => {
   for (const [name, { values }] of Object.entries({
     ...requiredRuleDefinitions,
     ...optionalRuleDefinitions,
   })) {
-    for (const [i, value] of values.entries()) {
-      const isNonEtcd = name in nonEtcdRuleDefinitions ? i > 0 : value === "never";
-      assert.deepEqual(
-        listExcluded({ [name]: value }),
-        isNonEtcd ? ["stableTimers"] : [],
-        `${name}: ${value}`,
-      );
+    for (const value of values) {
+      assert.deepEqual(listExcluded({ [name]: value }), [], `${name}: ${value}`);
     }
     assert.deepEqual(listExcluded({ [name]: "new" }), allArguments);
     assert.deepEqual(listExcluded({ [name]: undefined }), []);
@@ -197,7 +191,7 @@ test("a requested reduction is not selected unless its preconditions hold", () =
 
 test("terms may diverge if a member can stay down or unreachable", () => {
   assertAcceptsAndRejects(
-    (fields: ScenarioFixtureOverrides) => mayTermsDiverge(buildRules(), buildScenario(fields)),
+    (fields: ScenarioFixtureOverrides) => mayTermsDiverge(buildScenario(fields)),
     {
       yes: [
         ...lastingFaults,
@@ -209,5 +203,4 @@ test("terms may diverge if a member can stay down or unreachable", () => {
       no: [{}, { budgets: { crashes: 1, restarts: 1 } }, withCondition("restarted")],
     },
   );
-  assert.ok(mayTermsDiverge(buildRules({ answersOldLeader: "never" }), buildScenario()));
 });
