@@ -12,7 +12,7 @@ export default {
     },
     {
       name: "model-checker-does-not-use-log-diagnosis",
-      from: { path: "^checker/(abstraction|analysis|check|explore|modules|properties)/" },
+      from: { path: "^checker/(analysis|check|explore|proofs|properties|variants)/" },
       to: { path: "^traces/logs/diagnosis/", reachable: true },
     },
     {

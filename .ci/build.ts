@@ -109,7 +109,7 @@ export async function buildPackage(): Promise<void> {
     stdio: "inherit",
   });
   // The etcd-library variant compiles these sources on the user's machine.
-  cpSync(join(root, "checker/modules/etcd-library/driver"), join(dist, "driver"), {
+  cpSync(join(root, "checker/variants/etcd-library/driver"), join(dist, "driver"), {
     recursive: true,
   });
   mkdirSync(join(dist, "schema"));

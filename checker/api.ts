@@ -91,9 +91,9 @@ export type {
   VariantNode,
   VariantStepResult,
   VariantRules,
-} from "./modules/types.ts";
-import { loadVariantModuleObject } from "./modules/load.ts";
-import type { VariantModule } from "./modules/types.ts";
+} from "./variants/types.ts";
+import { loadVariantModuleObject } from "./variants/load.ts";
+import type { VariantModule } from "./variants/types.ts";
 export { UsageError } from "./usage-error.ts";
 
 /** A built-in variant, scenario, property or export format. */

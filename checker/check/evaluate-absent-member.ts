@@ -1,11 +1,11 @@
 /**
  * Derives verdicts from the proof that a partitioned or restarting ("absent") member cannot disrupt
- * the leader. The proof itself is in abstraction/absent-member.ts.
+ * the leader. The proof itself is in proofs/absent-member.ts.
  */
 
 import { zeroFaultBudgets } from "../../model/cluster/config.ts";
 import type { PropertyResult } from "../../traces/schema/documents.ts";
-import { verifyAbsentMemberCannotDisrupt } from "../abstraction/absent-member.ts";
+import { verifyAbsentMemberCannotDisrupt } from "../proofs/absent-member.ts";
 import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
 import { buildCheckConfigurationSummary, describeAssumptions } from "../report/assumptions.ts";
 import type { CheckResultsForConfiguration } from "../report/check.ts";

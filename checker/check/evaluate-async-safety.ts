@@ -1,6 +1,6 @@
 /**
  * Checks a variant's safety on the asynchronous network and converts the outcome into verdicts. The
- * check uses the term-by-term search (see abstraction/async-safety.ts), which explores an
+ * check uses the term-by-term search (see proofs/async-safety.ts), which explores an
  * over-approximation of the protocol one term at a time.
  */
 
@@ -11,10 +11,10 @@ import type {
   PropertyResult,
   SearchStatistics,
 } from "../../traces/schema/documents.ts";
-import { termByTermAssumptions } from "../abstraction/assumptions.ts";
-import { checkAsyncSafety } from "../abstraction/async-safety.ts";
-import type { AsyncSafetyOutcome, AsyncSafetyRequest } from "../abstraction/async-safety.ts";
-import { ensureVariantModuleLoaded } from "../modules/load.ts";
+import { termByTermAssumptions } from "../proofs/assumptions.ts";
+import { checkAsyncSafety } from "../proofs/async-safety.ts";
+import type { AsyncSafetyOutcome, AsyncSafetyRequest } from "../proofs/async-safety.ts";
+import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { buildCheckConfigurationSummary } from "../report/assumptions.ts";
 import type { CheckResultsForConfiguration } from "../report/check.ts";

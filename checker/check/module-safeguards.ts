@@ -1,6 +1,6 @@
 /** Ensures that searches remain sound and terminate when the variant is a user-supplied module. */
 
-import { TermNormalizationError } from "../modules/normalization-audit.ts";
+import { TermNormalizationError } from "../variants/normalization-audit.ts";
 import { withoutTermNormalization } from "./plan.ts";
 import { startSearchClock } from "./search-context.ts";
 import type { SearchContext } from "./search-context.ts";

@@ -103,7 +103,7 @@ export const withMarkovChainReductions = (
   });
 
 /**
- * Tests whether the options allow the term-by-term search (see abstraction/async-safety.ts), which
+ * Tests whether the options allow the term-by-term search (see proofs/async-safety.ts), which
  * requires abstraction, symmetry reduction and term normalization.
  */
 export const allowsTermByTermSearch = ({

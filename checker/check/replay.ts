@@ -37,7 +37,7 @@ import {
 import { describeUnboundedMetric } from "./progress.ts";
 import { variantsAndMutants } from "./setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
-import { ensureVariantModuleLoaded } from "../modules/load.ts";
+import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import { UsageError } from "../usage-error.ts";
 
 /**

@@ -50,7 +50,7 @@ import {
   isModuleOrLibraryVariantName,
   loadModuleOrEtcdLibraryVariant,
   ensureVariantModuleLoaded,
-} from "../modules/load.ts";
+} from "../variants/load.ts";
 
 /**
  * A fully resolved model: the protocol rules, the scenario, and the network, bounds and reductions.

@@ -13,7 +13,7 @@ import { pickModelOptions } from "../check/resolve.ts";
 import { loadProperties } from "../check/user-files.ts";
 import { mapWithSharedTimeBudget, runInterruptibleSearch } from "../check/search-context.ts";
 import type { SearchLimitOptions, SearchContext, TraceWriter } from "../check/search-context.ts";
-import { assertDistinctModuleNames } from "../modules/load.ts";
+import { assertDistinctModuleNames } from "../variants/load.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { formatCheckReport } from "../report/check.ts";
 import type { CheckResultsForConfiguration } from "../report/check.ts";

@@ -13,7 +13,7 @@ import type {
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { hasInconclusiveCell, addSafetyVerdictToRow } from "../check/comparison.ts";
-import { assertDistinctModuleNames } from "../modules/load.ts";
+import { assertDistinctModuleNames } from "../variants/load.ts";
 import { runInterruptibleSearch } from "../check/search-context.ts";
 import type { SearchLimitOptions } from "../check/search-context.ts";
 import { describeAssumptions, formatTableAssumptions } from "../report/assumptions.ts";

@@ -30,7 +30,7 @@ import {
 } from "../validate/report.ts";
 import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../validate/reproduce.ts";
 import type { TimerSettings } from "../validate/reproduce.ts";
-import { assertNotVariantModule } from "../modules/load.ts";
+import { assertNotVariantModule } from "../variants/load.ts";
 
 export interface ValidateLogsCommandOptions {
   readonly variant: string;

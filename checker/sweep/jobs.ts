@@ -35,7 +35,7 @@ import {
   assertDistinctModuleNames,
   isVariantModulePath,
   ensureVariantModuleLoaded,
-} from "../modules/load.ts";
+} from "../variants/load.ts";
 
 /** A request for one analysis of one model. It is serializable, so any worker can run it. */
 export interface ModelAnalysisJob {

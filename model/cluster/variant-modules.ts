@@ -4,7 +4,7 @@
  *
  * Rules are plain data that is copied into traces, jobs and caches, so they identify a module only
  * by its hash (`RaftRules.module`). A module is registered when the user passes its file to a
- * command. Looking up a hash never reads a file. `checker/modules` loads and validates the code.
+ * command. Looking up a hash never reads a file. `checker/variants` loads and validates the code.
  */
 
 import type { TimeoutDraws, InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts";

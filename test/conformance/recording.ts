@@ -12,7 +12,7 @@ import type {
   RecordedConfChange,
   RecordedStep,
   RecordingHeader,
-} from "../../checker/modules/etcd-library/records.ts";
+} from "../../checker/variants/etcd-library/records.ts";
 
 type NodeAction =
   | { readonly type: "tick" }

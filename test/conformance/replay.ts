@@ -9,12 +9,12 @@ import {
   fromRecordedNodeState,
   toRecordedMessage,
   toRecordedNodeState,
-} from "../../checker/modules/etcd-library/records.ts";
+} from "../../checker/variants/etcd-library/records.ts";
 import type {
   JsonObject,
   JsonValue,
   RecordingHeader,
-} from "../../checker/modules/etcd-library/records.ts";
+} from "../../checker/variants/etcd-library/records.ts";
 import {
   etcd3_1_4RaftRules,
   etcd3_4RaftRules,

@@ -159,7 +159,7 @@ const worstCaseSchema = Type.Union([countSchema, Type.Literal("unbounded"), Type
 export type WorstCaseValue = Static<typeof worstCaseSchema>;
 
 /**
- * The over-approximation that produced a result (see checker/abstraction/README.md). The field is
+ * The over-approximation that produced a result (see checker/proofs/README.md). The field is
  * absent if the model's states were searched directly.
  */
 const methodSchema = optional(

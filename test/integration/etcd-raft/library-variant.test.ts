@@ -10,12 +10,12 @@ import { join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import { debianEtcdRaftDirectory } from "../../../checker/modules/etcd-library/build.ts";
+import { debianEtcdRaftDirectory } from "../../../checker/variants/etcd-library/build.ts";
 import { runQuorate } from "../../checker/commands/in-process.ts";
 import {
   runCheckAndParseReport,
   resolveExampleVariantPath,
-} from "../../checker/modules/support.ts";
+} from "../../checker/variants/support.ts";
 import { requireProgram } from "../../support/programs.ts";
 
 requireProgram("go", "golang-go");

@@ -9,10 +9,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import test from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
 
-import { buildEtcdDriver } from "../../../checker/modules/etcd-library/build.ts";
-import { connectToEtcdDriver } from "../../../checker/modules/etcd-library/connection.ts";
-import type { EtcdDriverResponse } from "../../../checker/modules/etcd-library/connection.ts";
-import type { RecordingHeader } from "../../../checker/modules/etcd-library/records.ts";
+import { buildEtcdDriver } from "../../../checker/variants/etcd-library/build.ts";
+import { connectToEtcdDriver } from "../../../checker/variants/etcd-library/connection.ts";
+import type { EtcdDriverResponse } from "../../../checker/variants/etcd-library/connection.ts";
+import type { RecordingHeader } from "../../../checker/variants/etcd-library/records.ts";
 import type { RecordedAction } from "../../conformance/recording.ts";
 import { replayTrace } from "../../conformance/replay.ts";
 import { handWrittenDriverSchedules } from "./hand-written-schedules.ts";

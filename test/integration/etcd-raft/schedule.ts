@@ -4,8 +4,11 @@
  * schedule remains valid if any step is removed.
  */
 
-import type { RecordingHeader, JsonObject } from "../../../checker/modules/etcd-library/records.ts";
-import { toRecordedConfChange } from "../../../checker/modules/etcd-library/records.ts";
+import type {
+  RecordingHeader,
+  JsonObject,
+} from "../../../checker/variants/etcd-library/records.ts";
+import { toRecordedConfChange } from "../../../checker/variants/etcd-library/records.ts";
 import type { ConfChange, NodeState } from "../../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../../model/raft/ids.ts";
 import type { NodeInput } from "../../../model/raft/inputs.ts";
@@ -13,7 +16,7 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { compactLog } from "../../../model/raft/membership.ts";
 import { createSnapshotStatusMessage, stepNode } from "../../../model/raft/step.ts";
-import { createDriverSetStateRequest } from "../../../checker/modules/etcd-library/step.ts";
+import { createDriverSetStateRequest } from "../../../checker/variants/etcd-library/step.ts";
 
 /**
  * One step of a schedule. `name` is unique within the schedule, and `draws` supplies the randomized

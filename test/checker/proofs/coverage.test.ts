@@ -6,13 +6,13 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { MemberReachableStatesCache } from "../../../checker/abstraction/local-closure.ts";
+import { MemberReachableStatesCache } from "../../../checker/proofs/local-closure.ts";
 import {
   createLogTermRanker,
   currentTermPlaceholder,
   logEntriesKey,
-} from "../../../checker/abstraction/term-model.ts";
-import { TermByTermSearch } from "../../../checker/abstraction/term-search.ts";
+} from "../../../checker/proofs/term-model.ts";
+import { TermByTermSearch } from "../../../checker/proofs/term-search.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";

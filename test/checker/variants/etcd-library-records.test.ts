@@ -8,11 +8,11 @@ import {
   fromRecordedMessage,
   toRecordedMessage,
   toRecordedNodeState,
-} from "../../../checker/modules/etcd-library/records.ts";
+} from "../../../checker/variants/etcd-library/records.ts";
 import type {
   RecordedInitialState,
   RecordedMessage,
-} from "../../../checker/modules/etcd-library/records.ts";
+} from "../../../checker/variants/etcd-library/records.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
 import { createUnreducedStateMachine } from "../../../checker/check/concretize.ts";

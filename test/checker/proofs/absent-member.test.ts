@@ -6,8 +6,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { verifyAbsentMemberCannotDisrupt } from "../../../checker/abstraction/absent-member.ts";
-import { eraseLogAndFlowControl } from "../../../checker/abstraction/timing-automaton.ts";
+import { verifyAbsentMemberCannotDisrupt } from "../../../checker/proofs/absent-member.ts";
+import { eraseLogAndFlowControl } from "../../../checker/proofs/timing-automaton.ts";
 import { check } from "../../../checker/api.ts";
 import type { ModelOptions } from "../../../checker/api.ts";
 import { resolveModelOptions } from "../../../checker/check/resolve.ts";

@@ -50,7 +50,7 @@ import { startSearchClock, splitRemainingSearchTime } from "../check/search-cont
 import type { SearchContext } from "../check/search-context.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { exploreStateSpace } from "../explore/explore.ts";
-import { VariantModuleContractError } from "../modules/step-call.ts";
+import { VariantModuleContractError } from "../variants/step-call.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { SearchLimitMonitor } from "./limit-monitor.ts";
 import { MemberTimingAutomaton, eraseLogAndFlowControl } from "./timing-automaton.ts";

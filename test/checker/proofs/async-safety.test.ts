@@ -7,12 +7,12 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import type { TermByTermAssumptionName } from "../../../checker/abstraction/assumptions.ts";
-import { checkAsyncSafety } from "../../../checker/abstraction/async-safety.ts";
-import type { AsyncSafetyRequest } from "../../../checker/abstraction/async-safety.ts";
-import { MemberReachableStatesCache } from "../../../checker/abstraction/local-closure.ts";
-import { currentTermPlaceholder } from "../../../checker/abstraction/term-model.ts";
-import { TermByTermSearch } from "../../../checker/abstraction/term-search.ts";
+import type { TermByTermAssumptionName } from "../../../checker/proofs/assumptions.ts";
+import { checkAsyncSafety } from "../../../checker/proofs/async-safety.ts";
+import type { AsyncSafetyRequest } from "../../../checker/proofs/async-safety.ts";
+import { MemberReachableStatesCache } from "../../../checker/proofs/local-closure.ts";
+import { currentTermPlaceholder } from "../../../checker/proofs/term-model.ts";
+import { TermByTermSearch } from "../../../checker/proofs/term-search.ts";
 import { check, replay } from "../../../checker/api.ts";
 import { createAsyncNetworkSetup } from "../../../checker/check/evaluate-async-safety.ts";
 import { planCheck, runCheck } from "../../../checker/check/run-check.ts";
