@@ -3,7 +3,7 @@ import { defineConfig } from "eslint/config";
 import tseslint from "typescript-eslint";
 
 export default defineConfig(
-  { ignores: ["dist/", "coverage/", "traces-out/", "checker/explore/kernel/kernel.ts"] },
+  { ignores: ["dist/", "coverage/", "traces-out/"] },
   js.configs.recommended,
   { languageOptions: { globals: { console: "readonly", process: "readonly", URL: "readonly" } } },
   {

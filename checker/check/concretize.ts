@@ -3,6 +3,7 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 
+import { clusterStateKey } from "../../model/cluster/cluster.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import { createReducedCluster } from "../../model/reductions/compose.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
@@ -16,12 +17,7 @@ import type {
   ModelClusterState,
   ClusterStepWithOutputs,
 } from "../../traces/trace/record.ts";
-import {
-  canonicalizeState,
-  computeSuccessors,
-  applyRelabeling,
-  globalStateKey,
-} from "../explore/successors.ts";
+import { canonicalizeState, computeSuccessors, applyRelabeling } from "../explore/successors.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 
 const hashDigits = 12;
@@ -38,10 +34,9 @@ export function createUnreducedStateMachine(
     initial: cluster.initial[0],
     successors: (state) => listEnabledSteps(cluster, state).map(({ step }) => step),
     limitingBounds: (state) => computeSuccessors(cluster, state).refused,
-    hashOf: (state) =>
-      bytesToHex(sha256(utf8ToBytes(globalStateKey(cluster, state)))).slice(0, hashDigits),
+    hashOf: (state) => bytesToHex(sha256(utf8ToBytes(clusterStateKey(state)))).slice(0, hashDigits),
     canonicalKey: (state) =>
-      globalStateKey(cluster, canonicalizeState(cluster, normalizeCrashedMembers(cluster, state))),
+      clusterStateKey(canonicalizeState(cluster, normalizeCrashedMembers(cluster, state))),
   };
 }
 
@@ -168,9 +163,9 @@ export function concretizeGraphPath(
   let representative = canonicalizeState(cluster, state);
   const steps: ClusterStepWithOutputs[] = [];
   for (const { to, edgeLabels } of edges) {
-    const target = globalStateKey(cluster, to);
+    const target = clusterStateKey(to);
     const reachesTarget = ({ after }: ClusterStepWithOutputs): boolean =>
-      globalStateKey(cluster, canonicalizeState(cluster, after)) === target;
+      clusterStateKey(canonicalizeState(cluster, after)) === target;
     const position = listEnabledSteps(cluster, representative).findIndex(
       (step) => step.edgeLabels === edgeLabels && reachesTarget(step.step),
     );
@@ -191,17 +186,17 @@ function isRepresentativeOf(
   cluster: ClusterTransitionSystem,
   canonical: ModelClusterState,
 ): (state: ModelClusterState) => boolean {
-  const target = globalStateKey(cluster, canonical);
+  const target = clusterStateKey(canonical);
   const targetSignatures = sortedSignatures(cluster, canonical);
   const symmetries = cluster.canonical?.symmetries ?? [];
   return (state) => {
     const form = canonicalizeState(cluster, state);
-    if (globalStateKey(cluster, form) === target) return true;
+    if (clusterStateKey(form) === target) return true;
     if (symmetries.length === 0 || sortedSignatures(cluster, form) !== targetSignatures)
       return false;
     return symmetries.some((permutation) => {
       const renamed = canonicalizeState(cluster, applyRelabeling(state, permutation));
-      return globalStateKey(cluster, renamed) === target;
+      return clusterStateKey(renamed) === target;
     });
   };
 }

@@ -6,6 +6,7 @@
 import { zeroFaultBudgets } from "../../model/cluster/config.ts";
 import type { PropertyResult } from "../../traces/schema/documents.ts";
 import { verifyAbsentMemberCannotDisrupt } from "../proofs/absent-member.ts";
+import { withZeroCounts } from "../explore/counters.ts";
 import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
 import { buildCheckConfigurationSummary, describeAssumptions } from "../report/assumptions.ts";
 import type { CheckResultsForConfiguration } from "../report/check.ts";
@@ -47,7 +48,8 @@ export async function evaluateWithAbsentMemberProof(
 
   const { variant, scenario } = setup;
   const subject = { variant: variant.name, scenario: scenario.name };
-  const { states, transitions, depth, boundHits, frontier, stopReason } = proof.explored;
+  const { states, transitions, depth, frontier, stopReason } = proof.explored;
+  const boundHits = withZeroCounts(proof.automaton.cluster.bounds, proof.explored.boundHits);
   const explorations = [
     { ...subject, states, transitions, depth, boundHits, frontier, stopReason, actions: {} },
   ];

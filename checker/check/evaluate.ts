@@ -16,6 +16,7 @@ import type {
 import { recordTrace } from "../../traces/trace/record.ts";
 import { searchTruncatingBoundNames } from "../analysis/progress.ts";
 import type { ClusterSearchResult, SearchTruncatingBoundName } from "../analysis/progress.ts";
+import { withZeroCounts } from "../explore/counters.ts";
 import { exploreStateSpace } from "../explore/explore.ts";
 import type { InvariantViolation } from "../explore/explore.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
@@ -142,7 +143,7 @@ export async function runPlannedSearch(
       const analysis = pickSearchResultForProperty(property.analysis, analyses);
       return evaluateProgressProperty(property, analysis.progress, analysis, setup.searchConfig);
     }),
-    explorations: analyses.map((analysis) => toSearchStatistics(analysis.setup, analysis.explored)),
+    explorations: analyses.map((analysis) => toSearchStatistics(analysis)),
   };
 }
 
@@ -192,7 +193,7 @@ export async function evaluateInvariants(
       trace,
     };
   });
-  return { ...search, exploration: toSearchStatistics(setup, explored), evaluated };
+  return { ...search, exploration: toSearchStatistics(search), evaluated };
 }
 
 const createClusterForProperties = (
@@ -359,7 +360,12 @@ function describeLimitingBound(
   }
 }
 
-function toSearchStatistics(setup: ModelSetup, explored: ClusterSearchResult): SearchStatistics {
+function toSearchStatistics(search: {
+  readonly setup: ModelSetup;
+  readonly cluster: ClusterTransitionSystem;
+  readonly explored: ClusterSearchResult;
+}): SearchStatistics {
+  const { setup, cluster, explored } = search;
   const { variant, scenario } = setup;
   const { states, transitions, depth, boundHits, actions, frontier, stopReason } = explored;
   return {
@@ -369,8 +375,8 @@ function toSearchStatistics(setup: ModelSetup, explored: ClusterSearchResult): S
     transitions,
     depth,
     reductions: listAppliedReductions(setup),
-    boundHits,
-    actions,
+    boundHits: withZeroCounts(cluster.bounds, boundHits),
+    actions: withZeroCounts(cluster.actionKinds, actions),
     frontier,
     endedEarly: explored.isDecided,
     ...(explored.memoryLimit && { memoryLimit: explored.memoryLimit }),

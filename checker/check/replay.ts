@@ -3,6 +3,7 @@
  * it reports.
  */
 
+import { clusterStateKey } from "../../model/cluster/cluster.ts";
 import { edgeLabelFlags, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
@@ -17,7 +18,7 @@ import {
   leaderNeverStableViolationText,
   livenessViolationTexts,
 } from "../analysis/progress.ts";
-import { canonicalizeState, globalStateKey } from "../explore/successors.ts";
+import { canonicalizeState } from "../explore/successors.ts";
 import { hasLeaderWithQuorum, isDisruptiveServer } from "../properties/invariants.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { metricUnitNames, findProgressProperty } from "../properties/properties.ts";
@@ -271,7 +272,7 @@ function canLeaderChange(cluster: ClusterTransitionSystem, from: ModelClusterSta
       if ((stepLabels & edgeLabelFlags.fault) !== 0) continue;
       if ((stepLabels & (edgeLabelFlags.election | edgeLabelFlags.stepDown)) !== 0) return true;
       const next = canonicalizeState(cluster, step.after);
-      const key = globalStateKey(cluster, next);
+      const key = clusterStateKey(next);
       if (!visited.has(key)) queue.push(next);
       visited.add(key);
     }

@@ -1,6 +1,6 @@
 /** Stores the explored state graph in compressed sparse row form. */
 
-import * as layout from "./kernel/layout.ts";
+import { ensureCapacity } from "./memory.ts";
 
 /**
  * A graph whose initial state is 0. The edges of state `s` have the indexes from `starts[s]` up to,
@@ -19,59 +19,45 @@ export interface StateGraph {
   readonly throwIfAborted?: () => void;
 }
 
-/** Builds a {@link StateGraph} from the edges that the WebAssembly search kernel emits. */
+/** Builds a {@link StateGraph} from edges that are added in the order of their sources. */
 export class StateGraphBuilder {
-  #edgeCount = 0;
+  /** The number of states whose edges are complete. */
   #stateCount = 0;
+  #edgeCount = 0;
   #starts = new Int32Array(2 ** 10);
   #targets = new Int32Array(2 ** 12);
   #edgeLabels = new Uint8Array(2 ** 12);
 
-  /** Appends the edges of one batch of expanded states, copying them from the kernel's memory. */
-  append(words: Int32Array, sourceCount: number, edgeCount: number): void {
-    const first = this.#edgeCount;
-    this.#targets = ensureCapacity(this.#targets, first + edgeCount);
-    this.#edgeLabels = ensureCapacity(this.#edgeLabels, first + edgeCount);
-    this.#starts = ensureCapacity(this.#starts, this.#stateCount + sourceCount + 1);
-    for (
-      let edge = 0, from = layout.emittedEdgesAddress >>> 2;
-      edge < edgeCount;
-      edge += 1, from += 2
-    ) {
-      this.#targets[first + edge] = words[from]!;
-      this.#edgeLabels[first + edge] = words[from + 1]!;
+  addEdge(source: number, target: number, edgeLabels: number): void {
+    if (source > this.#stateCount) this.finishStates(source);
+    const edge = this.#edgeCount;
+    if (edge === this.#targets.length) {
+      this.#targets = ensureCapacity(this.#targets, edge + 1);
+      this.#edgeLabels = ensureCapacity(this.#edgeLabels, edge + 1);
     }
-    let start = first;
-    for (let source = 0; source < sourceCount; source += 1) {
-      start += words[(layout.outDegreesAddress >>> 2) + source]!;
-      this.#starts[this.#stateCount + source + 1] = start;
-    }
-    this.#stateCount += sourceCount;
-    this.#edgeCount += edgeCount;
+    this.#targets[edge] = target;
+    this.#edgeLabels[edge] = edgeLabels;
+    this.#edgeCount = edge + 1;
   }
 
-  get graph(): StateGraph {
+  /** Declares that the first `count` states have no more edges. */
+  finishStates(count: number): void {
+    if (count >= this.#starts.length) this.#starts = ensureCapacity(this.#starts, count + 1);
+    for (; this.#stateCount < count; this.#stateCount += 1)
+      this.#starts[this.#stateCount + 1] = this.#edgeCount;
+  }
+
+  /** Returns the graph of the first `states` states, which must be finished. */
+  build(states: number): StateGraph {
     return {
-      states: this.#stateCount,
-      starts: this.#starts.subarray(0, this.#stateCount + 1),
-      targets: this.#targets.subarray(0, this.#edgeCount),
-      edgeLabels: this.#edgeLabels.subarray(0, this.#edgeCount),
+      states,
+      starts: this.#starts.subarray(0, states + 1),
+      targets: this.#targets.subarray(0, this.#starts[states]),
+      edgeLabels: this.#edgeLabels.subarray(0, this.#starts[states]),
     };
   }
 
   get bytes(): number {
     return this.#targets.byteLength + this.#edgeLabels.byteLength + this.#starts.byteLength;
   }
-}
-
-/** Returns `array` if it has at least `count` elements, and otherwise a longer copy. */
-function ensureCapacity<TypedArray extends Int32Array | Uint8Array>(
-  array: TypedArray,
-  count: number,
-): TypedArray {
-  if (count <= array.length) return array;
-  const Constructor = array.constructor as new (length: number) => TypedArray;
-  const longer = new Constructor(Math.max(count, Math.ceil(1.5 * array.length)));
-  longer.set(array);
-  return longer;
 }

@@ -7,8 +7,7 @@ export class Interner<Value> {
 
   /**
    * @param keyOf - Must return the same key for two values if and only if they are equal.
-   * @param onNew - Called before a value is added. It may throw to reject the value, but must not
-   *   add another.
+   * @param onNew - Called after a value has been added.
    * @param values - The values by ID. Interners that share this array assign distinct IDs.
    */
   constructor(
@@ -27,9 +26,9 @@ export class Interner<Value> {
     const existingId = this.#ids.get(key);
     if (existingId !== undefined) return existingId;
     const id = this.#values.length;
-    this.#onNew(id, value);
     this.#ids.set(key, id);
     this.#values.push(value);
+    this.#onNew(id, value);
     return id;
   }
 

@@ -1,28 +1,21 @@
 /**
- * Computes the successors of a state in plain TypeScript. The search uses the faster WebAssembly
- * kernel, whereas these functions are used to build traces.
+ * Computes successors and canonical forms of single states, for building and replaying traces. The
+ * search does the same on interned states, in successor-batch.ts.
  */
 
-import type {
-  GlobalState,
-  StateOf,
-  StateRelabeling,
-  SystemTypes,
-  TransitionOf,
-  TransitionSystem,
-} from "./system.ts";
+import type { GlobalState, StateRelabeling, Transition, TransitionSystem } from "./system.ts";
 
 /** One step from a global state: a transition of one process, and the delivery of its messages. */
-interface SuccessorStep<T extends SystemTypes> {
+interface SuccessorStep<LocalState, Shared, Step> {
   readonly processIndex: number;
-  readonly transition: TransitionOf<T>;
+  readonly transition: Step;
   readonly edgeLabels: number;
   /** The target state, before canonicalization. */
-  readonly after: StateOf<T>;
+  readonly after: GlobalState<LocalState, Shared>;
 }
 
-export interface StateSuccessors<T extends SystemTypes> {
-  readonly steps: readonly SuccessorStep<T>[];
+export interface StateSuccessors<LocalState, Shared, Step> {
+  readonly steps: readonly SuccessorStep<LocalState, Shared, Step>[];
   /** The names of the search bounds that blocked a step, with one entry per blocked step. */
   readonly refused: readonly string[];
 }
@@ -31,10 +24,10 @@ export interface StateSuccessors<T extends SystemTypes> {
  * Lists every step from a state. Steps are ordered by process index, and then in the order that
  * `system.transitions` returns them.
  */
-export function computeSuccessors<T extends SystemTypes>(
-  system: TransitionSystem<T>,
-  state: StateOf<T>,
-): StateSuccessors<T> {
+export function computeSuccessors<LocalState, Shared, Step extends Transition<LocalState>>(
+  system: TransitionSystem<LocalState, Shared, Step>,
+  state: GlobalState<LocalState, Shared>,
+): StateSuccessors<LocalState, Shared, Step> {
   const refused: string[] = [];
   const steps = state.localStates.flatMap((localState, processIndex) => {
     const enabled = system.transitions(processIndex, localState);
@@ -51,19 +44,19 @@ export function computeSuccessors<T extends SystemTypes>(
  * so this returns one step for each combination of outcomes. It appends the name of each bound that
  * is hit to `refused`.
  */
-export function applyTransition<T extends SystemTypes>(
-  system: TransitionSystem<T>,
-  state: StateOf<T>,
+export function applyTransition<LocalState, Shared, Step extends Transition<LocalState>>(
+  system: TransitionSystem<LocalState, Shared, Step>,
+  state: GlobalState<LocalState, Shared>,
   processIndex: number,
-  transition: TransitionOf<T>,
+  transition: Step,
   refused: string[],
-): readonly SuccessorStep<T>[] {
+): readonly SuccessorStep<LocalState, Shared, Step>[] {
   const moved = {
     ...state,
     localStates: state.localStates.with(processIndex, transition.localState),
   };
   return transition.messages
-    .reduce<readonly LabeledState<T>[]>(
+    .reduce<readonly LabeledState<LocalState, Shared>[]>(
       (reached, { to, message }) =>
         reached.flatMap((from) => deliverMessage(system, from, to, message, refused)),
       applyGuard(system, moved, transition.sharedEffect, transition.edgeLabels, refused),
@@ -71,18 +64,18 @@ export function applyTransition<T extends SystemTypes>(
     .map(({ state, edgeLabels }) => ({ processIndex, transition, edgeLabels, after: state }));
 }
 
-interface LabeledState<T extends SystemTypes> {
-  readonly state: StateOf<T>;
+interface LabeledState<LocalState, Shared> {
+  readonly state: GlobalState<LocalState, Shared>;
   readonly edgeLabels: number;
 }
 
-function applyGuard<T extends SystemTypes>(
-  system: TransitionSystem<T>,
-  state: StateOf<T>,
-  sharedEffect: T["sharedEffect"] | null,
+function applyGuard<LocalState, Shared>(
+  system: TransitionSystem<LocalState, Shared>,
+  state: GlobalState<LocalState, Shared>,
+  sharedEffect: unknown,
   edgeLabels: number,
   refused: string[],
-): readonly LabeledState<T>[] {
+): readonly LabeledState<LocalState, Shared>[] {
   if (sharedEffect === null) return [{ state, edgeLabels }];
   const result = system.guard(state.shared, sharedEffect);
   if (result.refusedBy !== null) {
@@ -94,22 +87,17 @@ function applyGuard<T extends SystemTypes>(
   ];
 }
 
-function deliverMessage<T extends SystemTypes>(
-  system: TransitionSystem<T>,
-  { state, edgeLabels }: LabeledState<T>,
+function deliverMessage<LocalState, Shared>(
+  system: TransitionSystem<LocalState, Shared>,
+  { state, edgeLabels }: LabeledState<LocalState, Shared>,
   to: number,
-  message: T["message"],
+  message: unknown,
   refused: string[],
-): readonly LabeledState<T>[] {
+): readonly LabeledState<LocalState, Shared>[] {
   const localState = state.localStates[to];
   if (localState === undefined)
     throw new Error(`a message is addressed to process ${to}, which does not exist`);
-  const { outcomes, refusedBy } = system.receive(
-    to,
-    localState,
-    message,
-    system.view(state.shared),
-  );
+  const { outcomes, refusedBy } = system.receive(to, localState, message);
   if (refusedBy !== null && outcomes.length === 0) refused.push(refusedBy);
   return outcomes.flatMap((outcome) => {
     const next = { ...state, localStates: state.localStates.with(to, outcome.localState) };
@@ -120,16 +108,16 @@ function deliverMessage<T extends SystemTypes>(
 /**
  * Returns the canonical form of a state, or the state itself if the system has no canonicalizer.
  */
-export const canonicalizeState = <T extends SystemTypes>(
-  system: TransitionSystem<T>,
-  state: StateOf<T>,
-): StateOf<T> => listCanonicalForms(system, state)[0] ?? state;
+export const canonicalizeState = <LocalState, Shared>(
+  system: TransitionSystem<LocalState, Shared>,
+  state: GlobalState<LocalState, Shared>,
+): GlobalState<LocalState, Shared> => listCanonicalForms(system, state)[0] ?? state;
 
 /** Returns the canonical form of a state, followed by a second one if the choice is ambiguous. */
-export function listCanonicalForms<T extends SystemTypes>(
-  system: TransitionSystem<T>,
-  state: StateOf<T>,
-): readonly StateOf<T>[] {
+export function listCanonicalForms<LocalState, Shared>(
+  system: TransitionSystem<LocalState, Shared>,
+  state: GlobalState<LocalState, Shared>,
+): readonly GlobalState<LocalState, Shared>[] {
   const { canonical } = system;
   if (canonical === null) return [state];
   const signatures = state.localStates.map((localState, processIndex) =>
@@ -156,12 +144,4 @@ export function applyRelabeling<LocalState, Shared>(
     localStates: permuted,
     shared: applyShared === undefined ? shared : applyShared(shared),
   };
-}
-
-/** Serializes a state. Two states are equal exactly when their keys are equal. */
-export function globalStateKey<T extends SystemTypes>(
-  system: TransitionSystem<T>,
-  { localStates, shared }: StateOf<T>,
-): string {
-  return JSON.stringify([...localStates.map(system.localStateKey), system.sharedKey(shared)]);
 }

@@ -1,105 +1,51 @@
 /** Defines the interface between the explorer and the systems that it explores. */
 
-/** The types that a {@link TransitionSystem} is built from, bundled as one type parameter. */
-export interface SystemTypes {
-  readonly localState: unknown;
-  readonly shared: unknown;
-  readonly action: unknown;
-  readonly message: unknown;
-  readonly sharedEffect: unknown;
-  readonly observation: unknown;
-  readonly sharedObservation: unknown;
-}
-
-/** The global state of a system with the types `T`. */
-export type StateOf<T extends SystemTypes> = GlobalState<T["localState"], T["shared"]>;
-
-/** A transition of one process in a system with the types `T`. */
-export type TransitionOf<T extends SystemTypes> = ProcessLocalTransition<
-  T["localState"],
-  T["action"],
-  T["message"],
-  T["sharedEffect"]
->;
-
 /**
- * A system of processes, each with a local state, and one shared state. A step changes one local
- * state, and may update the shared state (see `guard`) and send messages. All functions must be
- * pure, because their results are cached.
+ * A system of processes, each with a local state, and one shared state. In one step, a process
+ * takes a transition, and then each message that it sent arrives at its receiver. The transition
+ * and the arrivals may have effects on the shared state.
+ *
+ * All functions must be pure, because their results are cached. The explorer only passes messages
+ * and effects back to the system. They must be plain data, since it compares them as JSON.
  */
-export interface TransitionSystem<T extends SystemTypes> {
-  /** A phantom field that lets TypeScript infer `T`. It is never set at run time. */
-  readonly types?: T;
-  readonly name: string;
-  readonly processCount: number;
-  readonly initial: readonly StateOf<T>[];
-  /**
-   * Serializes a local state. Two states of one process are equal exactly when their keys are
-   * equal.
-   */
-  readonly localStateKey: (localState: T["localState"]) => string;
-  /** A shorter alternative to `localStateKey`. Keys of different systems are not comparable. */
-  readonly compactLocalStateKey?: (localState: T["localState"]) => string;
-  readonly sharedKey: (shared: T["shared"]) => string;
-  readonly messageKey: (message: T["message"]) => string;
-  readonly sharedEffectKey: (sharedEffect: T["sharedEffect"]) => string;
+export interface TransitionSystem<LocalState, Shared, Step = Transition<LocalState>> {
+  readonly initial: readonly GlobalState<LocalState, Shared>[];
   /** Lists the transitions that a local state enables. */
-  readonly transitions: (
-    processIndex: number,
-    localState: T["localState"],
-  ) => EnabledTransitions<T["localState"], T["action"], T["message"], T["sharedEffect"]>;
-  /**
-   * Applies an effect to the shared state. Returns the new shared state, or the name of the bound
-   * that forbids the effect.
-   */
-  readonly guard: (
-    shared: T["shared"],
-    sharedEffect: T["sharedEffect"],
-  ) => TransitionGuardResult<T["shared"]>;
-  /**
-   * Returns the part of the shared state that `receive` depends on, as an integer from 0 to 255.
-   */
-  readonly view: (shared: T["shared"]) => number;
-  /** Returns the possible outcomes of a message's arrival. There are none if a bound is hit. */
-  readonly receive: (
-    processIndex: number,
-    localState: T["localState"],
-    message: T["message"],
-    view: number,
-  ) => MessageReceiveResult<T["localState"], T["sharedEffect"]>;
-  /**
-   * The mapping from equivalent states to one representative, or null if states are not
-   * canonicalized.
-   */
-  readonly canonical: StateCanonicalizer<T["localState"], T["shared"]> | null;
-  /**
-   * Returns the part of a local state that properties read. Property results are cached by
-   * observation, so a smaller observation means fewer evaluations.
-   */
-  readonly observe: (processIndex: number, localState: T["localState"]) => T["observation"];
-  readonly observeShared: (shared: T["shared"]) => T["sharedObservation"];
-  /**
-   * Every action kind and bound that may occur, so that a report can list those that never
-   * occurred.
-   */
-  readonly actionKinds: readonly string[];
-  readonly bounds: readonly string[];
+  transitions(processIndex: number, localState: LocalState): EnabledTransitions<Step>;
+  /** Lists the possible outcomes of a message's arrival. */
+  receive(processIndex: number, localState: LocalState, message: unknown): Arrival<LocalState>;
+  /** Applies an effect to the shared state, unless a bound forbids it. */
+  guard(shared: Shared, sharedEffect: unknown): GuardResult<Shared>;
+  /** Two states of one process are equal exactly when their keys are equal. */
+  readonly localStateKey: (localState: LocalState) => string;
+  readonly sharedKey: (shared: Shared) => string;
+  /** Maps equivalent states to one representative. If null, no states are merged. */
+  readonly canonical: StateCanonicalizer<LocalState, Shared> | null;
 }
 
-/** The state of a system: one local state per process, and the shared state. */
 export interface GlobalState<LocalState, Shared> {
   readonly localStates: readonly LocalState[];
   readonly shared: Shared;
 }
 
-/** The transitions that one process can take from a local state. */
-export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
-  readonly transitions: readonly ProcessLocalTransition<
-    LocalState,
-    Action,
-    Message,
-    SharedEffect
-  >[];
+/** What a transition or the arrival of a message does to one process. */
+export interface Outcome<LocalState> {
+  readonly localState: LocalState;
+  /** The effect to pass to `guard`, or null if there is none. */
+  readonly sharedEffect: unknown;
+}
+
+export interface Transition<LocalState> extends Outcome<LocalState> {
+  /** The name under which the search counts this transition. */
+  readonly kind: string;
+  /** The messages to send, in order. */
+  readonly messages: readonly { readonly to: number; readonly message: unknown }[];
+  /** The label of the edge: eight bits that the system defines and the graph analyses read. */
+  readonly edgeLabels: number;
+}
+
+export interface EnabledTransitions<Step> {
+  readonly transitions: readonly Step[];
   /**
    * The index of a transition that is an ample set by itself, or null. Such a transition is
    * invisible to properties and commutes with every step that can precede it, so the search may
@@ -110,73 +56,36 @@ export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
   readonly refused: readonly string[];
 }
 
-/**
- * A transition of one process, with its effect on the shared state and the messages that it sends.
- */
-export interface ProcessLocalTransition<LocalState, Action, Message, SharedEffect> {
-  readonly action: Action;
-  /** The kind of the action, which must be listed in the system's `actionKinds`. */
-  readonly kind: string;
-  /** The local state after the transition, before any message arrives. */
-  readonly localState: LocalState;
-  /** The effect on the shared state, or null if there is none. */
-  readonly sharedEffect: SharedEffect | null;
-  /** The messages to send, in order. */
-  readonly messages: readonly AddressedMessage<Message>[];
-  /** The label of the edge: eight bits that the system defines and the graph analyses read. */
-  readonly edgeLabels: number;
-}
-
-export interface AddressedMessage<Message> {
-  readonly to: number;
-  readonly message: Message;
-}
-
-/** The result of a guard. Its `edgeLabels` are added to those of the transition. */
-type TransitionGuardResult<Shared> =
-  | { readonly shared: Shared; readonly edgeLabels: number; readonly refusedBy: null }
-  | { readonly shared: null; readonly refusedBy: string };
-
-/** The result of delivering a message to a process. */
-export interface MessageReceiveResult<LocalState, SharedEffect> {
-  /**
-   * The possible outcomes, each of which yields a successor. An outcome's shared effect, if any, is
-   * passed to `guard`.
-   */
-  readonly outcomes: readonly {
-    readonly localState: LocalState;
-    readonly sharedEffect: SharedEffect | null;
-  }[];
-  /**
-   * If there are no outcomes, the name of the bound that prevents the entire step. Otherwise, null.
-   */
+export interface Arrival<LocalState> {
+  /** The possible outcomes, each of which yields a successor. */
+  readonly outcomes: readonly Outcome<LocalState>[];
+  /** If there are no outcomes, the name of the bound that prevents the entire step. */
   readonly refusedBy: string | null;
 }
+
+/** The new shared state and the labels to add to the edge, or the name of a bound. */
+type GuardResult<Shared> =
+  | { readonly shared: Shared; readonly edgeLabels: number; readonly refusedBy: null }
+  | { readonly shared: null; readonly refusedBy: string };
 
 /**
  * Chooses one representative among states that differ only by a relabeling. The choice depends
  * only on the strings that `signature` returns for the local states.
  */
-export interface StateCanonicalizer<LocalState, Shared = unknown> {
+export interface StateCanonicalizer<LocalState, Shared> {
   /** Serializes everything in a local state that the relabeling depends on. */
   readonly signature: (processIndex: number, localState: LocalState) => string;
   /** Returns the relabeling to the canonical form, or null if the state is canonical. */
   readonly relabeling: (
     signatures: readonly string[],
   ) => StateRelabeling<LocalState, Shared> | null;
-  /**
-   * The permutations of interchangeable processes, except the identity. They preserve the set of
-   * signatures. The explorer does not use them, but other code does, for example to turn a path of
-   * canonical states into a real execution.
-   */
-  readonly symmetries?: readonly StateRelabeling<LocalState, Shared>[];
 }
 
 /**
  * Maps a global state to an equivalent one, for example by renumbering terms or permuting
  * processes.
  */
-export interface StateRelabeling<LocalState, Shared = unknown> {
+export interface StateRelabeling<LocalState, Shared> {
   /** A key that uniquely identifies the relabeling. */
   readonly key: string;
   readonly apply: (processIndex: number, localState: LocalState) => LocalState;
@@ -191,6 +100,15 @@ export interface StateRelabeling<LocalState, Shared = unknown> {
   readonly alternative?: StateRelabeling<LocalState, Shared>;
   /** Relabels the shared state. If absent, it is unchanged. */
   readonly applyShared?: (shared: Shared) => Shared;
+}
+
+/**
+ * Returns the parts of a state that properties read, as plain data. Property results are cached by
+ * observation, so smaller observations mean fewer evaluations.
+ */
+export interface StateObserver<LocalState, Shared, Observation, SharedObservation> {
+  readonly observe: (processIndex: number, localState: LocalState) => Observation;
+  readonly observeShared: (shared: Shared) => SharedObservation;
 }
 
 /** An invariant of states or of steps. It reads only the observations that the system provides. */

@@ -144,7 +144,6 @@ const stopReasons: Readonly<Record<string, string>> = {
   memory: "reached the memory limit",
   machine: "reached the memory limit (half of this machine's memory)",
   heap: "reached the memory limit of the JavaScript heap, which can be raised with NODE_OPTIONS=--max-old-space-size=MB",
-  kernel: "reached the memory limit of the search kernel's 32-bit tables",
 };
 
 /** Turns a `stopReason` into a phrase such as "reached --max-states" or "interrupted". */

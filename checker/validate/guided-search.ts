@@ -125,7 +125,7 @@ export class LogGuidedSearch {
   private readonly queue: PendingNode[][][] = [];
   private readonly visited = new Map<string, DifferenceBoundMatrix[]>();
   private readonly memberKey = memoizeByObject((member: Member) =>
-    this.cluster.compactLocalStateKey(member),
+    this.cluster.localStateKey(member),
   );
 
   constructor(

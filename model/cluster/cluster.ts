@@ -3,20 +3,18 @@
 import {
   clusterBoundNames,
   clusterBoundNamesWithReads,
-  sharedEffectKey,
   environmentKey,
   applySharedEffect,
   toObservableEnvironmentState,
 } from "./environment.ts";
 import { clusterActionKinds } from "./actions.ts";
 import { createEmptySharedEffect } from "./member-transition.ts";
-import type { BudgetKind } from "./environment.ts";
+import type { BudgetKind, ClusterEnvironment } from "./environment.ts";
 import {
   isLinkUp,
   hasChannelCapacity,
   memberKey,
   createInternedMemberKeyFunction,
-  messageKey,
   createStateInterners,
   toObservableMemberState,
   enqueueMessage,
@@ -84,15 +82,11 @@ export function createUnreducedCluster(
     processCount: rules.members.length,
     initial: [initial],
     members: listScenarioMembers(scenario),
-    localStateKey: memberKey,
-    compactLocalStateKey: createInternedMemberKeyFunction(interners),
+    localStateKey: createInternedMemberKeyFunction(interners),
     sharedKey: environmentKey,
-    messageKey,
-    sharedEffectKey,
     transitions: (_processIndex, member) => transitions(member),
     guard: (environment, sharedEffect) =>
       applySharedEffect(environment, sharedEffect, searchConfig),
-    view: () => 0,
     receive: (_processIndex, member, message) => receive(member, message, searchConfig),
     canonical: null,
     observe: (_processIndex, member) => toObservableMemberState(member),
@@ -109,6 +103,15 @@ export function createUnreducedCluster(
     abstraction: "none",
   };
 }
+
+/**
+ * Serializes a state. Two states are equal exactly when their keys are equal, whichever cluster
+ * they come from.
+ */
+export const clusterStateKey = (state: {
+  readonly localStates: readonly Member[];
+  readonly shared: ClusterEnvironment;
+}): string => JSON.stringify([...state.localStates.map(memberKey), environmentKey(state.shared)]);
 
 function createTransitionLister(
   context: TransitionContext,

@@ -110,11 +110,6 @@ export interface ClientReadEffect {
   readonly isFinished: boolean;
 }
 
-/** Serializes an effect. Two effects are equal exactly when their keys are equal. */
-export const sharedEffectKey = (sharedEffect: SharedEffect): string =>
-  `${sharedEffect.processIndex} ${sharedEffect.clock} ${sharedEffect.spends} ${sharedEffect.campaigns} ${sharedEffect.stepDowns} ${sharedEffect.inFlight}` +
-  (sharedEffect.read === undefined ? "" : ` ${Object.values(sharedEffect.read).join()}`);
-
 /** Serializes an environment. Two environments are equal exactly when their keys are equal. */
 export const environmentKey = (environment: ClusterEnvironment): string => {
   const { clocks, remainingBudget, campaigns, stepDowns, inFlight } = environment;

@@ -1,6 +1,5 @@
 /** The interface between a cluster and the explorer. */
 
-import type { ClusterAction } from "./actions.ts";
 import type {
   applySharedEffect,
   SharedEffect,
@@ -20,36 +19,20 @@ import type { ModelMemberTransition } from "./member-transition.ts";
  * checker/explore/system.ts, which documents the common fields.
  */
 export interface ClusterTransitionSystem {
-  /**
-   * A type-only field that is never set at run time. The explorer's generic functions infer their
-   * type arguments from it.
-   */
-  readonly types?: {
-    readonly localState: Member;
-    readonly shared: ClusterEnvironment;
-    readonly action: ClusterAction;
-    readonly message: Message;
-    readonly sharedEffect: SharedEffect;
-    readonly observation: ObservableMemberState;
-    readonly sharedObservation: ObservableEnvironmentState;
-  };
   readonly name: string;
   readonly processCount: number;
   readonly members: readonly MemberIdentity[];
   readonly initial: readonly [
     { readonly localStates: readonly Member[]; readonly shared: ClusterEnvironment },
   ];
+  /** A short equivalent of `memberKey`. Keys of different clusters are not comparable. */
   readonly localStateKey: (member: Member) => string;
-  readonly compactLocalStateKey: (member: Member) => string;
   readonly sharedKey: (environment: ClusterEnvironment) => string;
-  readonly messageKey: (message: Message) => string;
-  readonly sharedEffectKey: (sharedEffect: SharedEffect) => string;
   readonly transitions: (processIndex: number, member: Member) => EnabledMemberTransitions;
   readonly guard: (
     environment: ClusterEnvironment,
     sharedEffect: SharedEffect,
   ) => ReturnType<typeof applySharedEffect>;
-  readonly view: (environment: ClusterEnvironment) => number;
   readonly receive: (processIndex: number, member: Member, message: Message) => MemberReceiveResult;
   /**
    * Maps equivalent states to one representative. It is null if no reduction that merges equivalent
@@ -58,6 +41,7 @@ export interface ClusterTransitionSystem {
   readonly canonical: ClusterCanonicalizer | null;
   readonly observe: (processIndex: number, member: Member) => ObservableMemberState;
   readonly observeShared: (environment: ClusterEnvironment) => ObservableEnvironmentState;
+  /** Every action kind and bound that may occur, so that a report can list those that never did. */
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];
   readonly steps: StepCache;

@@ -1,5 +1,5 @@
 /**
- * Compares the search kernel with Spin on REJOIN-T, a small model of etcd's elections whose exact
+ * Compares the explorer with Spin on REJOIN-T, a small model of etcd's elections whose exact
  * state counts are known from TLC, Rumur and Spin. `npm run bench` runs this file;
  * `npx tsx test/bench/spin.ts "2 3 1 3"` selects other parameters.
  */

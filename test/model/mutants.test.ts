@@ -7,12 +7,13 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { noSearchLimits } from "../../checker/explore/explore.ts";
-import { canonicalizeState, globalStateKey } from "../../checker/explore/successors.ts";
+import { canonicalizeState } from "../../checker/explore/successors.ts";
 import { computeReducedSuccessors } from "../checker/searches/naive-search.ts";
 import type { InvariantProperty } from "../../checker/explore/system.ts";
 import { findInvariant, safetyProperties } from "../../checker/properties/properties.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../checker/check/setup.ts";
 import type { ModelSetup } from "../../checker/check/setup.ts";
+import { clusterStateKey } from "../../model/cluster/cluster.ts";
 import { mutationNames } from "../../model/raft/rules.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
@@ -47,8 +48,7 @@ const limitStates = (maxStates: number) => ({ ...noSearchLimits, maxStates });
  */
 const stepsBetween = (system: ClusterTransitionSystem, from: State, to: State) =>
   computeReducedSuccessors(system, from).steps.filter(
-    ({ after }) =>
-      globalStateKey(system, canonicalizeState(system, after)) === globalStateKey(system, to),
+    ({ after }) => clusterStateKey(canonicalizeState(system, after)) === clusterStateKey(to),
   );
 
 /**

@@ -2,12 +2,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import {
-  sharedEffectKey,
-  environmentKey,
-  createInitialEnvironment,
-} from "../../model/cluster/environment.ts";
-import type { SharedEffect, ClusterEnvironment } from "../../model/cluster/environment.ts";
+import { environmentKey, createInitialEnvironment } from "../../model/cluster/environment.ts";
+import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
 import { asLogIndex, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import {
   memberKey,
@@ -205,44 +201,10 @@ const otherEnvironments: readonly ClusterEnvironment[] = [
   })),
 ].map((change) => ({ ...environment, ...change }));
 
-const sharedEffect: SharedEffect = {
-  processIndex: 0,
-  clock: null,
-  spends: null,
-  campaigns: 0,
-  stepDowns: 0,
-  inFlight: 0,
-};
-
-const emptyReadEffect = {
-  committed: asLogIndex(0),
-  isInvoked: false,
-  servedIndex: null,
-  isFinished: false,
-};
-
-const otherEffects: readonly SharedEffect[] = [
-  { processIndex: 1 },
-  { campaigns: 1 },
-  { stepDowns: 1 },
-  { inFlight: 1 },
-  { inFlight: -1 },
-  ...[
-    {},
-    { committed: asLogIndex(1) },
-    { isInvoked: true },
-    { servedIndex: asLogIndex(0) },
-    { isFinished: true },
-  ].map((change) => ({ read: { ...emptyReadEffect, ...change } })),
-  ...(["ticks", "stops", "starts"] as const).map((clock) => ({ clock })),
-  ...(["losses", "dups", "crashes", "restarts"] as const).map((spends) => ({ spends })),
-].map((change) => ({ ...sharedEffect, ...change }));
-
-test("cluster states and shared effects that differ in any field have different keys", () => {
+test("cluster states that differ in any field have different keys", () => {
   for (const keys of [
     [member, ...otherMembers].map(memberKey),
     [environment, ...otherEnvironments].map(environmentKey),
-    [sharedEffect, ...otherEffects].map(sharedEffectKey),
   ]) {
     assert.equal(new Set(keys).size, keys.length);
   }

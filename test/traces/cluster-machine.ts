@@ -5,6 +5,7 @@
 
 import { createHash } from "node:crypto";
 
+import { memberKey } from "../../model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type {
@@ -20,7 +21,7 @@ export function adaptClusterToStateMachine(
   cluster: ClusterTransitionSystem,
 ): RecordableClusterModel {
   const serializeState = ({ localStates, shared }: ModelClusterState): string =>
-    JSON.stringify([...localStates.map(cluster.localStateKey), cluster.sharedKey(shared)]);
+    JSON.stringify([...localStates.map(memberKey), cluster.sharedKey(shared)]);
   const outcomes = (state: ModelClusterState): readonly Outcome[] =>
     state.localStates.flatMap((localState, processIndex) => {
       const { transitions, refused } = cluster.transitions(processIndex, localState);

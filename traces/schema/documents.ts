@@ -209,7 +209,7 @@ const searchStatisticsSchema = strictObject({
   /** True if the search stopped because every property was already violated. */
   endedEarly: optional(Type.Boolean()),
   /** The limit that was reached, if `stopReason` is "memory". */
-  memoryLimit: optional(stringEnum("machine", "heap", "kernel")),
+  memoryLimit: optional(stringEnum("machine", "heap")),
   /**
    * The limit or interrupt that stopped the search. It is null if the search was complete or
    * `endedEarly` is true.

@@ -9,8 +9,9 @@ import test from "node:test";
 
 import fc from "fast-check";
 
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { computeSuccessors, globalStateKey } from "../../../checker/explore/successors.ts";
+import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import { createTransitionSystemForSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
@@ -65,7 +66,7 @@ const withoutBudgets = ({ localStates, shared }: State): State => {
  * it suffices that one pair of those steps commutes.
  */
 function assertCommute(system: ClusterTransitionSystem, ample: Step, other: Step): void {
-  const key = (state: State): string => globalStateKey(system, state);
+  const key = (state: State): string => clusterStateKey(state);
   const listStepsWithAction = (state: State, action: string): readonly Step[] =>
     listSteps(system, state).filter((step) => step.action === action);
   const [otherFirst, ampleFirst] = [
@@ -121,9 +122,9 @@ function assertCommutesWithAdvance(
       assertCommutesWithAdvance(system, delivery, advanceAfterDelivery.after, advances);
       continue;
     }
-    const endKeys = deliveryAfterAdvance.map((step) => globalStateKey(system, step.after));
+    const endKeys = deliveryAfterAdvance.map((step) => clusterStateKey(step.after));
     assert.ok(
-      endKeys.includes(globalStateKey(system, advanceAfterDelivery.after)),
+      endKeys.includes(clusterStateKey(advanceAfterDelivery.after)),
       `${delivery} and ${action}`,
     );
   }

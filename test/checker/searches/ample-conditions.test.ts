@@ -7,8 +7,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { computeSuccessors, globalStateKey } from "../../../checker/explore/successors.ts";
+import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -79,7 +80,7 @@ function findNonCommutingStep(
 ): string | null {
   const ampleAction = JSON.stringify(ample.action);
   const afterAmpleFirst = new Set(
-    listSteps(cluster, ample.after).map(({ after }) => globalStateKey(cluster, after)),
+    listSteps(cluster, ample.after).map(({ after }) => clusterStateKey(after)),
   );
   for (const other of steps) {
     if (other === ample || (other.processIndex === ample.processIndex && isExempt(other.action)))
@@ -90,7 +91,7 @@ function findNonCommutingStep(
     );
     if (ampleSecond.length === 0)
       return `${ampleAction} cannot be taken after ${JSON.stringify(other.action)}`;
-    if (!ampleSecond.some(({ after }) => afterAmpleFirst.has(globalStateKey(cluster, after)))) {
+    if (!ampleSecond.some(({ after }) => afterAmpleFirst.has(clusterStateKey(after)))) {
       return `${ampleAction} and ${JSON.stringify(other.action)} do not commute`;
     }
   }

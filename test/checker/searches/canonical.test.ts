@@ -8,12 +8,9 @@ import test from "node:test";
 
 import fc from "fast-check";
 
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import {
-  canonicalizeState,
-  computeSuccessors,
-  globalStateKey,
-} from "../../../checker/explore/successors.ts";
+import { canonicalizeState, computeSuccessors } from "../../../checker/explore/successors.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -29,7 +26,7 @@ import { isSlowSuite } from "../../support/suite.ts";
 type State = ClusterTransitionSystem["initial"][number];
 
 const canonicalKeyOf = (system: ClusterTransitionSystem, state: State): string =>
-  globalStateKey(system, canonicalizeState(system, state));
+  clusterStateKey(canonicalizeState(system, state));
 
 /**
  * Tests whether canonicalizing a state hits a bound. The canonical form discards the true length of
@@ -54,7 +51,7 @@ function assertCommutes(system: ClusterTransitionSystem, state: State): void {
   const form = canonicalizeState(system, state);
   assert.equal(
     canonicalKeyOf(system, form),
-    globalStateKey(system, form),
+    clusterStateKey(form),
     "canonicalization is not idempotent",
   );
   const [concrete, reduced] = [state, form].map((from) => computeSuccessors(system, from));

@@ -5,10 +5,11 @@
 
 import assert from "node:assert/strict";
 
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
-import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
+import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { runNaiveSearch, computeReducedSuccessors } from "./naive-search.ts";
 import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
@@ -61,19 +62,19 @@ export async function assertExplorerMatchesNaiveSearch(
     ...limitTo(maxStates),
   });
   assert.deepEqual(
-    summarize(system, result),
-    summarize(system, first),
+    summarize(result),
+    summarize(first),
     "the results must not depend on keepsGraph",
   );
 }
 
 /** Returns the results that must not depend on whether the search keeps its graph. */
-function summarize(system: ClusterTransitionSystem, result: ClusterResult): unknown {
+function summarize(result: ClusterResult): unknown {
   const { stopReason, frontier, boundHits, actions, relevant } = result;
   const violations = result.violations.map((violation) =>
     violation === null
       ? null
-      : [violation.depth, violation.path().map((state) => globalStateKey(system, state))],
+      : [violation.depth, violation.path().map((state) => clusterStateKey(state))],
   );
   return {
     ...pickSearchCounts(result),
@@ -93,17 +94,14 @@ export function assertEdgesMatchNaiveSuccessors(
   maxStates: number,
 ): void {
   assert.ok(graph !== null);
-  const keys = Array.from({ length: states }, (_, state) => globalStateKey(system, stateAt(state)));
+  const keys = Array.from({ length: states }, (_, state) => clusterStateKey(stateAt(state)));
   for (let state = 0; state < Math.min(graph.states, maxStates); state += 1) {
     const actual: readonly unknown[] = listOutgoingEdges(graph, state).map(([to, edgeLabels]) => [
       keys[to],
       edgeLabels,
     ]);
     const expected = computeReducedSuccessors(system, stateAt(state)).steps.map(
-      ({ after, edgeLabels }) => [
-        globalStateKey(system, canonicalizeState(system, after)),
-        edgeLabels,
-      ],
+      ({ after, edgeLabels }) => [clusterStateKey(canonicalizeState(system, after)), edgeLabels],
     );
     assert.deepEqual(actual, expected, `${system.name}, state ${state}`);
   }
@@ -195,7 +193,7 @@ function assertSameCanonicalStates(
   const keysOf = ({ states, stateAt }: ClusterResult): ReadonlySet<string> =>
     new Set(
       Array.from({ length: states }, (_, i) =>
-        globalStateKey(system, canonicalizeState(system, stateAt(i))),
+        clusterStateKey(canonicalizeState(system, stateAt(i))),
       ),
     );
   assert.deepEqual(keysOf(full), keysOf(reduced));

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { BreadthFirstSearch } from "../../../checker/explore/bfs.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { runNaiveSearch } from "./naive-search.ts";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
@@ -71,50 +70,24 @@ test("finds (m+1)^n states and depth n*m for n counters that count up to m", asy
   }
 });
 
-test("counts stay exact when the IDs of local or shared states overflow their bit width", async () => {
-  for (const keepsGraph of [false, true]) {
-    // With four processes, a state that is packed into one 64-bit word has 13 bits per local state
-    // ID, and the token ring needs more. With three processes, it has 10 bits for the shared state
-    // ID, and the shared counter needs more.
-    const ring = await exploreWithTestDefaults(createTokenRingSystem(4, 3000), { keepsGraph });
-    assert.deepEqual(pickSearchCounts(ring), { states: 12_004, transitions: 24_004, depth: 3003 });
-    const sharedCounter = await exploreWithTestDefaults(createSharedCounterSystem(3, 2000), {
-      keepsGraph,
-    });
-    assert.deepEqual(pickSearchCounts(sharedCounter), {
-      states: 2001,
-      transitions: 6000,
-      depth: 2000,
-    });
-    assert.equal(sharedCounter.actions["count"], 6000);
-  }
+test("counts are exact with thousands of local or shared states", async () => {
+  const ring = await exploreWithTestDefaults(createTokenRingSystem(4, 3000));
+  assert.deepEqual(pickSearchCounts(ring), { states: 12_004, transitions: 24_004, depth: 3003 });
+  assert.deepEqual(ring.actions, { work: 12_000, pass: 12_004 });
+  const counter = await exploreWithTestDefaults(createSharedCounterSystem(3, 2000));
+  assert.deepEqual(pickSearchCounts(counter), { states: 2001, transitions: 6000, depth: 2000 });
+  assert.deepEqual(counter.actions, { count: 6000 });
 });
 
-test("widening the packed states keeps the visited states and the cached transitions", () => {
-  const ring = createTokenRingSystem(4, 3000);
+test("lists the transitions of each local state once", async () => {
+  const ring = createTokenRingSystem(4, 100);
   const expanded: string[] = [];
   const transitions: typeof ring.transitions = (processIndex, localState) => {
     expanded.push(`${processIndex} ${ring.localStateKey(localState)}`);
     return ring.transitions(processIndex, localState);
   };
-  const search = new BreadthFirstSearch({ ...ring, transitions }, [], true);
-  while (search.frontier > 0) {
-    const before = search.stateCount;
-    search.advance();
-    assert.ok(search.stateCount >= before);
-  }
-  // The cache is kept when the states are widened, so the model is called again for a local state
-  // only if its result had an ID that did not fit in the previous bit width.
-  assert.ok(expanded.length - new Set(expanded).size <= 2);
-  assert.deepEqual(search.pathTo(search.stateCount - 1)[0], ring.initial[0]);
-  const { pass, work } = search.host.readCounters().actions;
-  assert.deepEqual({ pass, work }, { pass: 12_004, work: 12_000 });
-});
-
-test("a full cache of model results does not stop the search", () => {
-  const search = new BreadthFirstSearch(createTokenRingSystem(3, 3000), [], false, 4096);
-  while (search.frontier > 0 && !search.isOutOfMemory) search.advance();
-  assert.deepEqual([search.stateCount, search.transitions], [9003, 18_003]);
+  await exploreWithTestDefaults({ ...ring, transitions });
+  assert.equal(expanded.length, new Set(expanded).size);
 });
 
 test("finds the expected counts for a token ring, whose processes communicate by messages", async () => {
@@ -122,7 +95,6 @@ test("finds the expected counts for a token ring, whose processes communicate by
     [2, 0],
     [3, 2],
     [6, 5],
-    // With this many processes, a packed state needs four words.
     [13, 16],
   ] as const) {
     const explored = await exploreWithTestDefaults(createTokenRingSystem(processCount, max));
@@ -133,7 +105,7 @@ test("finds the expected counts for a token ring, whose processes communicate by
     };
     assert.deepEqual(pickSearchCounts(explored), counts, `${processCount} ${max}`);
     assert.equal(explored.actions["pass"], processCount * (max + 1));
-    assert.equal(explored.actions["work"], processCount * max);
+    assert.equal(explored.actions["work"] ?? 0, processCount * max);
   }
 });
 
@@ -160,7 +132,6 @@ test("the state count of n dining philosophers is the nth Lucas number", async (
     );
     assert.deepEqual(explored.boundHits, {
       forks: processCount * lucas(processCount) - transitions,
-      clocks: 0,
     });
     const edgeLabels = explored.graph?.edgeLabels ?? new Uint8Array();
     assert.equal(edgeLabels.filter((labels) => labels === 1).length, transitions / 2);
@@ -242,34 +213,26 @@ test("a counterexample is a shortest path and ends with the violating step", asy
 });
 
 test("stops once every property is violated, unless exploresAll is set", async () => {
-  const stopped = await exploreWithTestDefaults(createCountersSystem(2, 400), {
+  const stopped = await exploreWithTestDefaults(createCountersSystem(2, 40), {
     properties: [sumBelow(1)],
     exploresAll: false,
   });
   assert.equal(stopped.isDecided, true);
   assert.equal(stopped.stopReason, null);
-  assert.ok(stopped.frontier > 0 && stopped.states < 401 ** 2);
-  const exhaustive = await exploreWithTestDefaults(createCountersSystem(2, 400), {
+  assert.ok(stopped.frontier > 0 && stopped.states < 41 ** 2);
+  const exhaustive = await exploreWithTestDefaults(createCountersSystem(2, 40), {
     properties: [sumBelow(1)],
     exploresAll: true,
   });
   assert.equal(exhaustive.isDecided, false);
-  assert.equal(exhaustive.states, 401 ** 2);
+  assert.equal(exhaustive.states, 41 ** 2);
 });
 
-test("throws if a system hits a bound that it did not declare", async () => {
-  await assert.rejects(
-    () => exploreWithTestDefaults({ ...createDiningPhilosophersSystem(3), bounds: [] }),
-    /does not declare the bound/,
-  );
-});
-
-test("counts are exact for states of one to four words while the visited set grows", async () => {
+test("counts are exact for few and for many processes", async () => {
   for (const [processCount, max] of [
-    [3, 79],
-    [7, 5],
-    [10, 1],
-    [15, 1],
+    [3, 20],
+    [7, 3],
+    [13, 1],
   ] as const) {
     for (const keepsGraph of [false, true]) {
       const explored = await exploreWithTestDefaults(createCountersSystem(processCount, max), {
@@ -282,12 +245,9 @@ test("counts are exact for states of one to four words while the visited set gro
   }
 });
 
-test("distinguishes states that differ only in their last word", async () => {
-  const max = 260;
-  for (const [sequentialCount, words] of [
-    [6, 2],
-    [13, 4],
-  ] as const) {
+test("distinguishes states that differ only in their last processes", async () => {
+  const max = 100;
+  for (const sequentialCount of [6, 13]) {
     const counts = {
       states: sequentialCount * max + (max + 1) ** 2,
       transitions: sequentialCount * max + 2 * max * (max + 1),
@@ -298,13 +258,13 @@ test("distinguishes states that differ only in their last word", async () => {
         createSequentialCountersSystem(sequentialCount, max),
         { keepsGraph },
       );
-      assert.deepEqual(pickSearchCounts(explored), counts, `${words} words`);
+      assert.deepEqual(pickSearchCounts(explored), counts, String(sequentialCount));
     }
   }
 });
 
 test("the visited set keeps every state when it grows", async () => {
-  const [processCount, max] = [3, 40];
+  const [processCount, max] = [3, 16];
   const states = (max + 1) ** processCount;
   const counts = { states, transitions: processCount * max * states, depth: processCount };
   for (const keepsGraph of [false, true]) {

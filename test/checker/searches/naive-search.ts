@@ -1,24 +1,23 @@
 /**
- * A reference implementation of the search, without packing or caching, for testing the explorer.
+ * A reference implementation of the search, without interning or caching, for testing the explorer.
  */
 
 import {
   listCanonicalForms,
   computeSuccessors,
-  globalStateKey,
   applyTransition,
 } from "../../../checker/explore/successors.ts";
 import type { StateSuccessors } from "../../../checker/explore/successors.ts";
-import type { StateOf, SystemTypes, TransitionSystem } from "../../../checker/explore/system.ts";
+import type { GlobalState, Transition, TransitionSystem } from "../../../checker/explore/system.ts";
 
 /**
  * Computes the successors of a state under partial-order reduction. Uses the ample transition of
  * the first process that has one, or all transitions if no process does.
  */
-export function computeReducedSuccessors<T extends SystemTypes>(
-  system: TransitionSystem<T>,
-  state: StateOf<T>,
-): StateSuccessors<T> {
+export function computeReducedSuccessors<LocalState, Shared, Step extends Transition<LocalState>>(
+  system: TransitionSystem<LocalState, Shared, Step>,
+  state: GlobalState<LocalState, Shared>,
+): StateSuccessors<LocalState, Shared, Step> {
   for (const [processIndex, localState] of state.localStates.entries()) {
     const { transitions, ample } = system.transitions(processIndex, localState);
     const transition = ample === null ? undefined : transitions[ample];
@@ -44,15 +43,19 @@ export interface NaiveSearchResult {
 }
 
 /** Runs a breadth-first search to completion. It is only fast enough for small systems. */
-export function runNaiveSearch<T extends SystemTypes>(
-  system: TransitionSystem<T>,
+export function runNaiveSearch<LocalState, Shared>(
+  system: TransitionSystem<LocalState, Shared>,
 ): NaiveSearchResult {
   const depths = new Map<string, number>();
   const refused: Record<string, number> = {};
-  type States = StateOf<T>[];
+  type States = GlobalState<LocalState, Shared>[];
   let level: States = [];
   let transitions = 0;
-  const visit = (state: StateOf<T>, depth: number, nextLevel: States): void => {
+  const visit = (
+    state: GlobalState<LocalState, Shared>,
+    depth: number,
+    nextLevel: States,
+  ): void => {
     for (const form of listCanonicalForms(system, state)) {
       transitions += 1;
       const key = globalStateKey(system, form);
@@ -65,7 +68,7 @@ export function runNaiveSearch<T extends SystemTypes>(
   transitions = 0;
   let depth = 0;
   while (level.length > 0) {
-    const next: StateOf<T>[] = [];
+    const next: GlobalState<LocalState, Shared>[] = [];
     for (const state of level) {
       const successors = computeReducedSuccessors(system, state);
       for (const name of successors.refused) refused[name] = (refused[name] ?? 0) + 1;
@@ -75,4 +78,12 @@ export function runNaiveSearch<T extends SystemTypes>(
     level = next;
   }
   return { states: depths.size, transitions, depth, refused, depths };
+}
+
+/** Serializes a state. Two states are equal exactly when their keys are equal. */
+export function globalStateKey<LocalState, Shared>(
+  system: TransitionSystem<LocalState, Shared>,
+  { localStates, shared }: GlobalState<LocalState, Shared>,
+): string {
+  return JSON.stringify([...localStates.map(system.localStateKey), system.sharedKey(shared)]);
 }

@@ -7,8 +7,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
+import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { asLogIndex, noTerm, asTerm } from "../../../model/raft/ids.ts";
 import { enqueueMessage } from "../../../model/cluster/member.ts";
@@ -153,7 +154,7 @@ test("renumbering preserves the order of a peer's next index and the leader's la
       })),
     }));
   const keys = [1000, 1001, 500_000].map((next) =>
-    globalStateKey(system, canonicalizeState(system, withNextIndex(next))),
+    clusterStateKey(canonicalizeState(system, withNextIndex(next))),
   );
   assert.equal(
     new Set(keys).size,

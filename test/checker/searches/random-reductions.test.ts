@@ -4,12 +4,13 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
+import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
 import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
@@ -143,7 +144,7 @@ async function computeCanonicalDepths(
   const depths = new Map<string, number>();
   for (let id = 0; id < explored.states; id += 1) {
     const state: State = explored.stateAt(id);
-    const key = globalStateKey(canonical, canonicalizeState(canonical, state));
+    const key = clusterStateKey(canonicalizeState(canonical, state));
     const depth = explored.pathTo(id).length - 1;
     depths.set(key, Math.min(depths.get(key) ?? depth, depth));
   }

@@ -11,8 +11,8 @@ import fc from "fast-check";
 
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
-import { canonicalizeState, globalStateKey } from "../../../checker/explore/successors.ts";
-import { runNaiveSearch, computeReducedSuccessors } from "./naive-search.ts";
+import { canonicalizeState } from "../../../checker/explore/successors.ts";
+import { globalStateKey, runNaiveSearch, computeReducedSuccessors } from "./naive-search.ts";
 import type { NaiveSearchResult } from "./naive-search.ts";
 import type { InvariantProperty, GlobalState } from "../../../checker/explore/system.ts";
 import {

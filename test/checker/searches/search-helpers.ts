@@ -6,7 +6,7 @@ import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
 import type { StateSpaceSearchOptions, SearchResult } from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
-import type { SystemTypes, TransitionSystem } from "../../../checker/explore/system.ts";
+import type { StateObserver, TransitionSystem } from "../../../checker/explore/system.ts";
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { RecordableClusterModel } from "../../../traces/trace/record.ts";
@@ -15,10 +15,11 @@ import type { RecordableClusterModel } from "../../../traces/trace/record.ts";
  * Explores a system. By default, the search is exhaustive, has no limits, uses a clock that never
  * advances, and reports no progress.
  */
-export const exploreWithTestDefaults = <T extends SystemTypes>(
-  system: TransitionSystem<T>,
-  options: Partial<StateSpaceSearchOptions<T["observation"], T["sharedObservation"]>> = {},
-): Promise<SearchResult<T["localState"], T["shared"]>> =>
+export const exploreWithTestDefaults = <LocalState, Shared, Observation, SharedObservation>(
+  system: TransitionSystem<LocalState, Shared> &
+    StateObserver<LocalState, Shared, Observation, SharedObservation>,
+  options: Partial<StateSpaceSearchOptions<Observation, SharedObservation>> = {},
+): Promise<SearchResult<LocalState, Shared>> =>
   exploreStateSpace(system, {
     properties: [],
     limits: noSearchLimits,

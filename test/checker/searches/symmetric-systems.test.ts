@@ -10,12 +10,9 @@ import type { TestContext } from "node:test";
 import fc from "fast-check";
 
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
-import {
-  canonicalizeState,
-  applyRelabeling,
-  globalStateKey,
-} from "../../../checker/explore/successors.ts";
+import { canonicalizeState, applyRelabeling } from "../../../checker/explore/successors.ts";
 import { runNaiveSearch } from "./naive-search.ts";
+import { globalStateKey } from "./naive-search.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import {
@@ -49,7 +46,7 @@ async function forRandomTables(
 
 /** Returns a key that is the same for all permutations of a state. */
 function computeOrbitKey(system: SymmetricTransitionSystem, state: State): string {
-  const keys = listProcessPermutations(system.processCount).map((permutation) =>
+  const keys = listProcessPermutations(state.localStates.length).map((permutation) =>
     globalStateKey(system, applyRelabeling(state, createPermutationRelabeling(permutation))),
   );
   return keys.sort()[0] ?? "";
@@ -77,7 +74,7 @@ test("the explorer and the naive search permute processes identically", async (c
     const system = createSymmetricSystem(tables, true);
     const [explored, naive] = [await exploreWithTestDefaults(system), runNaiveSearch(system)];
     assert.deepEqual(pickSearchCounts(explored), pickSearchCounts(naive));
-    assert.equal(explored.boundHits["budget"], naive.refused["budget"] ?? 0);
+    assert.deepEqual(explored.boundHits, naive.refused);
     const keys = Array.from({ length: explored.states }, (_, id) =>
       globalStateKey(system, explored.stateAt(id)),
     );

@@ -18,7 +18,6 @@ import {
   canonicalizeState,
   computeSuccessors,
   applyRelabeling,
-  globalStateKey,
 } from "../../../checker/explore/successors.ts";
 import {
   findProgressProperty,
@@ -29,6 +28,7 @@ import { createTransitionSystemForSetup, buildModelSetup } from "../../../checke
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
 import { rejectUnsoundReductions, planSearches } from "../../../checker/check/plan.ts";
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { permuteEnvironment } from "../../../model/cluster/environment.ts";
 import { decodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
@@ -66,7 +66,7 @@ function describeSteps(
   const { steps, refused } = computeSuccessors(cluster, state);
   const descriptions = steps.map(({ transition, edgeLabels, after }) => {
     const flags = edgeLabels - (decodeStepDownSender(edgeLabels) << 5);
-    return `${transition.kind} ${flags} ${globalStateKey(cluster, permute(after))}`;
+    return `${transition.kind} ${flags} ${clusterStateKey(permute(after))}`;
   });
   // Compare only the number of bound hits, because the first bound to be hit depends on member
   // order.

@@ -1,27 +1,19 @@
 /** Small transition systems whose state and transition counts have closed forms. */
 
 import type {
-  ProcessLocalTransition,
+  Transition,
+  StateObserver,
   TransitionSystem,
 } from "../../../../checker/explore/system.ts";
 
-type ToySystem<LocalState> = TransitionSystem<{
-  localState: LocalState;
-  shared: number;
-  action: string;
-  message: null;
-  sharedEffect: number;
-  observation: LocalState;
-  sharedObservation: number;
-}>;
-type ToyTransition<LocalState> = ProcessLocalTransition<LocalState, string, null, number>;
+type ToySystem<LocalState> = TransitionSystem<LocalState, number> &
+  StateObserver<LocalState, number, LocalState, number>;
 
 const buildTransition = <LocalState>(
   kind: string,
   localState: LocalState,
-  overrides: Partial<ToyTransition<LocalState>> = {},
-): ToyTransition<LocalState> => ({
-  action: kind,
+  overrides: Partial<Transition<LocalState>> = {},
+): Transition<LocalState> => ({
   kind,
   localState,
   sharedEffect: null,
@@ -31,29 +23,20 @@ const buildTransition = <LocalState>(
 });
 
 function buildSystem<LocalState>(
-  name: string,
   localStates: readonly LocalState[],
-  transitions: (
-    processIndex: number,
-    localState: LocalState,
-  ) => readonly ToyTransition<LocalState>[],
+  transitions: (processIndex: number, localState: LocalState) => readonly Transition<LocalState>[],
   overrides: Partial<ToySystem<LocalState>> = {},
 ): ToySystem<LocalState> {
   return {
-    name,
-    processCount: localStates.length,
     initial: [{ localStates, shared: 0 }],
     localStateKey: (localState) => JSON.stringify(localState),
     sharedKey: String,
-    messageKey: String,
-    sharedEffectKey: String,
     transitions: (processIndex, localState) => ({
       transitions: transitions(processIndex, localState),
       ample: null,
       refused: [],
     }),
     guard: (shared) => ({ shared, edgeLabels: 0, refusedBy: null }),
-    view: () => 0,
     receive: (_processIndex, localState) => ({
       outcomes: [{ localState, sharedEffect: null }],
       refusedBy: null,
@@ -61,8 +44,6 @@ function buildSystem<LocalState>(
     canonical: null,
     observe: (_processIndex, localState) => localState,
     observeShared: (shared) => shared,
-    actionKinds: ["count", "work", "pass", "eat", "think", "tick"],
-    bounds: ["forks", "clocks"],
     ...overrides,
   };
 }
@@ -72,7 +53,7 @@ const repeat = <LocalState>(count: number, localState: LocalState): readonly Loc
 
 /** Creates independent counters that each count from 0 to `max`. */
 export const createCountersSystem = (processCount: number, max: number): ToySystem<number> =>
-  buildSystem("counters", repeat(processCount, 0), (_processIndex, value) =>
+  buildSystem(repeat(processCount, 0), (_processIndex, value) =>
     value < max ? [buildTransition("count", value + 1)] : [],
   );
 
@@ -82,7 +63,7 @@ export const createCountersSystem = (processCount: number, max: number): ToySyst
  * when it grows.
  */
 export const createFullyConnectedSystem = (processCount: number, max: number): ToySystem<number> =>
-  buildSystem("fully connected", repeat(processCount, 0), (_processIndex, value) =>
+  buildSystem(repeat(processCount, 0), (_processIndex, value) =>
     Array.from({ length: max }, (_, step) =>
       buildTransition("count", (value + step + 1) % (max + 1)),
     ),
@@ -97,7 +78,6 @@ export const createTokenRingSystem = (
   max: number,
 ): ToySystem<number | null> =>
   buildSystem<number | null>(
-    "token ring",
     repeat<number | null>(processCount, null).with(0, 0),
     (processIndex, count) => {
       if (count === null) return [];
@@ -111,14 +91,13 @@ export const createTokenRingSystem = (
 
 /**
  * Creates `sequentialCount` counters that count to `max` one after another, followed by two that
- * count concurrently. Most states therefore differ only in the last word of their packed form.
+ * count concurrently. Most states therefore differ only in their last two local states.
  */
 export const createSequentialCountersSystem = (
   sequentialCount: number,
   max: number,
 ): ToySystem<number | null> =>
   buildSystem<number | null>(
-    "sequential counters",
     repeat<number | null>(sequentialCount + 2, null).with(0, 0),
     (processIndex, value) => {
       if (value === null || value === max) return [];
@@ -132,17 +111,12 @@ export const createSequentialCountersSystem = (
 
 /** Creates processes that each increment one shared counter, up to `max`. */
 export const createSharedCounterSystem = (processCount: number, max: number): ToySystem<number> =>
-  buildSystem(
-    "shared counter",
-    repeat(processCount, 0),
-    () => [buildTransition("count", 0, { sharedEffect: 1 })],
-    {
-      guard: (sum, increment) =>
-        sum < max
-          ? { shared: sum + increment, edgeLabels: 0, refusedBy: null }
-          : { shared: null, refusedBy: "clocks" },
-    },
-  );
+  buildSystem(repeat(processCount, 0), () => [buildTransition("count", 0, { sharedEffect: 1 })], {
+    guard: (sum, increment: number) =>
+      sum < max
+        ? { shared: sum + increment, edgeLabels: 0, refusedBy: null }
+        : { shared: null, refusedBy: "clocks" },
+  });
 
 /**
  * Creates dining philosophers who take both forks atomically. The shared state is the set of forks
@@ -152,7 +126,6 @@ export function createDiningPhilosophersSystem(processCount: number): ToySystem<
   const forksOf = (processIndex: number): number =>
     (1 << processIndex) | (1 << ((processIndex + 1) % processCount));
   return buildSystem<"thinks" | "eats">(
-    "philosophers",
     repeat(processCount, "thinks"),
     (processIndex, activity) => [
       activity === "eats"
@@ -160,7 +133,7 @@ export function createDiningPhilosophersSystem(processCount: number): ToySystem<
         : buildTransition("eat", "eats", { sharedEffect: forksOf(processIndex) }),
     ],
     {
-      guard: (taken, sharedEffect) => {
+      guard: (taken, sharedEffect: number) => {
         if (sharedEffect < 0)
           return { shared: taken & ~-sharedEffect, edgeLabels: 2, refusedBy: null };
         if ((taken & sharedEffect) !== 0) return { shared: null, refusedBy: "forks" };
@@ -177,13 +150,12 @@ export function createDiningPhilosophersSystem(processCount: number): ToySystem<
  */
 export const createLockstepClocksSystem = (processCount: number): ToySystem<number> =>
   buildSystem(
-    "lockstep clocks",
     repeat(processCount, 0),
     (processIndex, ticks) => [
       buildTransition("tick", ticks + 1, { sharedEffect: 1 << processIndex }),
     ],
     {
-      guard: (ticked, sharedEffect) => {
+      guard: (ticked, sharedEffect: number) => {
         if ((ticked & sharedEffect) !== 0) return { shared: null, refusedBy: "clocks" };
         const after = ticked | sharedEffect;
         return {

@@ -9,9 +9,10 @@
 import fc from "fast-check";
 
 import type {
-  ProcessLocalTransition,
+  Transition,
   EnabledTransitions,
-  MessageReceiveResult,
+  Arrival,
+  StateObserver,
   TransitionSystem,
 } from "../../../../checker/explore/system.ts";
 
@@ -60,21 +61,12 @@ export interface RandomSystemTables {
   readonly enabledRows: readonly EnabledRow[];
   readonly receiveRows: readonly (readonly OutcomeRow[])[];
   readonly guardRows: readonly { readonly shared: number | null; readonly edgeLabels: number }[];
-  /** The value of {@link TransitionSystem.view} for each shared state. */
-  readonly views: readonly number[];
   /** The process whose phase is 0 in the canonical form. */
   readonly anchor: number;
 }
 
-export type RandomTransitionSystem = TransitionSystem<{
-  localState: LocalState;
-  shared: number;
-  action: string;
-  message: Message;
-  sharedEffect: number;
-  observation: number;
-  sharedObservation: number;
-}>;
+export type RandomTransitionSystem = TransitionSystem<LocalState, number> &
+  StateObserver<LocalState, number, number, number>;
 
 /** Generates null with probability `nullWeight / 10`. */
 const orNull = <Value>(
@@ -129,7 +121,6 @@ export const arbitrarySystemTables: fc.Arbitrary<RandomSystemTables> = fc.record
     minLength: 3,
     maxLength: 12,
   }),
-  views: fc.array(fc.nat(2), { minLength: 1, maxLength: 3 }),
   anchor: fc.nat(2),
 });
 
@@ -146,8 +137,6 @@ export function createSystemFromTables(
 ): RandomTransitionSystem {
   const { processCount, locationCount, sharedStateCount } = tables;
   return {
-    name: "random",
-    processCount,
     initial: tables.initialStates.map((numbers) => ({
       localStates: numbers
         .slice(0, processCount)
@@ -156,22 +145,17 @@ export function createSystemFromTables(
     })),
     localStateKey: ({ location, phase }) => `${location} ${phase}`,
     sharedKey: String,
-    messageKey: ({ payload, phase }) => `${payload} ${phase}`,
-    sharedEffectKey: String,
     transitions: (processIndex, localState) => listTransitions(processIndex, localState, tables),
-    guard: (shared, effect) => {
+    guard: (shared, effect: number) => {
       const { shared: after, edgeLabels } = rowAt(tables.guardRows, shared * 4 + effect);
       if (after === null) return { shared: null, refusedBy: "shared" };
       return { shared: after % sharedStateCount, edgeLabels, refusedBy: null };
     },
-    view: (shared) => rowAt(tables.views, shared),
-    receive: (processIndex, localState, message, view) =>
-      receive(processIndex, localState, message, view, tables),
+    receive: (processIndex, localState, message: Message) =>
+      receive(processIndex, localState, message, tables),
     canonical: isReduced ? createCanonicalizer(tables) : null,
     observe: (_processIndex, { location }) => location,
     observeShared: (shared) => shared,
-    actionKinds: ["a", "b", "c"],
-    bounds: ["local", "shared", "message"],
   };
 }
 
@@ -179,25 +163,22 @@ function listTransitions(
   processIndex: number,
   localState: LocalState,
   tables: RandomSystemTables,
-): EnabledTransitions<LocalState, string, Message, number> {
+): EnabledTransitions<Transition<LocalState>> {
   const { processCount, locationCount, phaseCount } = tables;
   const enabled = rowAt(tables.enabledRows, processIndex * locationCount + localState.location);
-  const transitions = enabled.transitions.map(
-    (row, index): ProcessLocalTransition<LocalState, string, Message, number> => ({
-      action: `transition ${index}`,
-      kind: rowAt(["a", "b", "c"], row.kind),
-      localState: {
-        location: row.location % locationCount,
-        phase: (localState.phase + row.phaseShift) % phaseCount,
-      },
-      sharedEffect: row.sharedEffect,
-      messages: row.messages.map(({ to, payload }) => ({
-        to: to % processCount,
-        message: { payload, phase: localState.phase },
-      })),
-      edgeLabels: row.edgeLabels,
-    }),
-  );
+  const transitions = enabled.transitions.map((row): Transition<LocalState> => ({
+    kind: rowAt(["a", "b", "c"], row.kind),
+    localState: {
+      location: row.location % locationCount,
+      phase: (localState.phase + row.phaseShift) % phaseCount,
+    },
+    sharedEffect: row.sharedEffect,
+    messages: row.messages.map(({ to, payload }) => ({
+      to: to % processCount,
+      message: { payload, phase: localState.phase },
+    })),
+    edgeLabels: row.edgeLabels,
+  }));
   const mayBeAmple = transitions.flatMap((transition, index) =>
     transition.sharedEffect === null ? [index] : [],
   );
@@ -210,15 +191,12 @@ function receive(
   processIndex: number,
   localState: LocalState,
   { payload, phase }: Message,
-  view: number,
   { locationCount, phaseCount, receiveRows }: RandomSystemTables,
-): MessageReceiveResult<LocalState, number> {
+): Arrival<LocalState> {
   const phaseDifference = (phase - localState.phase + phaseCount) % phaseCount;
   const index =
-    (((processIndex * locationCount + localState.location) * 2 + payload) * phaseCount +
-      phaseDifference) *
-      3 +
-    view;
+    ((processIndex * locationCount + localState.location) * 2 + payload) * phaseCount +
+    phaseDifference;
   const outcomes = rowAt(receiveRows, index).map((row) => ({
     localState: {
       location: row.location % locationCount,

@@ -6,8 +6,8 @@
  */
 
 import type {
-  AddressedMessage,
-  ProcessLocalTransition,
+  Transition,
+  StateObserver,
   TransitionSystem,
 } from "../../../../checker/explore/system.ts";
 
@@ -54,6 +54,11 @@ interface Message {
   readonly b: number;
 }
 
+interface AddressedMessage {
+  readonly to: number;
+  readonly message: Message;
+}
+
 interface LocalState {
   readonly node: Node;
   /** The inbound channels, indexed by sender. A node's channel from itself stays empty. */
@@ -69,12 +74,9 @@ interface Shared {
 type SharedEffect =
   | { readonly kind: "tick"; readonly node: number }
   | { readonly kind: "take" }
-  | { readonly kind: "send" };
-
-interface Action {
-  readonly kind: "tick" | "deliver" | "drop";
-  readonly node: number;
-}
+  | { readonly kind: "send" }
+  /** A message is dropped because too many are in flight. */
+  | { readonly kind: "overflow" };
 
 /** The fields that a check of election safety needs. */
 interface Observation {
@@ -82,19 +84,12 @@ interface Observation {
   readonly term: number;
 }
 
-export type ElectionBenchmarkSystem = TransitionSystem<{
-  localState: LocalState;
-  shared: Shared;
-  action: Action;
-  message: Message;
-  sharedEffect: SharedEffect;
-  observation: Observation;
-  sharedObservation: null;
-}>;
+export type ElectionBenchmarkSystem = TransitionSystem<LocalState, Shared> &
+  StateObserver<LocalState, Shared, Observation, null>;
 
 interface Outcome {
   readonly node: Node;
-  readonly messages: readonly AddressedMessage<Message>[];
+  readonly messages: readonly AddressedMessage[];
 }
 
 const nodes = [0, 1, 2];
@@ -106,57 +101,40 @@ export function createElectionBenchmarkSystem(
   bounds: ElectionBenchmarkBounds,
 ): ElectionBenchmarkSystem {
   return {
-    name: "rejoin-t",
-    processCount: 3,
     initial: [
       { localStates: createInitialLocalStates(bounds), shared: { ticked: 0, inFlight: 0 } },
     ],
-    localStateKey: ({ node, inbox }) => `${nodeKey(node)}|${inbox.map(channelKey).join("|")}`,
-    compactLocalStateKey,
+    localStateKey,
     sharedKey: ({ ticked, inFlight }) => `${ticked} ${inFlight}`,
-    messageKey: (message) => `${message.from} ${messageKey(message)}`,
-    sharedEffectKey: (sharedEffect) =>
-      sharedEffect.kind === "tick" ? `tick ${sharedEffect.node}` : sharedEffect.kind,
     transitions: (processIndex, localState) => ({
       transitions: listTransitions(processIndex, localState, bounds),
       ample: null,
       refused: [],
     }),
-    guard: (shared, sharedEffect) => guard(shared, sharedEffect),
-    view: ({ inFlight }) => (inFlight >= bounds.maxInFlight ? 1 : 0),
-    receive: (_processIndex, localState, message, isFull) => {
+    guard: (shared, sharedEffect: SharedEffect) => guard(shared, sharedEffect, bounds),
+    receive: (_processIndex, localState, message: Message) => {
       const channel = localState.inbox[message.from] ?? [];
-      const isDropped = isFull === 1 || channel.length >= bounds.capacity;
-      if (isDropped) return { outcomes: [{ localState, sharedEffect: null }], refusedBy: null };
+      if (channel.length >= bounds.capacity)
+        return { outcomes: [{ localState, sharedEffect: null }], refusedBy: null };
       const inbox = localState.inbox.with(message.from, [...channel, message]);
-      return {
-        outcomes: [{ localState: { ...localState, inbox }, sharedEffect: { kind: "send" } }],
-        refusedBy: null,
-      };
+      // The guard allows exactly one of these outcomes.
+      const outcomes = [
+        { localState: { ...localState, inbox }, sharedEffect: { kind: "send" } },
+        { localState, sharedEffect: { kind: "overflow" } },
+      ];
+      return { outcomes, refusedBy: null };
     },
     canonical: null,
     observe: (_processIndex, { node }) => ({ role: node.role, term: node.term }),
     observeShared: () => null,
-    actionKinds: ["tick", "deliver", "drop"],
-    bounds: ["clocks"],
   };
 }
-
-function nodeKey(node: Node): string {
-  const { role, term, vote, lead, elapsed, timeout, granted, rejected, lastTerm, lastIndex } = node;
-  return `${role} ${term} ${vote} ${lead} ${elapsed} ${timeout} ${granted} ${rejected} ${lastTerm} ${lastIndex}`;
-}
-
-const messageKey = ({ type, term, a, b }: Message): string => `${type} ${term} ${a} ${b}`;
-
-/** Serializes a channel. The sender is omitted, because it is the same for all messages. */
-const channelKey = (channel: readonly Message[]): string => channel.map(messageKey).join();
 
 const roles: readonly Node["role"][] = ["follower", "candidate", "leader"];
 const types: readonly MessageType[] = ["vote", "voteResponse", "heartbeat", "heartbeatResponse"];
 
-/** Encodes the same fields as `localStateKey`, with one character per number. */
-function compactLocalStateKey({ node, inbox }: LocalState): string {
+/** Serializes a local state, with one character per number. */
+function localStateKey({ node, inbox }: LocalState): string {
   const { role, term, vote, lead, elapsed, timeout, granted, rejected, lastTerm, lastIndex } = node;
   const votes = [granted, rejected];
   const fields = [
@@ -192,6 +170,7 @@ function createInitialLocalStates({
 function guard(
   { ticked, inFlight }: Shared,
   sharedEffect: SharedEffect,
+  { maxInFlight }: ElectionBenchmarkBounds,
 ): ReturnType<ElectionBenchmarkSystem["guard"]> {
   switch (sharedEffect.kind) {
     case "tick": {
@@ -202,7 +181,11 @@ function guard(
     case "take":
       return { shared: { ticked, inFlight: inFlight - 1 }, edgeLabels: 0, refusedBy: null };
     case "send":
+      if (inFlight >= maxInFlight) return { shared: null, refusedBy: "inFlight" };
       return { shared: { ticked, inFlight: inFlight + 1 }, edgeLabels: 0, refusedBy: null };
+    case "overflow":
+      if (inFlight < maxInFlight) return { shared: null, refusedBy: "noOverflow" };
+      return { shared: { ticked, inFlight }, edgeLabels: 0, refusedBy: null };
   }
 }
 
@@ -210,11 +193,10 @@ function listTransitions(
   self: number,
   localState: LocalState,
   bounds: ElectionBenchmarkBounds,
-): ProcessLocalTransition<LocalState, Action, Message, SharedEffect>[] {
+): Transition<LocalState>[] {
   const transition =
-    (kind: Action["kind"], sharedEffect: SharedEffect, inbox: LocalState["inbox"]) =>
+    (kind: "tick" | "deliver" | "drop", sharedEffect: SharedEffect, inbox: LocalState["inbox"]) =>
     (outcome: Outcome) => ({
-      action: { kind, node: self },
       kind,
       localState: { node: outcome.node, inbox },
       sharedEffect,
@@ -265,10 +247,7 @@ const becomeFollower = (
     role: "follower",
   }));
 
-const broadcast = (
-  self: number,
-  message: Omit<Message, "from">,
-): readonly AddressedMessage<Message>[] =>
+const broadcast = (self: number, message: Omit<Message, "from">): readonly AddressedMessage[] =>
   nodes.filter((to) => to !== self).map((to) => ({ to, message: { ...message, from: self } }));
 
 function tick(self: number, node: Node, bounds: ElectionBenchmarkBounds): readonly Outcome[] {
@@ -322,7 +301,7 @@ function handleSameTerm(
   bounds: ElectionBenchmarkBounds,
 ): readonly Outcome[] {
   const { from } = message;
-  const respond = (type: MessageType, a: number): AddressedMessage<Message> => ({
+  const respond = (type: MessageType, a: number): AddressedMessage => ({
     to: from,
     message: { type, from: self, term: node.term, a, b: 0 },
   });

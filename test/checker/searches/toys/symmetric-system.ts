@@ -10,8 +10,10 @@ import fc from "fast-check";
 import type {
   StateCanonicalizer,
   EnabledTransitions,
-  MessageReceiveResult,
+  Arrival,
   StateRelabeling,
+  StateObserver,
+  Transition,
   TransitionSystem,
 } from "../../../../checker/explore/system.ts";
 
@@ -53,15 +55,8 @@ export interface SymmetricSystemTables {
   readonly receiveRows: readonly (readonly OutcomeRow[])[];
 }
 
-export type SymmetricTransitionSystem = TransitionSystem<{
-  localState: LocalState;
-  shared: Budgets;
-  action: string;
-  message: Message;
-  sharedEffect: number;
-  observation: string;
-  sharedObservation: number;
-}>;
+export type SymmetricTransitionSystem = TransitionSystem<LocalState, Budgets> &
+  StateObserver<LocalState, Budgets, string, number>;
 
 export const arbitrarySymmetricSystemTables: fc.Arbitrary<SymmetricSystemTables> = fc.record({
   processCount: fc.integer({ min: 2, max: 3 }),
@@ -107,8 +102,6 @@ export function createSymmetricSystem(
   const { processCount, locationCount } = tables;
   const all = Array.from({ length: processCount }, (_, processIndex) => processIndex);
   return {
-    name: "symmetric",
-    processCount,
     initial: [
       {
         localStates: all.map((self) => ({
@@ -121,21 +114,16 @@ export function createSymmetricSystem(
     ],
     localStateKey: ({ self, location, peer }) => `${self} ${location} ${peer}`,
     sharedKey: (budgets) => budgets.join(),
-    messageKey: ({ from, payload }) => `${from} ${payload}`,
-    sharedEffectKey: String,
     transitions: (_processIndex, localState) => listTransitions(localState, tables),
-    guard: (budgets, processIndex) => {
+    guard: (budgets, processIndex: number) => {
       const remaining = budgets[processIndex]!;
       if (remaining === 0) return { shared: null, refusedBy: "budget" };
       return { shared: budgets.with(processIndex, remaining - 1), edgeLabels: 1, refusedBy: null };
     },
-    view: () => 0,
-    receive: (_processIndex, localState, message) => receive(localState, message, tables),
-    canonical: isReduced ? createSortingCanonicalizer(processCount) : null,
+    receive: (_processIndex, localState, message: Message) => receive(localState, message, tables),
+    canonical: isReduced ? createSortingCanonicalizer() : null,
     observe: (_processIndex, localState) => `${localState.location} ${classifyPeer(localState)}`,
     observeShared: (budgets) => budgets.reduce((sum, remaining) => sum + remaining, 0),
-    actionKinds: ["move"],
-    bounds: ["budget"],
   };
 }
 
@@ -155,7 +143,6 @@ function listTransitions(
   const peerIndex = { other: 0, none: 1, self: 2 }[classifyPeer(localState)];
   const receivers = { others, peer: peer === -1 ? [] : [peer], nobody: [] };
   const transitions = rowAt(transitionRows, 3 * localState.location + peerIndex).map((row) => ({
-    action: JSON.stringify(row),
     kind: "move",
     localState: {
       self,
@@ -170,10 +157,7 @@ function listTransitions(
     edgeLabels: 0,
   }));
   return { transitions, ample: null, refused: [] } satisfies EnabledTransitions<
-    LocalState,
-    string,
-    Message,
-    number
+    Transition<LocalState>
   >;
 }
 
@@ -181,7 +165,7 @@ function receive(
   { self, location, peer }: LocalState,
   { from, payload }: Message,
   { locationCount, receiveRows }: SymmetricSystemTables,
-): MessageReceiveResult<LocalState, number> {
+): Arrival<LocalState> {
   const isPeer = peer === from ? 1 : 0;
   const outcomes = rowAt(receiveRows, 4 * location + 2 * payload + isPeer).map((row) => ({
     localState: {
@@ -198,7 +182,7 @@ function receive(
  * Sorts processes by location only. Processes at the same location keep their order, so states that
  * are equal up to permutation may have different representatives.
  */
-function createSortingCanonicalizer(processCount: number): StateCanonicalizer<LocalState, Budgets> {
+function createSortingCanonicalizer(): StateCanonicalizer<LocalState, Budgets> {
   return {
     signature: (_processIndex, { location }) => String(location),
     relabeling: (signatures) => {
@@ -209,7 +193,6 @@ function createSortingCanonicalizer(processCount: number): StateCanonicalizer<Lo
         ? null
         : createPermutationRelabeling(to);
     },
-    symmetries: listProcessPermutations(processCount).map(createPermutationRelabeling),
   };
 }
 

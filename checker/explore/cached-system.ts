@@ -1,0 +1,158 @@
+import { PairCache } from "./caches.ts";
+import type { ComponentTable } from "./components.ts";
+import { NamedCounters } from "./counters.ts";
+import type { Counter } from "./counters.ts";
+import { Interner } from "./interner.ts";
+import type { Outcome, Transition, TransitionSystem } from "./system.ts";
+
+export const noEffect = -1;
+
+// The types below are those of system.ts, with IDs for values and counters for names.
+
+export interface InternedOutcome {
+  readonly localState: number;
+  readonly sharedEffect: number;
+  /** The bit set of properties that this change of the local state violates. */
+  readonly violated: number;
+}
+
+export interface InternedTransition extends InternedOutcome {
+  readonly kind: Counter;
+  readonly messages: InternedMessages | null;
+  readonly edgeLabels: number;
+}
+
+/** A linked list of the messages that a transition sends. */
+export interface InternedMessages {
+  readonly to: number;
+  readonly message: number;
+  readonly rest: InternedMessages | null;
+}
+
+interface InternedEnabledTransitions {
+  readonly transitions: readonly InternedTransition[];
+  readonly ample: InternedTransition | null;
+  readonly refused: readonly Counter[];
+}
+
+interface InternedArrival {
+  readonly outcomes: readonly InternedOutcome[];
+  readonly refusedBy: Counter | null;
+}
+
+interface InternedGuardResult {
+  readonly shared: number;
+  readonly edgeLabels: number;
+  readonly refusedBy: Counter | null;
+}
+
+/** Presents the functions of a {@link TransitionSystem} in terms of IDs, and caches them. */
+export class CachedSystem<LocalState, Shared> {
+  readonly actions = new NamedCounters();
+  readonly boundHits = new NamedCounters();
+  readonly #system: TransitionSystem<LocalState, Shared>;
+  readonly #components: ComponentTable<LocalState, Shared>;
+  readonly #checkStep: (before: number, after: number) => number;
+  readonly #messages = new Interner<unknown>(JSON.stringify);
+  readonly #effects = new Interner<unknown>(JSON.stringify);
+  /** The transitions of each local state, by ID, or null if they are not known yet. */
+  readonly #transitions: (InternedEnabledTransitions | null)[] = [];
+  readonly #arrivals = new PairCache((id, message) => this.#computeArrival(id, message));
+  readonly #guardResults = new PairCache((id, effect) => this.#computeGuardResult(id, effect));
+
+  /** @param checkStep - Returns the properties that a change of one local state violates. */
+  constructor(
+    system: TransitionSystem<LocalState, Shared>,
+    components: ComponentTable<LocalState, Shared>,
+    checkStep: (before: number, after: number) => number,
+  ) {
+    this.#system = system;
+    this.#components = components;
+    this.#checkStep = checkStep;
+  }
+
+  get bytes(): number {
+    return this.#arrivals.bytes + this.#guardResults.bytes;
+  }
+
+  transitions(localState: number): InternedEnabledTransitions {
+    // V8 would turn an array with large gaps into a slow dictionary.
+    while (this.#transitions.length <= localState) this.#transitions.push(null);
+    return (this.#transitions[localState] ??= this.#computeTransitions(localState));
+  }
+
+  receive(localState: number, message: number): InternedArrival {
+    return this.#arrivals.get(localState, message);
+  }
+
+  guard(shared: number, sharedEffect: number): InternedGuardResult {
+    return this.#guardResults.get(shared, sharedEffect);
+  }
+
+  #computeTransitions(id: number): InternedEnabledTransitions {
+    const { transitions, ample, refused } = this.#system.transitions(
+      this.#components.positionOf(id),
+      this.#components.localStateOf(id),
+    );
+    const interned = transitions.map((transition) => this.#internTransition(id, transition));
+    return {
+      transitions: interned,
+      ample: ample === null ? null : interned[ample]!,
+      refused: refused.map((bound) => this.boundHits.counterOf(bound)),
+    };
+  }
+
+  #computeArrival(id: number, message: number): InternedArrival {
+    const { outcomes, refusedBy } = this.#system.receive(
+      this.#components.positionOf(id),
+      this.#components.localStateOf(id),
+      this.#messages.valueOf(message),
+    );
+    if (outcomes.length > 0) {
+      const interned = outcomes.map((outcome) => this.#internOutcome(id, outcome));
+      return { outcomes: interned, refusedBy: null };
+    }
+    if (refusedBy === null)
+      throw new Error("receive() must return an outcome or the name of the bound that was reached");
+    return { outcomes: [], refusedBy: this.boundHits.counterOf(refusedBy) };
+  }
+
+  #computeGuardResult(id: number, effect: number): InternedGuardResult {
+    const result = this.#system.guard(this.#components.sharedOf(id), this.#effects.valueOf(effect));
+    if (result.refusedBy !== null)
+      return { shared: id, edgeLabels: 0, refusedBy: this.boundHits.counterOf(result.refusedBy) };
+    const shared = this.#components.internShared(result.shared);
+    return { shared, edgeLabels: result.edgeLabels, refusedBy: null };
+  }
+
+  #internTransition(before: number, transition: Transition<LocalState>): InternedTransition {
+    const { localState, sharedEffect, violated } = this.#internOutcome(before, transition);
+    const messages = transition.messages.reduceRight<InternedMessages | null>(
+      (rest, { to, message }) => ({ to, message: this.#messages.idOf(message), rest }),
+      null,
+    );
+    const kind = this.actions.counterOf(transition.kind);
+    return {
+      localState,
+      sharedEffect,
+      violated,
+      kind,
+      messages,
+      edgeLabels: transition.edgeLabels,
+    };
+  }
+
+  #internOutcome(before: number, outcome: Outcome<LocalState>): InternedOutcome {
+    const components = this.#components;
+    const after =
+      outcome.localState === components.localStateOf(before)
+        ? before
+        : components.internLocalState(components.positionOf(before), outcome.localState);
+    return {
+      localState: after,
+      sharedEffect:
+        outcome.sharedEffect === null ? noEffect : this.#effects.idOf(outcome.sharedEffect),
+      violated: this.#checkStep(before, after),
+    };
+  }
+}

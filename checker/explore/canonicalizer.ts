@@ -1,0 +1,94 @@
+import { PairCache, ProjectionCache } from "./caches.ts";
+import type { ComponentTable } from "./components.ts";
+import type { Counter, NamedCounters } from "./counters.ts";
+import { Interner } from "./interner.ts";
+import type { StateCanonicalizer, StateRelabeling } from "./system.ts";
+
+/** A {@link StateRelabeling} in terms of IDs. */
+export interface InternedRelabeling {
+  readonly id: number;
+  /** The new position of each component of a state. */
+  readonly positions: readonly number[];
+  readonly boundHit: Counter | null;
+  readonly alternative: InternedRelabeling | null;
+}
+
+const noRelabeling = -1;
+
+/** Applies a system's {@link StateCanonicalizer} to interned states, and caches its results. */
+export class CachedCanonicalizer<LocalState, Shared> {
+  readonly #components: ComponentTable<LocalState, Shared>;
+  readonly #boundHits: NamedCounters;
+  readonly #relabelings = new Interner<StateRelabeling<LocalState, Shared>>(({ key }) => key);
+  readonly #internedRelabelings: InternedRelabeling[] = [];
+  readonly #choices: ProjectionCache;
+  readonly #relabeledComponents = new PairCache((relabeling, component) =>
+    this.#relabelComponent(this.#relabelings.valueOf(relabeling), component),
+  );
+  readonly #relabeledState: Int32Array;
+
+  constructor(
+    canonical: StateCanonicalizer<LocalState, Shared>,
+    components: ComponentTable<LocalState, Shared>,
+    boundHits: NamedCounters,
+  ) {
+    this.#components = components;
+    this.#boundHits = boundHits;
+    this.#relabeledState = new Int32Array(components.width);
+    const signatures = new Interner<string>(String);
+    const internSignature = (id: number): number =>
+      signatures.idOf(
+        components.isShared(id)
+          ? ""
+          : canonical.signature(components.positionOf(id), components.localStateOf(id)),
+      );
+    this.#choices = new ProjectionCache(components.processCount, internSignature, (ids) => {
+      const relabeling = canonical.relabeling(ids.map((id) => signatures.valueOf(id)));
+      return relabeling === null ? noRelabeling : this.#intern(relabeling).id;
+    });
+  }
+
+  get bytes(): number {
+    return this.#choices.bytes + this.#relabeledComponents.bytes;
+  }
+
+  /** Returns the relabeling to the canonical form, or null if the state is canonical. */
+  findRelabeling(state: Int32Array): InternedRelabeling | null {
+    const id = this.#choices.get(state, 0);
+    return id === noRelabeling ? null : this.#internedRelabelings[id]!;
+  }
+
+  /** Returns the relabeled state, in an array that the next call reuses. */
+  relabel(state: Int32Array, { id, positions, boundHit }: InternedRelabeling): Int32Array {
+    if (boundHit !== null) boundHit.count += 1;
+    const relabeled = this.#relabeledState;
+    for (let i = 0; i < positions.length; i += 1)
+      relabeled[positions[i]!] = this.#relabeledComponents.get(id, state[i]!);
+    return relabeled;
+  }
+
+  #intern(relabeling: StateRelabeling<LocalState, Shared>): InternedRelabeling {
+    const { processIndexes, boundHit, alternative } = relabeling;
+    const id = this.#relabelings.idOf(relabeling);
+    return (this.#internedRelabelings[id] ??= {
+      id,
+      positions: Array.from({ length: this.#components.width }, (_, i) => processIndexes?.[i] ?? i),
+      boundHit: boundHit === null ? null : this.#boundHits.counterOf(boundHit),
+      alternative: alternative === undefined ? null : this.#intern(alternative),
+    });
+  }
+
+  #relabelComponent(
+    { apply, applyShared, processIndexes }: StateRelabeling<LocalState, Shared>,
+    id: number,
+  ): number {
+    const components = this.#components;
+    if (components.isShared(id))
+      return applyShared ? components.internShared(applyShared(components.sharedOf(id))) : id;
+    const processIndex = components.positionOf(id);
+    return components.internLocalState(
+      processIndexes?.[processIndex] ?? processIndex,
+      apply(processIndex, components.localStateOf(id)),
+    );
+  }
+}

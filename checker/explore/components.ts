@@ -1,0 +1,69 @@
+import { Interner } from "./interner.ts";
+import type { GlobalState, TransitionSystem } from "./system.ts";
+
+/**
+ * Assigns IDs to the components of states, which are the local states and the shared state. The
+ * search represents a state as a row of these IDs: one per process, and then that of the shared
+ * state. A system has far fewer components than states, so almost every call of one of its
+ * functions can be answered from a cache.
+ */
+export class ComponentTable<LocalState, Shared> {
+  readonly processCount: number;
+  /** The number of IDs in a state. */
+  readonly width: number;
+  /** The components by ID. All interners share this array, so their IDs are distinct. */
+  readonly #values: (LocalState | Shared)[] = [];
+  readonly #positions: number[] = [];
+  readonly #localStates: readonly Interner<LocalState>[];
+  readonly #sharedStates: Interner<Shared>;
+
+  constructor({ initial, localStateKey, sharedKey }: TransitionSystem<LocalState, Shared>) {
+    const createInterner = <Value>(keyOf: (value: Value) => string, position: number) =>
+      new Interner(keyOf, () => this.#positions.push(position), this.#values as unknown as Value[]);
+    this.#localStates = initial[0]!.localStates.map((_, i) => createInterner(localStateKey, i));
+    this.processCount = this.#localStates.length;
+    this.width = this.processCount + 1;
+    this.#sharedStates = createInterner(sharedKey, this.processCount);
+  }
+
+  get count(): number {
+    return this.#values.length;
+  }
+
+  internLocalState(processIndex: number, localState: LocalState): number {
+    return this.#localStates[processIndex]!.idOf(localState);
+  }
+
+  internShared(shared: Shared): number {
+    return this.#sharedStates.idOf(shared);
+  }
+
+  /** Returns the position of a component in a row. For a local state, it is the process index. */
+  positionOf(id: number): number {
+    return this.#positions[id]!;
+  }
+
+  isShared(id: number): boolean {
+    return this.#positions[id] === this.processCount;
+  }
+
+  localStateOf(id: number): LocalState {
+    return this.#values[id] as LocalState;
+  }
+
+  sharedOf(id: number): Shared {
+    return this.#values[id] as Shared;
+  }
+
+  encode({ localStates, shared }: GlobalState<LocalState, Shared>): number[] {
+    const ids = localStates.map((localState, i) => this.internLocalState(i, localState));
+    return [...ids, this.internShared(shared)];
+  }
+
+  decode(row: Int32Array): GlobalState<LocalState, Shared> {
+    return {
+      localStates: this.#localStates.map((_, i) => this.localStateOf(row[i]!)),
+      shared: this.sharedOf(row[this.processCount]!),
+    };
+  }
+}
