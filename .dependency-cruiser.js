@@ -1,3 +1,6 @@
+/** The directories of checker/ on which a check is built, lowest first. */
+const libraryLayers = ["explore", "properties", "analysis", "variants", "proofs"];
+
 /**
  * Enforces the layers described in CONTRIBUTING.md. The rules also apply to type-only imports,
  * unless a rule exempts them.
@@ -15,6 +18,14 @@ export default {
       from: { path: "^checker/(analysis|check|explore|proofs|properties|variants)/" },
       to: { path: "^traces/logs/diagnosis/", reachable: true },
     },
+    ...libraryLayers.map((layer, i) => ({
+      name: `${layer}-uses-only-lower-layers`,
+      from: { path: `^checker/${layer}/` },
+      to: {
+        path: "^checker/",
+        pathNot: `^checker/(usage-error\\.ts|(${libraryLayers.slice(0, i + 1).join("|")})/)`,
+      },
+    })),
     {
       name: "properties-share-no-logic-with-the-protocol",
       from: { path: "^checker/properties/" },

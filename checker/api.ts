@@ -35,14 +35,14 @@ import { planCheck, runCheck } from "./check/run-check.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "./check/replay.ts";
 import { computeRecoveryTimeOdds, resolveOddsModel } from "./check/odds.ts";
 import { validateUserProperty, loadProperties, parseVariantDocument } from "./check/user-files.ts";
+import { resolveSearchLimits } from "./check/search-context.ts";
 import {
-  resolveSearchLimits,
   silentProgressReporter,
   createSilentSearchContext,
   allocateTimeShare,
   startSearchClock,
-} from "./check/search-context.ts";
-import type { SearchContext } from "./check/search-context.ts";
+} from "./explore/search-context.ts";
+import type { SearchContext } from "./explore/search-context.ts";
 import { resolveVariant, variantsAndMutants } from "./check/setup.ts";
 import { createOptionsValidator } from "./check/options-validator.ts";
 import { diagnoseWithRecoveryPredictions } from "./commands/explain.ts";

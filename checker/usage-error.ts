@@ -1,5 +1,4 @@
 import type { Result } from "../traces/util/result.ts";
-import { isRunningFromSource } from "./sweep/worker-entry.ts";
 
 /**
  * An error caused by invalid input, for which the command line exits with code 2. The message gives
@@ -23,18 +22,4 @@ export function unwrapOrThrowUsageError<Value>(result: Result<Value>, where?: st
   if (!result.ok)
     throw new UsageError(where === undefined ? result.error : `${where}: ${result.error}`);
   return result.value;
-}
-
-/**
- * Returns a command line that the user can copy. It starts quorate the same way as the current
- * process.
- */
-export function formatCommandHint(args: string): string {
-  const isRunByNpx = process.env["npm_command"] === "exec";
-  const program = isRunningFromSource
-    ? "npm run -s quorate --"
-    : isRunByNpx
-      ? "npx quorate"
-      : "quorate";
-  return `${program} ${args}`;
 }

@@ -33,10 +33,11 @@ import { exploreAndAnalyzeProgress, pickSearchResultForProperty } from "./progre
 import type { ProgressSearchResult } from "./progress-search.ts";
 import { evaluateProgressProperty } from "./progress.ts";
 import type { ResultWithTrace } from "./progress.ts";
-import { startSearchClock, allocateTimeShare } from "./search-context.ts";
-import type { SearchContext, TraceWriter } from "./search-context.ts";
+import { startSearchClock, allocateTimeShare } from "../explore/search-context.ts";
+import type { TraceWriter } from "./search-context.ts";
+import type { SearchContext } from "../explore/search-context.ts";
 import { listAppliedReductions, withProgressReductions } from "./plan.ts";
-import type { ModelSetup } from "./setup.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { runSearchWithModuleSafeguards } from "./module-safeguards.ts";
 
 /**

@@ -12,8 +12,8 @@ import { buildCheckConfigurationSummary, describeAssumptions } from "../report/a
 import type { CheckResultsForConfiguration } from "../report/check.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { withoutStateSpaceReductions } from "./plan.ts";
-import type { SearchContext } from "./search-context.ts";
-import type { ModelSetup } from "./setup.ts";
+import type { SearchContext } from "../explore/search-context.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 
 const method = "absent-member";
 

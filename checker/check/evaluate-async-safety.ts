@@ -19,9 +19,11 @@ import type { ClusterInvariant } from "../properties/invariants.ts";
 import { buildCheckConfigurationSummary } from "../report/assumptions.ts";
 import type { CheckResultsForConfiguration } from "../report/check.ts";
 import { withoutStateSpaceReductions } from "./plan.ts";
-import type { SearchContext, TraceWriter } from "./search-context.ts";
+import type { TraceWriter } from "./search-context.ts";
+import type { SearchContext } from "../explore/search-context.ts";
 import { buildModelSetup } from "./setup.ts";
-import type { ModelSetup, ModelSetupOptions } from "./setup.ts";
+import type { ModelSetupOptions } from "./setup.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 
 const method = "term-by-term";
 

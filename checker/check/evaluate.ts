@@ -26,12 +26,14 @@ import {
   createUnreducedStateMachine,
   describeStepViolation,
   concretizePath,
-} from "./concretize.ts";
+} from "../analysis/concretize.ts";
 import { evaluateProgressProperty } from "./progress.ts";
 import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
 import { pickSearchResultForProperty, exploreAndAnalyzeProgress } from "./progress-search.ts";
-import { mapWithSharedTimeBudget, splitRemainingSearchTime } from "./search-context.ts";
-import type { SearchContext, TraceWriter } from "./search-context.ts";
+import { mapWithSharedTimeBudget } from "./search-context.ts";
+import { splitRemainingSearchTime } from "../explore/search-context.ts";
+import type { TraceWriter } from "./search-context.ts";
+import type { SearchContext } from "../explore/search-context.ts";
 import {
   planSearches,
   withoutTermNormalization,
@@ -41,8 +43,8 @@ import {
   withoutPartialOrder,
 } from "./plan.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
-import { createTransitionSystemForSetup } from "./setup.ts";
-import type { ModelSetup } from "./setup.ts";
+import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { listTimeoutBudgetCaveats, findInvariantVacuity } from "./vacuity.ts";
 import { runSearchWithModuleSafeguards } from "./module-safeguards.ts";
 import { formatTimesOccurred } from "../../traces/util/format.ts";

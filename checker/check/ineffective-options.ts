@@ -17,7 +17,7 @@ import type { ModelOptions } from "../../traces/schema/options.ts";
 import { UsageError } from "../usage-error.ts";
 import { toFlagName } from "./flags.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
-import type { ModelSetup } from "./setup.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.

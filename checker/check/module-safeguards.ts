@@ -2,9 +2,9 @@
 
 import { TermNormalizationError } from "../variants/normalization-audit.ts";
 import { withoutTermNormalization } from "./plan.ts";
-import { startSearchClock } from "./search-context.ts";
-import type { SearchContext } from "./search-context.ts";
-import type { ModelSetup } from "./setup.ts";
+import { startSearchClock } from "../explore/search-context.ts";
+import type { SearchContext } from "../explore/search-context.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 
 /**
  * The default state limit for a variant module. Its search might otherwise never end, because most

@@ -33,8 +33,8 @@ import { UsageError } from "../usage-error.ts";
 import { toFlagName } from "./flags.ts";
 import { withMarkovChainReductions } from "./plan.ts";
 import { pickDefined, resolveModelOptions } from "./resolve.ts";
-import { createTransitionSystemForSetup } from "./setup.ts";
-import type { ModelSetup } from "./setup.ts";
+import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 
 export interface OddsOptions {
   /**

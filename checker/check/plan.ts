@@ -20,7 +20,7 @@ import { reductionRegistry, selectReductions } from "../../model/reductions/regi
 import type { ClusterInvariant, InvariantCategory } from "../properties/invariants.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
-import type { ModelSetup } from "./setup.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { toFlagName } from "./flags.ts";
 import { UsageError } from "../usage-error.ts";
 

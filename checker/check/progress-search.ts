@@ -10,10 +10,14 @@ import type {
 import { exploreStateSpace } from "../explore/explore.ts";
 import { downgradeUnprovenProgressResults } from "./progress.ts";
 import type { FinishedSearch } from "./progress.ts";
-import { allocateTimeShare, splitRemainingSearchTime, startSearchClock } from "./search-context.ts";
-import type { SearchContext } from "./search-context.ts";
-import { createTransitionSystemForSetup } from "./setup.ts";
-import type { ModelSetup } from "./setup.ts";
+import {
+  allocateTimeShare,
+  splitRemainingSearchTime,
+  startSearchClock,
+} from "../explore/search-context.ts";
+import type { SearchContext } from "../explore/search-context.ts";
+import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 
 export interface ProgressSearchResult extends FinishedSearch {
   readonly progress: ProgressFindings;

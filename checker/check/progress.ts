@@ -15,11 +15,11 @@ import type {
 } from "../analysis/progress.ts";
 import { metricUnitNames } from "../properties/properties.ts";
 import type { ProgressProperty, WorstCaseMetric } from "../properties/properties.ts";
-import { createUnreducedStateMachine, concretizeGraphPath } from "./concretize.ts";
-import type { StatePathEdge } from "./concretize.ts";
+import { createUnreducedStateMachine, concretizeGraphPath } from "../analysis/concretize.ts";
+import type { StatePathEdge } from "../analysis/concretize.ts";
 import { resolveEffectiveReductions, withoutAbstraction } from "./plan.ts";
-import { createTransitionSystemForSetup } from "./setup.ts";
-import type { ModelSetup } from "./setup.ts";
+import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { withholdVacuousProgress } from "./vacuity.ts";
 
 /** The outcome of a search, together with the model that was explored. */

@@ -34,7 +34,7 @@ import {
   createUnreducedStateMachine,
   listEnabledSteps,
   describeStepViolation,
-} from "./concretize.ts";
+} from "../analysis/concretize.ts";
 import { describeUnboundedMetric } from "./progress.ts";
 import { variantsAndMutants } from "./setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";

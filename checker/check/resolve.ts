@@ -17,7 +17,7 @@ import { toFlagName } from "./flags.ts";
 import { rejectUnsoundReductions } from "./plan.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 import { buildModelSetup } from "./setup.ts";
-import type { ModelSetup } from "./setup.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { resolveProperties } from "./user-files.ts";
 import { createOptionsValidator } from "./options-validator.ts";
 

@@ -18,10 +18,11 @@ import type { RequestedProperties } from "../properties/properties.ts";
 import { allowsTermByTermSearch } from "./plan.ts";
 import { resolveCheckRequests } from "./resolve.ts";
 import type { CheckRequest } from "./resolve.ts";
-import { allocateTimeShare, startSearchClock } from "./search-context.ts";
-import type { SearchContext, TraceWriter } from "./search-context.ts";
+import { allocateTimeShare, startSearchClock } from "../explore/search-context.ts";
+import type { TraceWriter } from "./search-context.ts";
+import type { SearchContext } from "../explore/search-context.ts";
 import type { CheckResultsForConfiguration } from "../report/check.ts";
-import type { ModelSetup } from "./setup.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 
 /** A check request, together with the searches that were selected for it. */
 export interface PlannedCheck extends CheckRequest {

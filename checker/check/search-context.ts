@@ -12,22 +12,14 @@ import type { ResourceLimits } from "node:worker_threads";
 import type { Trace, Verdict } from "../../traces/schema/documents.ts";
 import { formatTraceFileName, writeQuorateDocument } from "../../traces/schema/write.ts";
 import type { SearchLimits, SearchProgress } from "../explore/explore.ts";
+import {
+  allocateTimeShare,
+  createSilentSearchContext,
+  silentProgressReporter,
+  startSearchClock,
+} from "../explore/search-context.ts";
+import type { ProgressReporter, SearchContext } from "../explore/search-context.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
-
-/** The limits, clock and callbacks with which a search runs. */
-export interface SearchContext {
-  readonly limits: SearchLimits;
-  /**
-   * The value of `nowMs` from which elapsed time is measured. If it is absent, the clock starts
-   * with the next search.
-   */
-  readonly startMs?: number;
-  readonly progress: ProgressReporter;
-  readonly nowMs: () => number;
-  readonly isInterrupted: () => boolean;
-  /** Called as soon as a violation is found, while the search is still running. */
-  readonly onViolation?: (property: string, depth: number) => void;
-}
 
 export interface SearchLimitOptions {
   readonly maxStates?: number;
@@ -79,50 +71,6 @@ function isHeapFull(): boolean {
 }
 
 /**
- * Reports progress on standard error. On a terminal it rewrites one line; otherwise it prints a
- * line every few seconds.
- */
-export interface ProgressReporter {
-  readonly show: (label: string, current: SearchProgress) => void;
-  /** Shows a transient status message, such as the name of the current phase. */
-  readonly note: (text: string) => void;
-  /** Prints a line that later updates do not overwrite. */
-  readonly print: (text: string) => void;
-  /** Clears the progress line. */
-  readonly done: () => void;
-}
-
-const ignore = (): void => undefined;
-export const silentProgressReporter: ProgressReporter = {
-  show: ignore,
-  note: ignore,
-  print: ignore,
-  done: ignore,
-};
-
-/** Starts measuring elapsed time against the time limit, unless the clock is already running. */
-export const startSearchClock = (context: SearchContext): SearchContext => ({
-  startMs: context.nowMs(),
-  ...context,
-});
-
-/** Returns the limits for one of `count` searches that share the remaining time. */
-export function splitRemainingSearchTime(
-  { limits, startMs, nowMs }: SearchContext,
-  count = 1,
-): SearchLimits {
-  const elapsedMs = startMs === undefined ? 0 : nowMs() - startMs;
-  return { ...limits, maxSeconds: Math.max(0, limits.maxSeconds - elapsedMs / 1000) / count };
-}
-
-/** Returns the context for the next of `count` searches that share the remaining time. */
-export const allocateTimeShare = (count: number, context: SearchContext): SearchContext => ({
-  ...context,
-  startMs: context.nowMs(),
-  limits: splitRemainingSearchTime(context, count),
-});
-
-/**
  * Runs `task` on each item, with at most `concurrency` tasks running concurrently, and returns the
  * results in order. Each task is given an equal share of the time that remains when it starts.
  */
@@ -146,14 +94,6 @@ export async function mapWithSharedTimeBudget<Item, Result>(
   await Promise.all(Array.from({ length: Math.min(concurrency, items.length) }, runWorker));
   return results;
 }
-
-/** Creates a context that reports no progress and is never interrupted. */
-export const createSilentSearchContext = (limits: SearchLimits): SearchContext => ({
-  limits,
-  progress: silentProgressReporter,
-  nowMs: () => performance.now(),
-  isInterrupted: () => false,
-});
 
 const plainLineIntervalMs = 5000;
 

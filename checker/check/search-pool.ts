@@ -12,13 +12,10 @@ import { resolveWorkerUrl } from "../sweep/worker-entry.ts";
 import { UsageError } from "../usage-error.ts";
 import { runPlannedSearch } from "./evaluate.ts";
 import type { SearchJobResult, SearchRunner } from "./evaluate.ts";
-import {
-  allocateTimeShare,
-  splitRemainingSearchTime,
-  computeWorkerResourceLimits,
-} from "./search-context.ts";
-import type { SearchContext } from "./search-context.ts";
-import type { ModelSetup } from "./setup.ts";
+import { computeWorkerResourceLimits } from "./search-context.ts";
+import { allocateTimeShare, splitRemainingSearchTime } from "../explore/search-context.ts";
+import type { SearchContext } from "../explore/search-context.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 
 /** The input of search-worker.ts. */
 export interface SearchWorkerInput {

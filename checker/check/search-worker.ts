@@ -4,12 +4,8 @@ import { parentPort, workerData } from "node:worker_threads";
 
 import { UsageError } from "../usage-error.ts";
 import { runPlannedSearch } from "./evaluate.ts";
-import {
-  createSilentSearchContext,
-  formatSearchProgress,
-  resolveSearchLimits,
-  startSearchClock,
-} from "./search-context.ts";
+import { formatSearchProgress, resolveSearchLimits } from "./search-context.ts";
+import { createSilentSearchContext, startSearchClock } from "../explore/search-context.ts";
 import type { SearchWorkerMessage, SearchWorkerInput } from "./search-pool.ts";
 import { resolveProperties } from "./user-files.ts";
 

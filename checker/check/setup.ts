@@ -1,7 +1,5 @@
 /** Builds the model to explore from a variant, a scenario and a search configuration. */
 
-import { createReducedCluster } from "../../model/reductions/compose.ts";
-import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import {
   leaseReadsSuffix,
   mutantVariants,
@@ -22,7 +20,6 @@ import {
   defaultMemberIdentities,
   scenarioNames,
   builtInScenarios,
-  getScenarioClusterSettings,
   initialStatesByScenario,
 } from "../../model/cluster/scenarios.ts";
 import type {
@@ -30,6 +27,7 @@ import type {
   FaultyLinkWithBothEnds,
   Scenario,
 } from "../../model/cluster/scenarios.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
 import type { InitialStateOptions, ModelOptions } from "../../traces/schema/options.ts";
@@ -46,26 +44,7 @@ import {
   parseVariantDocument,
   findBuiltInVariant,
 } from "./user-files.ts";
-import {
-  isModuleOrLibraryVariantName,
-  loadModuleOrEtcdLibraryVariant,
-  ensureVariantModuleLoaded,
-} from "../variants/load.ts";
-
-/**
- * A fully resolved model: the protocol rules, the scenario, and the network, bounds and reductions.
- */
-export interface ModelSetup {
-  readonly variant: RaftVariant;
-  readonly scenario: Scenario;
-  readonly searchConfig: SearchConfig;
-  /**
-   * Whether the user explicitly enabled term normalization for a variant module. If so, a module
-   * that violates the assumptions of term normalization causes an error. Otherwise, the checker
-   * falls back to a search without term normalization.
-   */
-  readonly requiresTermNormalization?: true;
-}
+import { isModuleOrLibraryVariantName, loadModuleOrEtcdLibraryVariant } from "../variants/load.ts";
 
 /**
  * The model options, with the fault budgets and the search configuration in nested objects. Omitted
@@ -150,21 +129,6 @@ function parseFaultOptions(
     ...(flapping && { flappingLinks: parseLinks(flapping, "--flapping"), unlimitedFaults: true }),
     ...(pauseTicks !== undefined && { pauseTicks }),
   };
-}
-
-/** Creates the transition system of a setup, loading its variant module if necessary. */
-export function createTransitionSystemForSetup({
-  variant,
-  scenario,
-  searchConfig,
-}: ModelSetup): ClusterTransitionSystem {
-  ensureVariantModuleLoaded(variant);
-  return createReducedCluster(
-    variant.name,
-    { ...variant.rules, ...getScenarioClusterSettings(scenario) },
-    scenario,
-    searchConfig,
-  );
 }
 
 function toVariant(given: string | VariantFile | RaftVariant): RaftVariant {

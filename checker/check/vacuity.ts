@@ -10,7 +10,7 @@ import type {
 } from "../analysis/progress.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
-import type { ModelSetup } from "./setup.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 
 interface Search {
   readonly setup: ModelSetup;

@@ -13,11 +13,8 @@ import type {
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
 import { pickModelOptions, resolveModelOptions } from "../check/resolve.ts";
-import {
-  startSearchClock,
-  createTraceWriter,
-  runInterruptibleSearch,
-} from "../check/search-context.ts";
+import { createTraceWriter, runInterruptibleSearch } from "../check/search-context.ts";
+import { startSearchClock } from "../explore/search-context.ts";
 import type { SearchLimitOptions } from "../check/search-context.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { resolveProperties } from "../check/user-files.ts";

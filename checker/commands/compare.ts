@@ -22,7 +22,8 @@ import type { ModelAnalysisJob } from "../sweep/jobs.ts";
 import { createInlineExecutor, createThreadPoolExecutor } from "../sweep/threads.ts";
 import type { JobExecutor } from "../sweep/threads.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
-import { UsageError, formatCommandHint } from "../usage-error.ts";
+import { UsageError } from "../usage-error.ts";
+import { formatCommandHint } from "../command-hint.ts";
 import { runCompareReadsCommand } from "./compare-reads.ts";
 import {
   fitTableToWidth,

@@ -11,8 +11,9 @@ import {
   writeFileAtomic,
 } from "../../traces/schema/write.ts";
 import { selectVariantForEtcdVersion } from "../../traces/logs/ingest/versions.ts";
-import { createProgressReporter, createSilentSearchContext } from "../check/search-context.ts";
-import type { ProgressReporter } from "../check/search-context.ts";
+import { createProgressReporter } from "../check/search-context.ts";
+import { createSilentSearchContext } from "../explore/search-context.ts";
+import type { ProgressReporter } from "../explore/search-context.ts";
 import {
   drillComparisonAssumptions,
   compareDrillWithModel,

@@ -16,7 +16,7 @@ import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import { computeRecoveryTimeOdds } from "../check/odds.ts";
 import { createProgressReporter } from "../check/search-context.ts";
-import type { ProgressReporter } from "../check/search-context.ts";
+import type { ProgressReporter } from "../explore/search-context.ts";
 import { buildModelSetup } from "../check/setup.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 import { terminalColors, getTerminalWidth } from "../report/terminal.ts";

@@ -16,7 +16,7 @@ import {
 import { areOddsExact, computeRecoveryTimeOdds, resolveOddsModel } from "../check/odds.ts";
 import { pickModelOptions } from "../check/resolve.ts";
 
-import type { ModelSetup } from "../check/setup.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { describeAssumptions } from "../report/assumptions.ts";
 
 export interface OddsCommandOptions extends ModelOptions {

@@ -21,10 +21,11 @@ import type { ClusterSearchResult } from "../analysis/progress.ts";
 import { evaluateInvariants } from "../check/evaluate.ts";
 import { computeRecoveryTimeOdds } from "../check/odds.ts";
 import { resolveSearchLimits } from "../check/search-context.ts";
-import type { SearchContext } from "../check/search-context.ts";
+import type { SearchContext } from "../explore/search-context.ts";
 import { withProgressReductions } from "../check/plan.ts";
 import { buildModelSetup, resolveVariant } from "../check/setup.ts";
-import type { ModelSetup, ModelSetupOptions } from "../check/setup.ts";
+import type { ModelSetupOptions } from "../check/setup.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { WorstCaseMetric } from "../properties/properties.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 import {

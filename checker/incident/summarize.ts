@@ -17,7 +17,7 @@ import type {
 } from "../../traces/viewer/incident-report.tsx";
 import { rejoinIncidentOutageSeconds } from "../check/odds.ts";
 import { safetyProperties } from "../properties/properties.ts";
-import { formatCommandHint } from "../usage-error.ts";
+import { formatCommandHint } from "../command-hint.ts";
 import { listEpisodeLines, findMemberRestartedInEpisode } from "../validate/episodes.ts";
 import type { LogEpisode } from "../validate/episodes.ts";
 import type { EpisodeReproduction } from "../validate/reproduce.ts";

@@ -3,8 +3,8 @@
  * `exploreStateSpace`.
  */
 
-import { splitRemainingSearchTime } from "../check/search-context.ts";
-import type { SearchContext } from "../check/search-context.ts";
+import { splitRemainingSearchTime } from "../explore/search-context.ts";
+import type { SearchContext } from "../explore/search-context.ts";
 import type { SearchStopReason, SearchLimits } from "../explore/explore.ts";
 
 const msBetweenYields = 60;

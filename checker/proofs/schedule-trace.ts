@@ -13,9 +13,9 @@ import {
   substituteMemberNames,
   createUnreducedStateMachine,
   describeStepViolation,
-} from "../check/concretize.ts";
-import { createTransitionSystemForSetup } from "../check/setup.ts";
-import type { ModelSetup } from "../check/setup.ts";
+} from "../analysis/concretize.ts";
+import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { maxTimeoutsWithoutOutput } from "./counterexample.ts";
 import type { CounterexampleScheduleAction } from "./counterexample.ts";

@@ -37,7 +37,7 @@ const counterFamilies: readonly CounterFamily[] = [
     name: "ElectionRounds",
     description: "The number of election rounds (campaigns by any member) is at most k.",
     source:
-      "etcd#9464, in which the members of an etcd 3.1.4 cluster campaigned nine times in 13 seconds",
+      "etcd#9464, in which the members of an etcd 3.1.4 cluster campaigned nine times before a leader was stable",
     counter: "campaigns",
     reason: (count) =>
       count === 1 ? "1 election round was started" : `${count} election rounds were started`,

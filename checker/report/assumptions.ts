@@ -15,9 +15,9 @@ import type {
 import { searchTruncatingBoundNames } from "../analysis/progress.ts";
 import { findUnusableBudgets } from "../check/ineffective-options.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
-import { createUnreducedStateMachine } from "../check/concretize.ts";
-import { createTransitionSystemForSetup } from "../check/setup.ts";
-import type { ModelSetup } from "../check/setup.ts";
+import { createUnreducedStateMachine } from "../analysis/concretize.ts";
+import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 
 /** A fault budget so large that no simulation exhausts it. Reports print it as unlimited. */
 export const unlimitedFaultBudget = 1_000_000;

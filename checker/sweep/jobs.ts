@@ -25,10 +25,11 @@ import { pickDefined, pickModelOptions, resolveModelOptions } from "../check/res
 import { resolveProperties, readTextFile } from "../check/user-files.ts";
 import { computeProgressRow, computeComparisonRow } from "../check/comparison.ts";
 import { resolveSearchLimits, createTraceWriter } from "../check/search-context.ts";
-import type { SearchLimitOptions, SearchContext } from "../check/search-context.ts";
+import type { SearchLimitOptions } from "../check/search-context.ts";
+import type { SearchContext } from "../explore/search-context.ts";
 import { toCliArguments } from "../check/flags.ts";
 import { formatNetworkModelLabel } from "../check/setup.ts";
-import type { ModelSetup } from "../check/setup.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
 import {

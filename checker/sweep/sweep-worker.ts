@@ -3,7 +3,8 @@
 import { parentPort, workerData } from "node:worker_threads";
 
 import { noSearchLimits } from "../explore/explore.ts";
-import { formatSearchProgress, createSilentSearchContext } from "../check/search-context.ts";
+import { formatSearchProgress } from "../check/search-context.ts";
+import { createSilentSearchContext } from "../explore/search-context.ts";
 import { runModelAnalysisJob } from "./jobs.ts";
 import type { ModelAnalysisJob } from "./jobs.ts";
 import type { JobThreadData } from "./threads.ts";

@@ -5,7 +5,7 @@ import { Worker } from "node:worker_threads";
 import type { SweepJobResult } from "../../traces/schema/sweep.ts";
 import { resolveWorkerUrl } from "./worker-entry.ts";
 import { computeWorkerResourceLimits } from "../check/search-context.ts";
-import type { SearchContext } from "../check/search-context.ts";
+import type { SearchContext } from "../explore/search-context.ts";
 import { runModelAnalysisJob } from "./jobs.ts";
 import type { ModelAnalysisJobOptions, ModelAnalysisJob } from "./jobs.ts";
 

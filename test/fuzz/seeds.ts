@@ -3,8 +3,9 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-import { createUnreducedStateMachine } from "../../checker/check/concretize.ts";
-import { createTransitionSystemForSetup, buildModelSetup } from "../../checker/check/setup.ts";
+import { createUnreducedStateMachine } from "../../checker/analysis/concretize.ts";
+import { buildModelSetup } from "../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import { generateRandomWalk } from "../support/random-walks.ts";
 import { formatTraceAsLogLines } from "../../traces/timeline/text-export.ts";
 import { serializeQuorateDocument } from "../../traces/schema/write.ts";

@@ -5,10 +5,11 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { describeStepViolation, listEnabledSteps } from "../../checker/check/concretize.ts";
+import { describeStepViolation, listEnabledSteps } from "../../checker/analysis/concretize.ts";
 import { planSearches } from "../../checker/check/plan.ts";
 import { resolveCheckRequests } from "../../checker/check/resolve.ts";
-import { createTransitionSystemForSetup, buildModelSetup } from "../../checker/check/setup.ts";
+import { buildModelSetup } from "../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import { resolveProperties } from "../../checker/check/user-files.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { NodeId } from "../../model/raft/ids.ts";

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { createUnreducedStateMachine } from "../../checker/check/concretize.ts";
-import { createTransitionSystemForSetup, buildModelSetup } from "../../checker/check/setup.ts";
+import { createUnreducedStateMachine } from "../../checker/analysis/concretize.ts";
+import { buildModelSetup } from "../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { ClusterStepWithOutputs } from "../../traces/trace/record.ts";
 import { listRandomWalkActions } from "../checker/searches/search-helpers.ts";

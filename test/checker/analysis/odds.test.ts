@@ -25,7 +25,8 @@ import type {
   MarkovTransition,
 } from "../../../checker/analysis/markov/distribution.ts";
 import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
-import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { crashMember } from "../../../model/cluster/member-transition.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";

@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import test from "node:test";
 
 import { evaluateProperties } from "../../../checker/check/evaluate.ts";
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";

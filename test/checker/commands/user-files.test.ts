@@ -15,7 +15,8 @@ import {
   adaptUserProperty,
   withFullStateObservation,
 } from "../../../checker/properties/user-property.ts";
-import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 

@@ -14,7 +14,7 @@ import { once } from "node:events";
 import fc from "fast-check";
 
 import { computeRecoveryTimeOdds } from "../../../checker/check/odds.ts";
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { runKsTest, passesKsTest } from "../../../checker/drill/ks-test.ts";
 import { compareDrillWithModel, predictDrillOutcome } from "../../../checker/drill/checks.ts";

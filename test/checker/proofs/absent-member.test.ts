@@ -11,9 +11,9 @@ import { eraseLogAndFlowControl } from "../../../checker/proofs/timing-automaton
 import { check } from "../../../checker/api.ts";
 import type { ModelOptions } from "../../../checker/api.ts";
 import { resolveModelOptions } from "../../../checker/check/resolve.ts";
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
-import { createTransitionSystemForSetup } from "../../../checker/check/setup.ts";
-import type { ModelSetup } from "../../../checker/check/setup.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { nodeStateKey } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";

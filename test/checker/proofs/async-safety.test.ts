@@ -16,7 +16,7 @@ import { TermByTermSearch } from "../../../checker/proofs/term-search.ts";
 import { check, replay } from "../../../checker/api.ts";
 import { createAsyncNetworkSetup } from "../../../checker/check/evaluate-async-safety.ts";
 import { planCheck, runCheck } from "../../../checker/check/run-check.ts";
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { electionSafetyInvariant } from "../../../checker/properties/invariants.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";

@@ -13,7 +13,8 @@ import {
   logEntriesKey,
 } from "../../../checker/proofs/term-model.ts";
 import { TermByTermSearch } from "../../../checker/proofs/term-search.ts";
-import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";

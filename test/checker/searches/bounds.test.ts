@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";

@@ -8,7 +8,8 @@ import test from "node:test";
 
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 
-import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { assertEdgesMatchNaiveSuccessors } from "./compare-searches.ts";

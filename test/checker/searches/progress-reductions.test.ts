@@ -14,11 +14,12 @@ import {
 } from "../../../checker/analysis/scc.ts";
 import { findStableStates } from "../../../checker/analysis/liveness.ts";
 import { evaluateProperties } from "../../../checker/check/evaluate.ts";
-import { createUnreducedStateMachine } from "../../../checker/check/concretize.ts";
+import { createUnreducedStateMachine } from "../../../checker/analysis/concretize.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
-import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
-import type { ModelSetup } from "../../../checker/check/setup.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";

@@ -8,7 +8,7 @@ import test from "node:test";
 
 import { check, replay } from "../../../checker/api.ts";
 import { exploreAndAnalyzeProgress } from "../../../checker/check/progress-search.ts";
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { slowTest } from "../../support/suite.ts";

@@ -7,11 +7,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-import {
-  createTransitionSystemForSetup,
-  buildModelSetup,
-  formatNetworkModelLabel,
-} from "../../../checker/check/setup.ts";
+import { buildModelSetup, formatNetworkModelLabel } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";

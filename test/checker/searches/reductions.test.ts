@@ -11,7 +11,7 @@ import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts
 import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { pickProgressVerdicts } from "./search-helpers.ts";
 import {

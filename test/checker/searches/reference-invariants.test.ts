@@ -10,8 +10,9 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { describeStepViolation } from "../../../checker/check/concretize.ts";
-import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
+import { describeStepViolation } from "../../../checker/analysis/concretize.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";

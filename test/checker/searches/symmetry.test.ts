@@ -11,7 +11,10 @@ import fc from "fast-check";
 
 import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import { createUnreducedStateMachine, concretizePath } from "../../../checker/check/concretize.ts";
+import {
+  createUnreducedStateMachine,
+  concretizePath,
+} from "../../../checker/analysis/concretize.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { adaptUserProperty } from "../../../checker/properties/user-property.ts";
 import {
@@ -24,9 +27,10 @@ import {
   findInvariant,
   safetyProperties,
 } from "../../../checker/properties/properties.ts";
-import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
-import type { ModelSetup } from "../../../checker/check/setup.ts";
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { rejectUnsoundReductions, planSearches } from "../../../checker/check/plan.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";

@@ -5,7 +5,7 @@ import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { buildSweepTable } from "../../../checker/commands/sweep.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import {

@@ -13,9 +13,10 @@ import type {
   RecordedInitialState,
   RecordedMessage,
 } from "../../../checker/variants/etcd-library/records.ts";
-import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
-import { createUnreducedStateMachine } from "../../../checker/check/concretize.ts";
+import { createUnreducedStateMachine } from "../../../checker/analysis/concretize.ts";
 import { createSeededRandom } from "../../support/random-walks.ts";
 
 test("round-trips the states and messages of random walks", () => {

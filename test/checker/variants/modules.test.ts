@@ -12,13 +12,10 @@ import test, { after } from "node:test";
 import { check, odds, replay } from "../../../checker/api.ts";
 import type { VariantModule } from "../../../checker/api.ts";
 import { computeComparisonRow } from "../../../checker/check/comparison.ts";
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import {
-  createTransitionSystemForSetup,
-  buildModelSetup,
-  resolveVariant,
-} from "../../../checker/check/setup.ts";
+import { buildModelSetup, resolveVariant } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { createModelAnalysisJob } from "../../../checker/sweep/jobs.ts";
 import { createJobThread } from "../../../checker/sweep/threads.ts";
 import { slowTest } from "../../support/suite.ts";

@@ -12,7 +12,7 @@ import {
   listFaultsWithoutProbability,
 } from "../../../checker/check/odds.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
-import { createSilentSearchContext } from "../../../checker/check/search-context.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";

@@ -4,7 +4,7 @@
  */
 
 import { createSeededRandom } from "../../support/random-walks.ts";
-import type { ModelSetup } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { hasLeaderWithQuorum } from "../../../checker/properties/invariants.ts";
 import { isLinkUp } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";

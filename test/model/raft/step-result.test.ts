@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { createTransitionSystemForSetup, buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { createMessage } from "../../../model/raft/message.ts";

@@ -1,0 +1,18 @@
+import type { SearchConfig } from "./config.ts";
+import type { Scenario } from "./scenarios.ts";
+import type { RaftVariant } from "./variants.ts";
+
+/**
+ * A fully resolved model: the protocol rules, the scenario, and the network, bounds and reductions.
+ */
+export interface ModelSetup {
+  readonly variant: RaftVariant;
+  readonly scenario: Scenario;
+  readonly searchConfig: SearchConfig;
+  /**
+   * Whether the user explicitly enabled term normalization for a variant module. If so, a module
+   * that violates the assumptions of term normalization causes an error. Otherwise, the checker
+   * falls back to a search without term normalization.
+   */
+  readonly requiresTermNormalization?: true;
+}
