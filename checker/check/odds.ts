@@ -14,18 +14,19 @@ import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
 import { budgetFieldSchemas } from "../../traces/schema/model-schema.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import {
-  computeTailProbability,
   probabilityTolerance,
-  toSparseRecoveryDistribution,
-  isCompleteDistribution,
   computeLastElectionDistribution,
+} from "../analysis/markov/distribution.ts";
+import {
+  computeTailProbability,
+  isCompleteDistribution,
   computeRelativeDifferenceOfMeans,
   computeMeanTicks,
   averageDistributions,
   computeQuantileTicks,
   extrapolateToElectionTimeout,
   secondsToTicks,
-} from "../analysis/markov/distribution.ts";
+} from "../analysis/markov/statistics.ts";
 import type { LastElectionDistribution } from "../analysis/markov/distribution.ts";
 import { createMarkovChainBuilder } from "../analysis/markov/chain.ts";
 import type { MarkovChainBuilder } from "../analysis/markov/chain.ts";
@@ -131,7 +132,6 @@ export function computeRecoveryTimeOdds(
   const { atLeast: seconds = [rejoinIncidentOutageSeconds] } = options;
   assertOddsApply(setup);
   const { found, states, assumptions, approximations } = solveOrScale(setup, options);
-  const distribution = toSparseRecoveryDistribution(found);
   const isComplete = isCompleteDistribution(found);
   return {
     format: "quorate-odds",
@@ -142,11 +142,13 @@ export function computeRecoveryTimeOdds(
     term,
     electionTick,
     tickMs,
-    distribution: distribution.pairs,
-    meanTicks: computeMeanTicks(distribution),
-    medianTicks: computeQuantileTicks(distribution, 0.5),
-    p90Ticks: computeQuantileTicks(distribution, 0.9),
-    p99Ticks: computeQuantileTicks(distribution, 0.99),
+    distribution: found.distribution.flatMap((probability, ticks) =>
+      probability > 0 ? [[ticks, probability] as const] : [],
+    ),
+    meanTicks: computeMeanTicks(found),
+    medianTicks: computeQuantileTicks(found, 0.5),
+    p90Ticks: computeQuantileTicks(found, 0.9),
+    p99Ticks: computeQuantileTicks(found, 0.99),
     // These expectations are finite and known only if every execution reaches a stable leader.
     expectedCampaigns: isComplete ? found.campaigns : null,
     expectedStepDowns: isComplete ? found.stepDowns : null,
@@ -154,7 +156,7 @@ export function computeRecoveryTimeOdds(
     neverStableProbability: found.neverStableProbability,
     atLeast: seconds.map((duration) => {
       const ticks = secondsToTicks(duration, tickMs);
-      return { seconds: duration, ticks, probability: computeTailProbability(distribution, ticks) };
+      return { seconds: duration, ticks, probability: computeTailProbability(found, ticks) };
     }),
     states,
     assumptions,

@@ -97,7 +97,6 @@ export function createUnreducedCluster(
         ? clusterBoundNamesWithReads
         : clusterBoundNames,
     steps,
-    isLinkUp,
     rules,
     memberRules,
     abstraction: "none",

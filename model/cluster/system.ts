@@ -6,7 +6,7 @@ import type {
   ClusterEnvironment,
   ObservableEnvironmentState,
 } from "./environment.ts";
-import type { Member, ObservableMemberState, isLinkUp } from "./member.ts";
+import type { Member, ObservableMemberState } from "./member.ts";
 import type { Message } from "../raft/message.ts";
 import type { StepCache } from "./step-cache.ts";
 import type { SearchConfig } from "./config.ts";
@@ -45,11 +45,6 @@ export interface ClusterTransitionSystem {
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];
   readonly steps: StepCache;
-  /**
-   * Tests whether a member can send or receive a message. It cannot if it is isolated or if the
-   * link is broken in that direction.
-   */
-  readonly isLinkUp: typeof isLinkUp;
   readonly rules: RaftRules;
   /** The rules of each member, including overrides. */
   readonly memberRules: readonly RaftRules[];

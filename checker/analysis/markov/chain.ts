@@ -166,7 +166,7 @@ interface CanonicalStateTable {
 /**
  * Creates a table that numbers canonical states in order of discovery and interns their members.
  */
-export function createCanonicalStateTable({
+function createCanonicalStateTable({
   canonical,
   localStateKey,
 }: ClusterTransitionSystem): CanonicalStateTable {

@@ -1,11 +1,12 @@
 /**
- * Implements the synchronous schedule on which the Markov chain analyses are based. Time advances
+ * Implements the synchronous schedule on which the Markov chain is based. Time advances
  * in tick rounds, in which every member ticks once. After each tick, all messages are delivered in
  * FIFO order before the next member ticks. No faults occur, and a restarted member's peers connect
  * immediately. Only the timeouts are random.
  */
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { isLinkUp } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
@@ -141,7 +142,7 @@ function deliverAll(cluster: ClusterTransitionSystem, branch: Branch): readonly 
     }
     const processIndex = message.to - 1;
     const receiver = memberAt(next, processIndex);
-    const isDeliverable = receiver.up && cluster.isLinkUp(receiver, message.from, message.to);
+    const isDeliverable = receiver.up && isLinkUp(receiver, message.from, message.to);
     const rest = { ...next, queue };
     pending.push(
       ...(isDeliverable
@@ -159,7 +160,7 @@ const memberCache = new WeakMap<object, Member>();
 
 /** Steps one member. If timeouts are drawn eagerly, each draw is an equally likely branch. */
 function stepMember(
-  { steps, isLinkUp }: ClusterTransitionSystem,
+  { steps }: ClusterTransitionSystem,
   branch: Branch,
   processIndex: number,
   input: InputWithoutTimeoutDraws,

@@ -5,16 +5,17 @@ import test from "node:test";
 
 import {
   computeLastElectionDistribution,
+  probabilityTolerance,
+} from "../../../checker/analysis/markov/distribution.ts";
+import {
   computeMeanTicks,
   computeQuantileTicks,
   averageDistributions,
   computeTailProbability,
-  probabilityTolerance,
   computeRelativeDifferenceOfMeans,
   extrapolateToElectionTimeout,
   secondsToTicks,
-  toSparseRecoveryDistribution,
-} from "../../../checker/analysis/markov/distribution.ts";
+} from "../../../checker/analysis/markov/statistics.ts";
 import type {
   LastElectionDistribution,
   MarkovTransition,
@@ -69,12 +70,7 @@ test("averageDistributions mixes distributions with equal weights", () => {
 });
 
 test("computes the mean, quantiles and tails of a complete distribution", () => {
-  const ticks = toSparseRecoveryDistribution(buildDistribution([0, 0.5, 0, 0.25, 0.25]));
-  assert.deepEqual(ticks.pairs, [
-    [1, 0.5],
-    [3, 0.25],
-    [4, 0.25],
-  ]);
+  const ticks = buildDistribution([0, 0.5, 0, 0.25, 0.25]);
   assert.equal(computeMeanTicks(ticks), 2.25);
   assert.equal(
     computeMeanTicks({
@@ -103,9 +99,7 @@ test("returns null for statistics that truncated or never-stable executions coul
     ["neverStableProbability", [1, 2, null]],
     ["truncatedProbability", [1, null, null]],
   ] as const) {
-    const ticks = toSparseRecoveryDistribution(
-      buildDistribution([0.125, 0.375, 0.25], { [field]: 0.25 }),
-    );
+    const ticks = buildDistribution([0.125, 0.375, 0.25], { [field]: 0.25 });
     assert.equal(computeMeanTicks(ticks), null);
     assert.deepEqual(
       [0.5, 0.75, 0.9].map((quantile) => computeQuantileTicks(ticks, quantile)),

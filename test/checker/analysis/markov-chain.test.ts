@@ -6,10 +6,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import {
-  createCanonicalStateTable,
-  createMarkovChainBuilder,
-} from "../../../checker/analysis/markov/chain.ts";
+import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
 import { computeLastElectionDistribution } from "../../../checker/analysis/markov/distribution.ts";
 import {
   applyRestartTickAdvance,
@@ -152,18 +149,18 @@ test("merging the outcomes of a tick round preserves the expected counts", () =>
   }
 });
 
-test("the state table merges states that are equal after renumbering and records exceeded bounds", () => {
-  const [a, b] = [buildMembers([{ term: 7 }]), buildMembers([{ term: 8 }])];
-  const table = createCanonicalStateTable(createCluster([]));
-  assert.deepEqual([a, b].map(table.idOfState), [0, 0]);
-  assert.deepEqual(
-    [a, b].map(createCanonicalStateTable({ ...createCluster([]), canonical: null }).idOfState),
-    [0, 1],
-  );
-  const withLargeGap = buildMembers([
-    { commit: 0, log: { base: { term: 4, last: 2 ** 20 }, runs: [] } },
-  ]);
-  assert.deepEqual(table.boundHits(), []);
-  table.idOfState(withLargeGap);
-  assert.deepEqual(table.boundHits(), ["largeGap"]);
+test("the builder records the bounds that canonicalizing a state exceeds", () => {
+  const listBoundHits = (first: MemberFixtureOverrides) =>
+    createMarkovChainBuilder(createCluster([first]), 1).boundHits();
+  assert.deepEqual(listBoundHits({}), []);
+  const log = { base: { term: 4, last: 2 ** 20 }, runs: [] };
+  assert.deepEqual(listBoundHits({ commit: 0, log }), ["largeGap"]);
+});
+
+test("states that are equal after renumbering are one state of the chain", () => {
+  // Every campaign fails, because the other members have longer logs and are never ticked.
+  const cluster = createCluster([{ ...leaderless, log: buildLog("444") }, leaderless, leaderless]);
+  const isTruncated = (system: ClusterTransitionSystem) =>
+    createMarkovChainBuilder(system, 50).build([0]).isTruncated;
+  assert.deepEqual([cluster, { ...cluster, canonical: null }].map(isTruncated), [false, true]);
 });

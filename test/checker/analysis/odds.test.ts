@@ -11,16 +11,17 @@ import type { OddsOptions } from "../../../checker/check/odds.ts";
 import { runOddsCommand } from "../../../checker/commands/odds.ts";
 import type { OddsCommandOptions } from "../../../checker/commands/odds.ts";
 import {
-  computeTailProbability,
   flagStatesReachingTargets,
   computeLastElectionDistribution,
+} from "../../../checker/analysis/markov/distribution.ts";
+import {
+  computeTailProbability,
   computeMeanTicks,
   computeQuantileTicks,
   secondsToTicks,
-} from "../../../checker/analysis/markov/distribution.ts";
+} from "../../../checker/analysis/markov/statistics.ts";
 import type {
   MarkovChain,
-  SparseRecoveryDistribution,
   LastElectionDistribution,
   MarkovTransition,
 } from "../../../checker/analysis/markov/distribution.ts";
@@ -173,15 +174,16 @@ test("the JSON report is deterministic and matches its schema", () => {
 });
 
 test("computes quantiles, means and tail probabilities, and returns null for unknown quantiles and means", () => {
-  const pairs: SparseRecoveryDistribution["pairs"] = [
-    [1, 0.25],
-    [2, 0.25],
-    [5, 0.4],
-  ];
-  const complete = {
-    pairs: [...pairs, [9, 0.1] as const],
+  const upToFiveTicks = {
+    distribution: [0, 0.25, 0.25, 0, 0, 0.4],
+    campaigns: 0,
+    stepDowns: 0,
     neverStableProbability: 0,
     truncatedProbability: 0,
+  };
+  const complete = {
+    ...upToFiveTicks,
+    distribution: [...upToFiveTicks.distribution, 0, 0, 0, 0.1],
   };
   assert.deepEqual(
     [0.25, 0.5, 0.9, 0.99].map((quantile) => computeQuantileTicks(complete, quantile)),
@@ -190,7 +192,7 @@ test("computes quantiles, means and tail probabilities, and returns null for unk
   assertNear(computeMeanTicks(complete) ?? NaN, 0.25 + 0.5 + 2 + 0.9, "meanTicks");
   assertNear(computeTailProbability(complete, 5), 0.5, "5 or more");
   assertNear(computeTailProbability(complete, 10), 0, "10 or more");
-  const withLivelock = { pairs, neverStableProbability: 0.1, truncatedProbability: 0 };
+  const withLivelock = { ...upToFiveTicks, neverStableProbability: 0.1 };
   assert.deepEqual(
     [0.9, 0.99].map((quantile) => computeQuantileTicks(withLivelock, quantile)),
     [5, null],
@@ -201,7 +203,7 @@ test("computes quantiles, means and tail probabilities, and returns null for unk
     0.1,
     "the tail includes executions that never stabilize",
   );
-  const truncated = { pairs, neverStableProbability: 0, truncatedProbability: 0.1 };
+  const truncated = { ...upToFiveTicks, truncatedProbability: 0.1 };
   assert.deepEqual(
     [0.2, 0.45, 0.95].map((quantile) => computeQuantileTicks(truncated, quantile)),
     [1, 2, null],
