@@ -1,195 +1,94 @@
 /**
- * Lists the rules, faults and options that each reduction's soundness argument covers. An unlisted
- * value disables the reduction, and adding a field without listing it here is a compile error.
+ * States the conditions under which each reduction is sound. Every soundness argument covers all of
+ * etcd's rules (raft/rules.ts), so the conditions concern only the features listed here.
  */
 
-import type { FaultBudgets, SearchConfig } from "../cluster/config.ts";
+import type { SearchConfig } from "../cluster/config.ts";
 import { scenarioHasMembershipChanges } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
-import type { RaftRules, VersionRules } from "../raft/rules.ts";
+import type { MutationName, RaftRules } from "../raft/rules.ts";
 
-/**
- * Identifies a soundness argument. Each is stated at the top of a file:
- * - "renumbering": canonical.ts;
- * - "symmetry": symmetry.ts;
- * - "partialOrder": partial-order.ts;
- * - "stableTimers": stable-leader.ts;
- * - "deadMessages": dead-messages.ts.
- */
-export type SoundnessArgumentName =
-  "renumbering" | "symmetry" | "partialOrder" | "stableTimers" | "deadMessages";
+/** A feature of a model that some soundness argument does not cover. */
+type ModelFeature =
+  /** A variant module, which can run arbitrary code. */
+  | "variantModule"
+  | "mutation"
+  /** A mutation that lowers a term or moves an entry to another index. */
+  | "orderBreakingMutation"
+  /** A fault, a client request or a member with its own rules. */
+  | "faults"
+  /** Membership changes or learners, with which logs refer to specific members. */
+  | "membership"
+  /** The "lockstep" network, on which members tick in order of ID. */
+  | "lockstep"
+  /** Timers that may expire at any time (cluster/free-timers.ts). */
+  | "freeTimers"
+  /** A budget of periodic heartbeats. */
+  | "countedHeartbeats";
 
-type SupportedValues<T> = {
-  readonly [Field in Exclude<keyof T, "module">]: readonly Required<T>[Field][];
-};
+/** The features that each soundness argument does not cover. */
+const uncoveredFeatures = {
+  /** See canonical.ts. For a variant module, the assumptions are checked on every transition. */
+  renumbering: ["orderBreakingMutation"],
+  /** See symmetry.ts. */
+  symmetry: ["variantModule", "lockstep", "membership"],
+  /** See partial-order.ts. */
+  partialOrder: ["variantModule", "lockstep", "freeTimers", "countedHeartbeats"],
+  /** See stable-leader.ts. */
+  stableTimers: ["variantModule", "lockstep", "freeTimers", "mutation", "faults", "membership"],
+  /** See dead-messages.ts. */
+  deadMessages: ["variantModule", "lockstep", "orderBreakingMutation"],
+} satisfies Record<string, readonly ModelFeature[]>;
 
-/**
- * The rule values that etcd's releases and the raft-basic variant use. The "stableTimers" argument
- * covers only these.
- */
-const etcdRuleValues: SupportedValues<VersionRules> = {
-  checkQuorum: [true, false],
-  preVote: [true, false],
-  higherTermLead: ["sender", "leadersOnly"],
-  answersOldLeader: ["checkQuorum", "checkQuorumOrPreVote", "always"],
-  lowerTermPreVote: ["ignored", "rejected"],
-  preVoteGrantTerm: ["voters", "requests"],
-  preCandidateKeeps: ["votesAndLead", "neither"],
-  voteNeeds: ["noVote", "noVoteAndNoLead"],
-  tally: ["exactly", "atLeast"],
-  newLeader: ["3.1", "3.4", "3.6"],
-  appendsAfterAccept: ["once", "whileRoom"],
-  restartTicks: ["electionTickLess1AtOnce", "electionTickLess2OncePeersConnect", "none"],
-  wording: ["3.1", "3.4", "3.5"],
-  bug: [null],
-  rejectionHint: ["lastIndex", "byTerm"],
-  timeoutNow: ["campaigns", "asTimeout"],
-  forwardsAs: ["itself", "sender"],
-  ownVote: ["first", "afterRequests"],
-  commitUpdate: ["toPaused", "ifCommitAdvances"],
-  fullWindow: ["freesOne", "emptyAppend"],
-  knownMatch: ["ignored", "replicates"],
-  snapshotEnds: ["onceHeld", "onceLogConnects"],
-  staleRejection: ["anyNext", "aboveMatch"],
-  // These rules matter only if there is a read budget.
-  readOnly: ["safe", "leaseBased"],
-  earlyRead: ["postponed", "dropped", "answered"],
-  heartbeatContext: ["request", "number"],
-  repeatedRead: ["newId", "sameId", "none"],
-};
+export type SoundnessArgumentName = keyof typeof uncoveredFeatures;
 
-/** The rule values of etcd, and of all mutants except `orderBreakingMutations`. */
-const allRuleValues: SupportedValues<VersionRules> = {
-  ...etcdRuleValues,
-  bug: [
-    null,
-    "voteNotKeptOverRestart",
-    "twoVotesInOneTerm",
-    "noLogComparisonInVotes",
-    "minorityQuorum",
-    "commitsOlderTermByCounting",
-    "preVoteChangesTerm",
-    "leaderOverwritesItsLog",
-    "commitTakenFromMessage",
-  ],
-};
-
-/**
- * The mutations that lower a term or move an entry to another index, which makes renumbering
- * unsound.
- */
-const orderBreakingMutations = [
+const orderBreakingMutations: readonly (MutationName | null)[] = [
   "termNotKeptOverRestart",
   "truncatesCommittedEntries",
   "appendWithoutConsistencyCheck",
-] as const;
+];
 
-const supportedRuleValues: Readonly<Record<SoundnessArgumentName, SupportedValues<VersionRules>>> =
-  {
-    renumbering: allRuleValues,
-    symmetry: { ...allRuleValues, bug: [...allRuleValues.bug, ...orderBreakingMutations] },
-    partialOrder: { ...allRuleValues, bug: [...allRuleValues.bug, ...orderBreakingMutations] },
-    stableTimers: etcdRuleValues,
-    deadMessages: allRuleValues,
-  };
-
-/** Maps each fault or option to the reductions that remain sound when it is enabled. */
-type SoundArgumentsByField<Names extends string> = Readonly<
-  Record<Names, readonly SoundnessArgumentName[]>
->;
-
-/** The scenario fields that every reduction supports. */
-type AlwaysSupportedFields =
-  | "name"
-  | "start"
-  | "defaultNetwork"
-  | "description"
-  | "members"
-  | "term"
-  | "electionTick"
-  | "tickMs"
-  | "budgets"
-  | "targets"
-  | "oneEntryPerAppend"
-  | "cluster";
-
-const scenarioSupport: SoundArgumentsByField<Exclude<keyof Scenario, AlwaysSupportedFields>> = {
-  broken: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  flappingLinks: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  unlimitedFaults: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  pauseTicks: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  memberOverrides: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  // With membership changes or learners, logs refer to specific members, which breaks symmetry.
-  steps: ["renumbering", "partialOrder", "deadMessages"],
-  voters: ["renumbering", "partialOrder", "deadMessages"],
-};
-
-/** The reductions that remain sound when each fault budget is nonzero. */
-const budgetSupport: SoundArgumentsByField<keyof FaultBudgets> = {
-  crashes: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  restarts: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  partitions: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  heals: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  soloCampaigns: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  proposals: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  transfers: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  reads: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  readRetries: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  expiries: ["renumbering", "symmetry", "partialOrder", "deadMessages"],
-  heartbeats: ["renumbering", "symmetry", "deadMessages"],
-};
-
-/** The network fields that every reduction either supports or checks in its own preconditions. */
-type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
-
-const networkSupport: SoundArgumentsByField<
-  Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"
-> = {
-  // On the "lockstep" network, members tick in order of ID, so they are not interchangeable.
-  lockStep: ["renumbering"],
-  timers: ["renumbering", "symmetry", "deadMessages"],
-};
-
-/** Tests whether a reduction is sound for all members' rules, the scenario and the network. */
+/** Tests whether a soundness argument covers all members' rules, the scenario and the network. */
 export function isReductionApplicable(
-  reduction: SoundnessArgumentName,
+  argument: SoundnessArgumentName,
   memberRules: readonly RaftRules[],
   scenario: Scenario,
-  searchConfig: SearchConfig,
+  { network }: SearchConfig,
 ): boolean {
-  const supports = (fields: object, support: SoundArgumentsByField<string>): boolean =>
-    Object.entries(fields).every(
-      ([name, value]) => !value || support[name]?.includes(reduction) !== false,
-    );
-  const supportsRules = memberRules.every(
-    (rules) => findRuleUnsupportedByReduction(reduction, rules) === null,
-  );
-  const { budgets } = scenario;
-  return (
-    supportsRules &&
-    // Treat a membership change in an initial log like one in the scenario's `steps`.
-    supports({ ...scenario, steps: scenarioHasMembershipChanges(scenario) }, scenarioSupport) &&
-    supports(budgets, budgetSupport) &&
-    supports(
-      { ...searchConfig.network, lockStep: searchConfig.network.delay === "lockstep" },
-      networkSupport,
-    )
-  );
+  const hasFeature: Readonly<Record<ModelFeature, boolean>> = {
+    variantModule: memberRules.some(({ module }) => module !== undefined),
+    mutation: memberRules.some(({ bug }) => bug !== null),
+    orderBreakingMutation: memberRules.some(({ bug }) => orderBreakingMutations.includes(bug)),
+    faults:
+      hasLastingFaults(scenario) ||
+      scenario.unlimitedFaults === true ||
+      Object.values(scenario.budgets).some((budget) => budget > 0),
+    membership: scenarioHasMembershipChanges(scenario) || scenario.voters !== undefined,
+    lockstep: network.delay === "lockstep",
+    freeTimers: network.timers === "free",
+    countedHeartbeats: (scenario.budgets.heartbeats ?? 0) > 0,
+  };
+  return !uncoveredFeatures[argument].some((feature) => hasFeature[feature]);
 }
 
 /**
- * Returns the first rule whose value the reduction's soundness argument does not cover, or null.
+ * Tests whether a member can fall arbitrarily many terms behind, because it is down or unreachable.
  */
-export function findRuleUnsupportedByReduction(
-  reduction: SoundnessArgumentName,
-  rules: VersionRules,
-): string | null {
-  // A variant module can run arbitrary code. Only term normalization ("renumbering") can be used
-  // with a module, because it is the only reduction whose assumptions are checked on every
-  // transition.
-  if (rules.module !== undefined && reduction !== "renumbering") return "module";
-  const supported: Readonly<Record<string, readonly unknown[]>> = supportedRuleValues[reduction];
-  const isUnsupported = ([name, value]: readonly [string, unknown]): boolean =>
-    value !== undefined && supported[name]?.includes(value) === false;
-  return Object.entries(rules).find(isUnsupported)?.[0] ?? null;
+export function mayTermsDiverge(scenario: Scenario): boolean {
+  const { budgets, steps = [], cluster = [] } = scenario;
+  return (
+    hasLastingFaults(scenario) ||
+    steps.length > 0 ||
+    budgets.crashes > budgets.restarts ||
+    cluster.some(({ condition }) => condition === "down" || condition === "isolated")
+  );
 }
+
+/** Tests whether the scenario has faulty links, pauses, or members with their own rules. */
+const hasLastingFaults = ({
+  broken,
+  flappingLinks,
+  pauseTicks,
+  memberOverrides,
+}: Scenario): boolean =>
+  [broken, flappingLinks, pauseTicks, memberOverrides].some((fault) => fault !== undefined);

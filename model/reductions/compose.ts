@@ -13,7 +13,8 @@ import type { RaftRules } from "../raft/rules.ts";
 import { createDeadMessageFilter } from "./dead-messages.ts";
 import { findAmpleTransition } from "./partial-order.ts";
 import { createCanonicalizer } from "./canonical.ts";
-import { mayTermsDiverge, selectReductions } from "./registry.ts";
+import { selectReductions } from "./registry.ts";
+import { mayTermsDiverge } from "./applicability.ts";
 import { createStableLeaderReduction } from "./stable-leader.ts";
 import { computeSymmetryClasses } from "./symmetry.ts";
 

@@ -7,7 +7,7 @@ import type { ReductionOptions, SearchConfig } from "../cluster/config.ts";
 import { resolveMemberRules } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { RaftRules } from "../raft/rules.ts";
-import { isReductionApplicable } from "./applicability.ts";
+import { isReductionApplicable, mayTermsDiverge } from "./applicability.ts";
 import type { SoundnessArgumentName } from "./applicability.ts";
 import { createStableLeaderReduction } from "./stable-leader.ts";
 import { computeSymmetryClasses } from "./symmetry.ts";
@@ -21,10 +21,7 @@ interface ReductionDefinition {
   readonly description: string;
   /** The option that disables the reduction. */
   readonly option: keyof ReductionOptions;
-  /**
-   * Names the soundness conditions that every member's rules must satisfy. It is absent if the
-   * reduction is sound under all rules.
-   */
+  /** The soundness argument that must cover the model. It is absent if none is needed. */
   readonly argument?: SoundnessArgumentName;
   /** Tests whether the reduction is requested and its remaining preconditions hold. */
   readonly isEnabled: (model: Model) => boolean;
@@ -62,19 +59,13 @@ const definitions = {
       "Merges states in which the leader can no longer change, and ignores irrelevant timers.",
     option: "abstraction",
     argument: "stableTimers",
-    isEnabled: (model) => {
-      const {
-        reductions: { abstraction },
-        rules,
-        scenario,
-      } = model;
-      if ((abstraction !== "progress" && abstraction !== "safety") || mayTermsDiverge(scenario))
-        return false;
-      return createStableLeaderReduction(rules, model, scenario.budgets) !== null;
-    },
+    isEnabled: (model) =>
+      (model.reductions.abstraction === "progress" || model.reductions.abstraction === "safety") &&
+      !mayTermsDiverge(model.scenario) &&
+      createStableLeaderReduction(model.rules, model, model.scenario.budgets) !== null,
   },
   "down members": {
-    description: "Ignores the state of members that stay down.",
+    description: "Ignores the state of members that stay down, so that a livelock is a cycle.",
     option: "abstraction",
     argument: "renumbering",
     isEnabled: ({ reductions, scenario: { budgets, steps = [], cluster = [] } }) =>
@@ -115,25 +106,4 @@ export function selectReductions(
       return false;
     return isEnabled({ ...config, rules, scenario });
   });
-}
-
-/**
- * Tests whether a member can fall arbitrarily many terms behind, because it is down or unreachable.
- */
-export function mayTermsDiverge(scenario: Scenario): boolean {
-  const {
-    broken,
-    flappingLinks,
-    pauseTicks,
-    memberOverrides,
-    budgets,
-    steps = [],
-    cluster = [],
-  } = scenario;
-  return (
-    [broken, flappingLinks, pauseTicks, memberOverrides].some((fault) => fault !== undefined) ||
-    steps.length > 0 ||
-    budgets.crashes > budgets.restarts ||
-    cluster.some(({ condition }) => condition === "down" || condition === "isolated")
-  );
 }

@@ -23,7 +23,7 @@
  * assumes that no term has two leaders (ElectionSafety).
  *
  * The reduction is disabled if messages can be duplicated or any of the scenario's budgets is
- * nonzero. applicability.ts lists the rules and faults that the argument covers.
+ * nonzero. applicability.ts lists what else the argument does not cover.
  */
 
 import { getMaxMessageDelayTicks } from "../cluster/config.ts";

@@ -11,22 +11,12 @@ import {
 } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";
-import {
-  mutationNames,
-  optionalRuleDefinitions,
-  requiredRuleDefinitions,
-} from "../../../model/raft/rules.ts";
+import { etcdVariants } from "../../../model/cluster/variants.ts";
+import { mutationNames } from "../../../model/raft/rules.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
-import {
-  findRuleUnsupportedByReduction,
-  isReductionApplicable,
-} from "../../../model/reductions/applicability.ts";
+import { isReductionApplicable, mayTermsDiverge } from "../../../model/reductions/applicability.ts";
 import type { SoundnessArgumentName } from "../../../model/reductions/applicability.ts";
-import {
-  mayTermsDiverge,
-  reductionRegistry,
-  selectReductions,
-} from "../../../model/reductions/registry.ts";
+import { reductionRegistry, selectReductions } from "../../../model/reductions/registry.ts";
 import type { ReductionName } from "../../../model/reductions/registry.ts";
 import { assertAcceptsAndRejects } from "../../support/assertions.ts";
 import { buildSearchConfig, buildRules, buildScenario } from "../../support/builders.ts";
@@ -69,18 +59,8 @@ const withCondition = (condition: string) => ({
   })) as unknown as InitialMemberSpec[],
 });
 
-test("every reduction applies to every value of every rule", () => {
-  for (const [name, { values }] of Object.entries({
-    ...requiredRuleDefinitions,
-    ...optionalRuleDefinitions,
-  })) {
-    for (const value of values) {
-      assert.deepEqual(listExcluded({ [name]: value }), [], `${name}: ${value}`);
-    }
-    assert.deepEqual(listExcluded({ [name]: "new" }), allArguments);
-    assert.deepEqual(listExcluded({ [name]: undefined }), []);
-    assert.equal(findRuleUnsupportedByReduction("symmetry", buildRules({ [name]: "new" })), name);
-  }
+test("every reduction applies to every built-in etcd variant", () => {
+  for (const { name, rules } of etcdVariants) assert.deepEqual(listExcluded(rules), [], name);
 });
 
 test("mutations that lower a term or move an entry disable term normalization and dead-message elimination", () => {
@@ -102,10 +82,6 @@ test("mutations that lower a term or move an entry disable term normalization an
 
 test("applies only term normalization to a variant module", () => {
   assert.deepEqual(listExcluded({ module: "hash" }), allArguments.slice(1));
-  assert.equal(
-    findRuleUnsupportedByReduction("symmetry", buildRules({ module: "hash" })),
-    "module",
-  );
 });
 
 test("disables a reduction if its soundness argument does not cover the scenario or the network", () => {
