@@ -14,7 +14,6 @@ import type { Argument } from "commander";
 import manifest from "../package.json" with { type: "json" };
 import { addCheckCommand } from "./commands/check-options.ts";
 import { addCompareCommand } from "./commands/compare-options.ts";
-import { addDrillCommand } from "./commands/drill-options.ts";
 import { addExplainCommand } from "./commands/explain-options.ts";
 import { addExportCommand, addReplayCommand } from "./commands/export-options.ts";
 import { addIncidentCaseStudyCommand } from "./commands/incident-options.ts";
@@ -73,7 +72,6 @@ const commandGroups = {
   ],
   "Logs and traces:": [addExplainCommand, addReplayCommand],
   "Other analyses:": [addOddsCommand],
-  "Testing the model against etcd:": [addDrillCommand],
   "Utilities:": [addListCommand, addSweepCommand, addSweepWorkerCommand],
 };
 

@@ -24,9 +24,7 @@ import type {
   VariantFile,
 } from "./documents.ts";
 import { sweepReportSchema, sweepPlanSchema } from "./sweep.ts";
-import { drillReportSchema } from "./drill.ts";
 import type { SweepReport, SweepPlan } from "./sweep.ts";
-import type { DrillReport } from "./drill.ts";
 import { parseJson } from "./parse-json.ts";
 import { formatJsonPathSegment, stripLeadingDot } from "../util/json-diff.ts";
 import { suggestSimilarNames } from "../util/suggest.ts";
@@ -45,7 +43,6 @@ export type QuorateDocument =
   | LogValidationReport
   | SweepPlan
   | SweepReport
-  | DrillReport
   | Explanation;
 
 type Format = QuorateDocument["format"];
@@ -62,7 +59,6 @@ export const schemasByFormat: Readonly<Record<Format, object>> = {
   "quorate-validation": logValidationReportSchema,
   "quorate-sweep-plan": sweepPlanSchema,
   "quorate-sweep": sweepReportSchema,
-  "quorate-drill": drillReportSchema,
   "quorate-explanation": explanationSchema,
 };
 

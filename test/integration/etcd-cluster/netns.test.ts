@@ -1,5 +1,5 @@
 /**
- * Tests the network namespaces that `quorate drill` uses to inject faults. Requires Linux, iproute2
+ * Tests the network namespaces in which real servers run. Requires Linux, iproute2
  * and permission to create namespaces.
  */
 
@@ -8,12 +8,15 @@ import test from "node:test";
 import { spawn, spawnSync } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { createNamespaceNetwork } from "../../../checker/drill/netns.ts";
-import type { DrillMemberName, DrillNetwork } from "../../../checker/drill/network.ts";
+
+import { createNamespaceNetwork } from "../../drill/netns.ts";
+import type { NamespaceNetwork } from "../../drill/netns.ts";
+
+const port = 2380;
 
 /** Connects from one namespace to another and returns the response, or "" on failure. */
-const readFrom = (network: DrillNetwork, from: DrillMemberName, to: DrillMemberName): string => {
-  const { hostname, port } = new URL(network.urlsOf(to).peer);
+const readFrom = (network: NamespaceNetwork, from: string, to: string): string => {
+  const hostname = network.addressOf(to);
   const script = `
     const call = require("net").connect(${port}, "${hostname}", () => clearTimeout(timer));
     const timer = setTimeout(() => process.exit(1), 300);
@@ -24,14 +27,14 @@ const readFrom = (network: DrillNetwork, from: DrillMemberName, to: DrillMemberN
 };
 
 test("network faults and reboots make only the expected hosts unreachable", async (context) => {
-  const network = await createNamespaceNetwork();
+  const network = await createNamespaceNetwork(["mn-0", "mn-1", "sn-2"]);
   const servers: ChildProcess[] = [];
   context.after(() => {
     for (const server of servers) server.kill();
     network.close();
   });
-  const serve = async (name: DrillMemberName): Promise<void> => {
-    const { hostname, port } = new URL(network.urlsOf(name).listen);
+  const serve = async (name: string): Promise<void> => {
+    const hostname = network.addressOf(name);
     const script = `require("net").createServer((call) => call.end("${name}"))
       .listen(${port}, "${hostname}", () => console.log("ready"))`;
     const [program = "", ...args] = network.commandOn(name, [process.execPath, "-e", script]);
@@ -39,7 +42,7 @@ test("network faults and reboots make only the expected hosts unreachable", asyn
     servers.push(server);
     await once(server.stdout, "data");
   };
-  await Promise.all((["mn-0", "mn-1"] as const).map(serve));
+  await Promise.all(["mn-0", "mn-1"].map(serve));
   const probeLinks = (): readonly string[] => [
     readFrom(network, "sn-2", "mn-0"),
     readFrom(network, "sn-2", "mn-1"),
@@ -47,16 +50,12 @@ test("network faults and reboots make only the expected hosts unreachable", asyn
   ];
   const allReachable = ["mn-0", "mn-1", "mn-0"];
   assert.deepEqual(probeLinks(), allReachable);
-  await network.breakLinks("mn-0", null);
+  await network.setInterfaceUp("mn-0", false);
   assert.deepEqual(probeLinks(), ["", "mn-1", ""]);
-  await network.heal();
-  await network.breakLinks("mn-0", "mn-1");
-  assert.deepEqual(probeLinks(), ["mn-0", "mn-1", ""]);
-  await network.heal();
+  await network.setInterfaceUp("mn-0", true);
   assert.deepEqual(probeLinks(), allReachable);
-  await network.breakLinks("mn-0", null);
   await network.reboot("mn-0");
-  await network.heal();
+  await network.setInterfaceUp("mn-0", true);
   assert.deepEqual(probeLinks(), ["", "mn-1", ""], "the rebooted host should have no server");
   await serve("mn-0");
   assert.deepEqual(probeLinks(), allReachable);

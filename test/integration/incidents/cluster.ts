@@ -1,5 +1,5 @@
 /**
- * Runs server processes in the network namespaces that `quorate drill` uses, collects their logs,
+ * Runs server processes in the network namespaces that `npm run drill` uses, collects their logs,
  * and sends them HTTP requests.
  */
 
@@ -12,13 +12,10 @@ import { join, resolve } from "node:path";
 import { text as readText } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { createNamespaceNetwork } from "../../../checker/drill/netns.ts";
-import type { NamespaceNetwork } from "../../../checker/drill/netns.ts";
-import {
-  createSelfCleaningDirectory,
-  spawnServerWithWatchdog,
-} from "../../../checker/drill/servers.ts";
-import type { ServerProcess } from "../../../checker/drill/servers.ts";
+import { createNamespaceNetwork } from "../../drill/netns.ts";
+import type { NamespaceNetwork } from "../../drill/netns.ts";
+import { createSelfCleaningDirectory, spawnServerWithWatchdog } from "../../drill/processes.ts";
+import type { ServerProcess } from "../../drill/processes.ts";
 import type { RecordedLogFile } from "./recording.ts";
 import type { FaultInjectionSchedule } from "./schedule.ts";
 

@@ -1,24 +1,18 @@
 /**
- * Runs each server of `quorate drill` in a separate network namespace. A veth pair connects each
+ * Runs each server in a separate network namespace. A veth pair connects each
  * namespace to a shared bridge. TCP then behaves as it does in a real partition or reboot. This
  * needs Linux with user namespaces, but not root.
  *
  * Each namespace is kept alive by a process that exits when its standard input closes, so no
- * namespace outlives the drill.
+ * namespace outlives the current process.
  */
 
 import { execFile, spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 
-import { drillMemberNames } from "./network.ts";
-import type { DrillNetwork } from "./network.ts";
-
-/**
- * A network of namespaces. Unlike a plain `DrillNetwork`, it accepts arbitrary member names and can
- * disconnect several members at the same time.
- */
-export interface NamespaceNetwork extends DrillNetwork {
+export interface NamespaceNetwork {
   readonly addressOf: (member: string) => string;
+  /** Wraps `command` so that it runs on the member's host. */
   readonly commandOn: (member: string, command: readonly string[]) => readonly string[];
   /**
    * Wraps `command` so that it runs in the bridge's namespace, where it can reach every connected
@@ -35,12 +29,13 @@ export interface NamespaceNetwork extends DrillNetwork {
    * silently.
    */
   readonly setAttached: (member: string, isAttached: boolean) => Promise<void>;
+  /** Discards the TCP state of the member's host, and leaves its interface down. */
+  readonly reboot: (member: string) => Promise<void>;
+  readonly close: () => void;
 }
 
 /** Creates the namespaces. Rejects with the system's error if that is not possible. */
-export async function createNamespaceNetwork(
-  names: readonly string[] = drillMemberNames,
-): Promise<NamespaceNetwork> {
+export async function createNamespaceNetwork(names: readonly string[]): Promise<NamespaceNetwork> {
   const holders: ChildProcess[] = [];
   const createNamespace = async (command: readonly string[], script: string): Promise<number> => {
     const holder = await spawnHolder([...command, "sh", "-ec", `${script}\necho ready\nexec cat`]);
@@ -63,11 +58,6 @@ export async function createNamespaceNetwork(
 }
 
 /**
- * The two ends of a broken link. If the second is null, all links of the first member are broken.
- */
-type LinkEndpoints = readonly [string, string | null];
-
-/**
  * Creates a namespace for each member and attaches it to the bridge.
  *
  * @param bridge - The PID of the process that holds the bridge's namespace.
@@ -81,7 +71,6 @@ async function createHosts(
   const numberOf = (member: string): number => names.indexOf(member) + 1;
   const portOf = (member: string): string => `port${numberOf(member)}`;
   const addressOf = (member: string): string => `10.0.0.${numberOf(member)}`;
-  const urlOf = (member: string): string => `http://${addressOf(member)}:2380`;
   const holderPids = new Map<string, number>();
   const pidOf = (member: string): number => {
     const pid = holderPids.get(member);
@@ -108,30 +97,15 @@ async function createHosts(
       inNamespace(member, `ip link set eth0 ${state}`),
     ]);
   };
-  /** Cuts or restores all links of a member (via its interface), or one link (via the bridge). */
-  const setLinks = ([member, other]: LinkEndpoints, isUp: boolean): Promise<void> =>
-    run(
-      other === null
-        ? [inNamespace(member, `ip link set eth0 ${isUp ? "up" : "down"}`)]
-        : [member, other].map(
-            (end) => `bridge link set dev ${portOf(end)} isolated ${isUp ? "off" : "on"}`,
-          ),
-    );
-  let broken: LinkEndpoints | null = null;
   await Promise.all(names.map((member) => createHost(member, "up")));
   return {
     addressOf,
     commandOnBridge: (command) => [...nsenterPrefix(bridge), ...command],
-    setInterfaceUp: (member, isUp) => setLinks([member, null], isUp),
+    setInterfaceUp: (member, isUp) =>
+      run([inNamespace(member, `ip link set eth0 ${isUp ? "up" : "down"}`)]),
     setAttached: (member, isAttached) =>
       run([`ip link set ${portOf(member)} ${isAttached ? "master hub" : "nomaster"}`]),
-    urlsOf: (member) => ({ listen: urlOf(member), peer: urlOf(member) }),
     commandOn: (member, command) => [...nsenterPrefix(pidOf(member)), ...command],
-    breakLinks: async (member, other) => setLinks((broken = [member, other]), false),
-    heal: async () => {
-      if (broken !== null) await setLinks(broken, true);
-      broken = null;
-    },
     reboot: async (member) => {
       await run([`ip link del ${portOf(member)}`]);
       process.kill(pidOf(member), "SIGKILL");

@@ -1,0 +1,74 @@
+/** `npm run drill`: runs an experiment on real etcd servers. test/README.md describes the options. */
+
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+
+import { inspectEtcdBinary, isOlderThanEtcd34 } from "./cluster.ts";
+import type { EtcdServerSettings } from "./cluster.ts";
+import { compareRejoinsWithModel } from "./compare.ts";
+import { measureRejoins } from "./rejoin.ts";
+import { attemptStaleRead } from "./stale-read.ts";
+
+const { values: options } = parseArgs({
+  options: {
+    etcd: { type: "string", default: "etcd" },
+    runs: { type: "string", default: "3" },
+    "heartbeat-ms": { type: "string", default: "100" },
+    "election-ms": { type: "string", default: "500" },
+    "pre-vote": { type: "boolean", default: false },
+    "stale-read": { type: "boolean", default: false },
+  },
+});
+
+function exitWithUsageError(message: string): never {
+  console.error(message);
+  process.exit(2);
+}
+
+function parsePositiveInteger(name: "runs" | "heartbeat-ms" | "election-ms"): number {
+  if (!/^[1-9]\d*$/.test(options[name]))
+    exitWithUsageError(`--${name} ${options[name]}: expected a positive integer.`);
+  return Number(options[name]);
+}
+
+/** Returns the exit code: 1 if the servers differ from the model, or 3 if no run was comparable. */
+async function runRejoinDrill(settings: EtcdServerSettings, runs: number): Promise<number> {
+  const logDirectory = mkdtempSync(join(tmpdir(), "quorate-logs-"));
+  console.log(`Saving the servers' logs in ${logDirectory}.`);
+  const batches = await measureRejoins(settings, runs, logDirectory);
+  const { comparedRuns, summary, differences } = await compareRejoinsWithModel(batches, settings);
+  for (const line of summary) console.log(line);
+  for (const difference of differences) console.log(`Difference: ${difference}`);
+  if (differences.length > 0) return 1;
+  if (comparedRuns === 0) return 3;
+  console.log("The servers agree with the model.");
+  return 0;
+}
+
+/** Returns the exit code: 1 if a read was stale, or 3 if every read failed. */
+async function runStaleReadDrill(settings: EtcdServerSettings, runs: number): Promise<number> {
+  const outcomes = [];
+  // The clusters run sequentially, because the bug is sensitive to timing.
+  for (let run = 1; run <= runs; run += 1) {
+    const outcome = await attemptStaleRead(settings);
+    console.log(`Run ${run}: linearizable read from etcd ${settings.binary.version}: ${outcome}`);
+    outcomes.push(outcome);
+  }
+  if (outcomes.includes("stale")) return 1;
+  return outcomes.includes("current") ? 0 : 3;
+}
+
+const settings: EtcdServerSettings = {
+  binary: inspectEtcdBinary(options.etcd),
+  heartbeatMs: parsePositiveInteger("heartbeat-ms"),
+  electionMs: parsePositiveInteger("election-ms"),
+  preVote: options["pre-vote"],
+  tickAdvance: true,
+  logger: "zap",
+};
+if (isOlderThanEtcd34(settings.binary) && (options["pre-vote"] || options["stale-read"]))
+  exitWithUsageError("--pre-vote and --stale-read need etcd 3.4 or later.");
+const runDrill = options["stale-read"] ? runStaleReadDrill : runRejoinDrill;
+process.exitCode = await runDrill(settings, parsePositiveInteger("runs"));

@@ -1,0 +1,176 @@
+/**
+ * Reproduces etcd#20418, a stale read caused by late heartbeat responses, on real servers by
+ * following the model's shortest counterexample. No message is forged, lost or reordered. The only
+ * faults are delaying messages to the leader and pausing the leader.
+ */
+
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { loggingMemberIdOf } from "../../traces/logs/etcd/raft-lines.ts";
+import { EtcdCluster, memberNames, peerSocketName } from "./cluster.ts";
+import type { EtcdServerSettings, MemberName, ObservedLine } from "./cluster.ts";
+import { startPeerProxy } from "./proxy.ts";
+import type { PeerProxy } from "./proxy.ts";
+
+/**
+ * How long to wait so that etcd retries the ReadIndex request exactly once (see
+ * `readIndexRetryTime` in etcd).
+ */
+const retryWaitMs = 750;
+/** How long to wait for a server to pass a client's read to Raft. */
+const readWaitMs = 30;
+/** How long to wait for the old leader to process the released messages. */
+const deliveryWaitMs = 150;
+/** How long a client waits for a response, in election timeouts. */
+const clientTimeouts = 6;
+const maxWriteAttempts = 3;
+
+interface HeldMessage {
+  readonly atMs: number;
+  readonly from: string;
+  readonly send: () => void;
+}
+
+/** Holds back messages to the leader, preserving their order. */
+interface MessageDelayer {
+  /** Forwards or holds back the bytes that `from` streams to the peer with the ID `toId`. */
+  readonly intercept: (
+    from: MemberName,
+    toId: string | null,
+    bytes: Buffer,
+    send: () => void,
+  ) => void;
+  /** Starts to hold back messages once `reader` has forwarded a ReadIndex request. */
+  readonly delay: (reader: MemberName, leader: MemberName, leaderId: string | null) => void;
+  readonly isDelaying: () => boolean;
+  /** Releases the messages that `from` sent up to `untilMs`. */
+  readonly release: (from: MemberName, untilMs: number) => void;
+  /** Releases all messages and stops delaying. */
+  readonly end: () => void;
+}
+
+export function createMessageDelayer(): MessageDelayer {
+  let held: readonly HeldMessage[] = [];
+  let isDelaying = false;
+  let shouldHold: (from: string, toId: string | null, bytes: Buffer) => boolean = () => false;
+  const releaseWhere = (predicate: (message: HeldMessage) => boolean): void => {
+    const released = held.filter(predicate);
+    held = held.filter((message) => !released.includes(message));
+    for (const { send } of released) send();
+  };
+  return {
+    intercept: (from, toId, bytes, send) => {
+      if (shouldHold(from, toId, bytes)) held = [...held, { atMs: performance.now(), from, send }];
+      else send();
+    },
+    delay: (reader, leader, leaderId) => {
+      isDelaying = false;
+      shouldHold = (from, toId, bytes) => {
+        if (toId !== leaderId || from === leader) return false;
+        if (isDelaying) return true;
+        isDelaying = from === reader && hasReadIndex(bytes);
+        return false;
+      };
+    },
+    isDelaying: () => isDelaying,
+    release: (from, untilMs) =>
+      releaseWhere((message) => message.from === from && message.atMs <= untilMs),
+    end: () => {
+      shouldHold = () => false;
+      releaseWhere(() => true);
+    },
+  };
+}
+
+/**
+ * Returns whether a chunk of a Raft stream contains a MsgReadIndex. Such a message starts with an
+ * 8-byte length, followed by the protobuf fields `type` and `to`.
+ */
+function hasReadIndex(bytes: Buffer): boolean {
+  const signature = Buffer.from([0x08, 15, 0x10]);
+  for (
+    let offset = bytes.indexOf(signature);
+    offset !== -1;
+    offset = bytes.indexOf(signature, offset + 1)
+  ) {
+    if (offset >= 8 && bytes.readBigUInt64BE(offset - 8) < maxReadIndexBytes) return true;
+  }
+  return false;
+}
+
+/** An upper bound on the size of a MsgReadIndex, which is a few dozen bytes. */
+const maxReadIndexBytes = 1024n;
+
+/**
+ * The result of a linearizable read that began after the key was overwritten: "stale" if it
+ * returned the old value, and "failed" if it returned nothing.
+ */
+type ReadOutcome = "stale" | "current" | "failed";
+
+/** Starts a cluster of etcd 3.4 or later, and makes one attempt to provoke the stale read. */
+export async function attemptStaleRead(settings: EtcdServerSettings): Promise<ReadOutcome> {
+  const delayer = createMessageDelayer();
+  const proxies = new Map<MemberName, PeerProxy>();
+  const cluster = new EtcdCluster(settings, {
+    urlsOf: (member) => ({
+      listen: `unix://${peerSocketName(member)}`,
+      peer: proxies.get(member)!.url,
+    }),
+    commandOn: (_member, command) => command,
+  });
+  try {
+    for (const member of memberNames) {
+      const socketPath = join(cluster.directory, peerSocketName(member));
+      const proxy = await startPeerProxy(socketPath, (toId, bytes, send) =>
+        delayer.intercept(member, toId, bytes, send),
+      );
+      proxies.set(member, proxy);
+    }
+    for (const member of memberNames) cluster.start(member);
+    return await followCounterexample(cluster, delayer);
+  } finally {
+    await cluster.close();
+    for (const proxy of proxies.values()) proxy.close();
+  }
+}
+
+async function followCounterexample(
+  cluster: EtcdCluster,
+  delayer: MessageDelayer,
+): Promise<ReadOutcome> {
+  const timeoutMs = clientTimeouts * cluster.settings.electionMs;
+  const write = async (member: MemberName, value: string): Promise<void> => {
+    for (let attempt = 0; attempt < maxWriteAttempts; attempt += 1)
+      if (await cluster.write(member, value, timeoutMs)) return;
+    throw new Error(`${member} did not acknowledge a write`);
+  };
+  const findLatestElection = (): ObservedLine =>
+    cluster.lines.findLast(({ raft }) => raft?.kind === "becameLeader")!;
+
+  const oldLeader = await cluster.waitForStableLeader();
+  const reader = memberNames.find((name) => name !== oldLeader)!;
+  await write(oldLeader, "old");
+  delayer.delay(reader, oldLeader, loggingMemberIdOf(findLatestElection().raft!));
+  const earlyRead = cluster.read(reader, timeoutMs);
+  await cluster.waitFor("a ReadIndex request", () => delayer.isDelaying() || undefined);
+  await sleep(retryWaitMs);
+
+  const pausedAtMs = performance.now();
+  cluster.setPaused(oldLeader, true);
+  const newLeader = await cluster.waitFor("another leader", () => {
+    const { member } = findLatestElection();
+    return member === oldLeader ? undefined : member;
+  });
+  await write(newLeader, "new");
+
+  cluster.setPaused(oldLeader, false);
+  const lateRead = cluster.read(oldLeader, timeoutMs);
+  await sleep(readWaitMs);
+  delayer.release(reader, pausedAtMs);
+  await sleep(deliveryWaitMs);
+  delayer.end();
+  const [value] = await Promise.all([lateRead, earlyRead]);
+  if (value === null) return "failed";
+  return value === "new" ? "current" : "stale";
+}

@@ -1,0 +1,54 @@
+/** Compares real etcd servers with the model. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { inspectEtcdBinary } from "../../drill/cluster.ts";
+import type { EtcdServerSettings } from "../../drill/cluster.ts";
+import { compareRejoinsWithModel } from "../../drill/compare.ts";
+import { measureRejoins } from "../../drill/rejoin.ts";
+import { attemptStaleRead } from "../../drill/stale-read.ts";
+import { findInstalledEtcd, requireProgram } from "../../support/programs.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+
+requireProgram("etcd", "etcd-server");
+
+const defaults: EtcdServerSettings = {
+  binary: inspectEtcdBinary("etcd"),
+  heartbeatMs: 100,
+  electionMs: 500,
+  preVote: false,
+  tickAdvance: true,
+  logger: "zap",
+};
+
+test("a member rejoins real servers as the model predicts", async (context) => {
+  const configurations: readonly EtcdServerSettings[] = [
+    { ...defaults, binary: inspectEtcdBinary(findInstalledEtcd("3.1.12")) },
+    defaults,
+    { ...defaults, logger: "capnslog" },
+    { ...defaults, tickAdvance: false },
+    { ...defaults, preVote: true },
+    { ...defaults, preVote: true, tickAdvance: false },
+  ];
+  // All servers stop before the model runs, so that they do not compete with it for the CPU.
+  const measurements = await Promise.all(
+    configurations.map((settings) => measureRejoins(settings, 1, createTempDirectory(context))),
+  );
+  for (const [i, settings] of configurations.entries()) {
+    const { summary, differences } = await compareRejoinsWithModel(measurements[i]!, settings);
+    context.diagnostic(summary.join(" "));
+    assert.deepEqual(differences, [], summary.join(" "));
+  }
+});
+
+// The schedule loses a race if the old leader learns of the new term before the read reaches Raft.
+const maxAttempts = 10;
+
+test("the model's counterexample for etcd#20418 yields a stale read on etcd 3.4.23", async () => {
+  assert.equal(defaults.binary.version, "3.4.23");
+  const outcomes: string[] = [];
+  while (outcomes.length < maxAttempts && !outcomes.includes("stale"))
+    outcomes.push(await attemptStaleRead(defaults));
+  assert.ok(outcomes.includes("stale"), outcomes.join());
+});
