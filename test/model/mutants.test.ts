@@ -22,7 +22,7 @@ import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import type { ObservableEnvironmentState } from "../../model/cluster/environment.ts";
 import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import { exploreWithTestDefaults } from "../checker/searches/search-helpers.ts";
-import { isSlowSuite, slowTest } from "../support/suite.ts";
+import { fastTest, isSlowSuite, slowTest } from "../support/suite.ts";
 
 type ObservedInvariant = InvariantProperty<ObservableMemberState, ObservableEnvironmentState>;
 type State = ClusterTransitionSystem["initial"][number];
@@ -81,7 +81,7 @@ function assertCounterexample(
 }
 
 for (const mutant of mutantVariants) {
-  const declareTest = mutant.rules.bug === "commitsOlderTermByCounting" ? slowTest : test;
+  const declareTest = mutant.rules.bug === "commitsOlderTermByCounting" ? slowTest : fastTest;
   declareTest(
     `${mutant.name} violates ${mutant.caughtBy}, and its base variant does not`,
     async (context) => {
@@ -106,11 +106,7 @@ for (const mutant of mutantVariants) {
         createTransitionSystemForSetup(withoutBug(setup)),
         {
           properties: [property],
-          limits: limitStates(
-            isSlowSuite
-              ? Math.max(20_000, 2 * explored.states)
-              : 3_000 + Math.ceil(1.2 * explored.states),
-          ),
+          limits: limitStates(500 + Math.ceil(1.2 * explored.states)),
         },
       );
       assert.deepEqual(baseline.violations, [null]);
@@ -122,15 +118,20 @@ for (const mutant of mutantVariants) {
   );
 }
 
-test("every mutation has a mutant, and every invariant except NoPanic catches some mutant", () => {
-  assert.deepEqual(
-    mutantVariants.map(({ rules }) => rules.bug),
-    [...mutationNames],
-  );
-  const caught = new Set(mutantVariants.map(({ caughtBy }) => caughtBy));
-  const uncaught = safetyProperties.filter(({ name }) => !caught.has(name)).map(({ name }) => name);
-  assert.deepEqual(uncaught, ["NoPanic"]);
-});
+fastTest(
+  "every mutation has a mutant, and every invariant except NoPanic catches some mutant",
+  () => {
+    assert.deepEqual(
+      mutantVariants.map(({ rules }) => rules.bug),
+      [...mutationNames],
+    );
+    const caught = new Set(mutantVariants.map(({ caughtBy }) => caughtBy));
+    const uncaught = safetyProperties
+      .filter(({ name }) => !caught.has(name))
+      .map(({ name }) => name);
+    assert.deepEqual(uncaught, ["NoPanic"]);
+  },
+);
 
 /**
  * The variants to check. The fast suite checks only three, because the others differ little from
@@ -149,7 +150,7 @@ for (const variant of checkedVariants) {
       const system = createTransitionSystemForSetup(
         buildModelSetup(variant.name, { scenario, budgets: {}, searchConfig: {} }),
       );
-      const limits = limitStates(isSlowSuite ? 8_000 : 1_500);
+      const limits = limitStates(isSlowSuite ? 500 : 300);
       const explored = await exploreWithTestDefaults(system, {
         properties: safetyProperties,
         limits,

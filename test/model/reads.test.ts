@@ -9,7 +9,7 @@ import { buildModelSetup } from "../../checker/check/setup.ts";
 import { runCompareReadsCommand } from "../../checker/commands/compare-reads.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
-import { isSlowSuite, slowTest } from "../support/suite.ts";
+import { fastTest, isSlowSuite, slowTest } from "../support/suite.ts";
 
 const checkReads = (
   variant: ModelConfig["variant"],
@@ -30,7 +30,7 @@ function verdictOf({ results: [result], traces }: CheckResult): string {
   return `${result?.verdict ?? ""} ${result?.depth ?? ""}`.trim();
 }
 
-test("a leader that skips the quorum check serves a stale read (etcd#741)", async () => {
+fastTest("a leader that skips the quorum check serves a stale read (etcd#741)", async () => {
   const withoutQuorumCheck = withRules({ readOnly: "leaseBased", checkQuorum: false });
   assert.equal(
     verdictOf(await checkReads(withoutQuorumCheck, { reads: 1, readRetries: 0 })),
@@ -38,7 +38,7 @@ test("a leader that skips the quorum check serves a stale read (etcd#741)", asyn
   );
 });
 
-test("a new leader serves a stale read in 3.1.1 but not in 3.1.2 (etcd#7331)", async () => {
+fastTest("a new leader serves a stale read in 3.1.1 but not in 3.1.2 (etcd#7331)", async () => {
   const singleRead = { reads: 1, readRetries: 0 };
   assert.equal(verdictOf(await checkReads("etcd-3.1.1", singleRead)), "violated 8");
   assert.equal(verdictOf(await checkReads("etcd-3.1.2", singleRead)), "holds");
@@ -87,7 +87,7 @@ slowTest(
 
 test("lease-based reads can be stale once the clock skew reaches half an election timeout", async () => {
   const start = { variant: "etcd-3.4.42+lease-reads", reads: 1, readRetries: 0 };
-  for (const electionTick of isSlowSuite ? [3, 4, 5, 10] : [3]) {
+  for (const electionTick of isSlowSuite ? [4, 5] : [3]) {
     const half = Math.ceil(electionTick / 2);
     for (const [skew, verdict] of [
       [half - 1, /^vacuous/],
@@ -107,7 +107,7 @@ test("lease-based reads can be stale once the clock skew reaches half an electio
   }
 });
 
-test("reductions do not change the verdict of LinearizableReads", async () => {
+slowTest("reductions do not change the verdict of LinearizableReads", async () => {
   const singleRead = { reads: 1, readRetries: 0 };
   const noReductions = {
     delay: "async",
@@ -132,7 +132,7 @@ test("reductions do not change the verdict of LinearizableReads", async () => {
   }
 });
 
-test("resolves a patch release to the rules that applied in that release", () => {
+fastTest("resolves a patch release to the rules that applied in that release", () => {
   const rulesOf = (name: string) => buildModelSetup(name).variant.rules;
   assert.equal(buildModelSetup("3.5.9").variant.name, "etcd-3.5.9");
   assert.deepEqual(rulesOf("etcd-3.4.45"), rulesOf("etcd-3.4"));

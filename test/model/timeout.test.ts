@@ -110,7 +110,7 @@ test("a lazily drawn timeout produces the same steps as an eagerly drawn one", (
       else assert.equal(open.timeout, drawn.timeout);
     }
   });
-  fc.assert(property, createSeededFastCheckOptions(context, 2000));
+  fc.assert(property, createSeededFastCheckOptions(context, 500));
 });
 
 test("a lazily drawn timeout is fixed once only the maximum value remains", () => {

@@ -19,3 +19,11 @@ export function slowTest(
 ): void {
   if (isSlowSuite) test(title, body);
 }
+
+/** Declares a test that belongs to the fast suite only, so that the slow suite does not repeat it. */
+export function fastTest(
+  title: string,
+  body: (context: TestContext) => void | Promise<void>,
+): void {
+  if (!isSlowSuite) test(title, body);
+}

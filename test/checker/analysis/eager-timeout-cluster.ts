@@ -10,7 +10,7 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
-import { stepNode } from "../../../model/raft/step.ts";
+import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 
 /** Returns the next election timeout, in [electionTick, 2 * electionTick). */
 export type DrawTimeout = () => number;
@@ -93,9 +93,10 @@ function stepWithDraws(
   rules: RaftRules,
   draw: DrawTimeout,
 ): RaftStepResult {
-  const { drawn } = stepNode(node, { ...input, draws: [] }, rules);
-  const draws = Array.from({ length: drawn }, draw);
-  return stepNode(node, { ...input, draws }, rules);
+  const withoutDraws = stepNodeUnfrozen(node, { ...input, draws: [] }, rules);
+  if (withoutDraws.drawn === 0) return withoutDraws;
+  const draws = Array.from({ length: withoutDraws.drawn }, draw);
+  return stepNodeUnfrozen(node, { ...input, draws }, rules);
 }
 
 function addEvents(

@@ -1,13 +1,13 @@
 /** Tests that recovery time distributions are either exact or marked as approximate. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { areOddsExact, computeRecoveryTimeOdds } from "../../../checker/check/odds.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ScenarioFile } from "../../../traces/schema/documents.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import {
   computeMaxSamplingError,
@@ -15,7 +15,7 @@ import {
   sampleRecoveryTicks,
 } from "../verdicts/sample-recovery.ts";
 
-test("the odds command rejects a scenario that allows faults", async () => {
+fastTest("the odds command rejects a scenario that allows faults", async () => {
   for (const [scenario, fault] of [
     ["leader-crash", /crashes/],
     ["partition", /partitions/],
@@ -42,7 +42,7 @@ test("the odds command rejects a scenario that allows faults", async () => {
   );
 });
 
-test("after the leader's crash, the next election takes at least one timeout", () => {
+fastTest("after the leader's crash, the next election takes at least one timeout", () => {
   const scenario = fileURLToPath(
     new URL("../../../checker/examples/leader-down.json", import.meta.url),
   );
@@ -51,39 +51,45 @@ test("after the leader's crash, the next election takes at least one timeout", (
   assert.equal(odds.distribution[0]?.[0], 3);
 });
 
-test("the odds command marks an inexact result as approximate and exits with code 3", async () => {
-  const { code, out } = await runQuorate("odds", "etcd-3.5", "--scenario", "figure-8");
-  assert.equal(code, 3);
-  assert.match(out, /approximate probability that .* is ~0 %\.\n {2}The result is not exact\. /);
-  assert.match(out, /^seconds +~0\.00/m);
-});
+fastTest(
+  "the odds command marks an inexact result as approximate and exits with code 3",
+  async () => {
+    const { code, out } = await runQuorate("odds", "etcd-3.5", "--scenario", "figure-8");
+    assert.equal(code, 3);
+    assert.match(out, /approximate probability that .* is ~0 %\.\n {2}The result is not exact\. /);
+    assert.match(out, /^seconds +~0\.00/m);
+  },
+);
 
-test("the distribution is exact with oneEntryPerAppend and differs from the one with batched appends", () => {
-  // The leader steps down while the first member is still catching up. That member then votes for
-  // the rejoining member, unless one batched append has already brought it up to date.
-  const setupWith = (oneEntryPerAppend: boolean): ModelSetup => {
-    const withLog = (last: number) => ({ term: 7, log: [{ term: 7, last }], commit: 15 });
-    const scenario: ScenarioFile = {
-      format: "quorate-scenario",
-      version: 2,
-      name: "rejoin-ahead",
-      extends: "rejoin",
-      oneEntryPerAppend,
-      cluster: [
-        { ...withLog(15), name: "mn-0" },
-        { ...withLog(20), name: "sn-2", role: "leader" },
-        { ...withLog(18), name: "mn-1", condition: "restarted", term: 8, vote: "mn-1" },
-      ],
+slowTest(
+  "the distribution is exact with oneEntryPerAppend and differs from the one with batched appends",
+  () => {
+    // The leader steps down while the first member is still catching up. That member then votes for
+    // the rejoining member, unless one batched append has already brought it up to date.
+    const setupWith = (oneEntryPerAppend: boolean): ModelSetup => {
+      const withLog = (last: number) => ({ term: 7, log: [{ term: 7, last }], commit: 15 });
+      const scenario: ScenarioFile = {
+        format: "quorate-scenario",
+        version: 2,
+        name: "rejoin-ahead",
+        extends: "rejoin",
+        oneEntryPerAppend,
+        cluster: [
+          { ...withLog(15), name: "mn-0" },
+          { ...withLog(20), name: "sn-2", role: "leader" },
+          { ...withLog(18), name: "mn-1", condition: "restarted", term: 8, vote: "mn-1" },
+        ],
+      };
+      return buildModelSetup("etcd-3.5", { scenario, electionTick: 3 });
     };
-    return buildModelSetup("etcd-3.5", { scenario, electionTick: 3 });
-  };
-  const [single, batched] = [
-    computeRecoveryTimeOdds(setupWith(true)),
-    computeRecoveryTimeOdds(setupWith(false)),
-  ];
-  assert.ok(areOddsExact(single));
-  const runs = 300;
-  const sample = sampleRecoveryTicks(setupWith(true), { runs, seed: 1, patience: 1 });
-  assert.ok(computeKsDistance(sample, single.distribution) < computeMaxSamplingError(runs, 200));
-  assert.ok(computeKsDistance(sample, batched.distribution) > computeMaxSamplingError(runs, 200));
-});
+    const [single, batched] = [
+      computeRecoveryTimeOdds(setupWith(true)),
+      computeRecoveryTimeOdds(setupWith(false)),
+    ];
+    assert.ok(areOddsExact(single));
+    const runs = 300;
+    const sample = sampleRecoveryTicks(setupWith(true), { runs, seed: 1, patience: 1 });
+    assert.ok(computeKsDistance(sample, single.distribution) < computeMaxSamplingError(runs, 200));
+    assert.ok(computeKsDistance(sample, batched.distribution) > computeMaxSamplingError(runs, 200));
+  },
+);

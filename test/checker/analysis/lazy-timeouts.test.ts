@@ -34,7 +34,7 @@ import {
 } from "./eager-timeout-cluster.ts";
 import type { DrawTimeout, UpfrontTimeoutCluster } from "./eager-timeout-cluster.ts";
 import type { RecoveryTimeOdds } from "../../../traces/schema/documents.ts";
-import { isSlowSuite, slowTest } from "../../support/suite.ts";
+import { fastTest, isSlowSuite, slowTest } from "../../support/suite.ts";
 
 function createRejoinCluster(
   variant: string,
@@ -184,7 +184,7 @@ for (const [variant, electionTick, rounds, orders] of [
   });
 }
 
-test("the Markov chain gives the same distribution with eager and lazy timeouts", () => {
+slowTest("the Markov chain gives the same distribution with eager and lazy timeouts", () => {
   const [eager, lazy] = (["eager", "lazy"] as const).map((timeouts) => {
     const rounds = createMarkovChainBuilder(
       createRejoinCluster("etcd-3.4", 3, { timeouts }),
@@ -201,7 +201,7 @@ test("the Markov chain gives the same distribution with eager and lazy timeouts"
   }
 });
 
-test("computeTimeoutExpiryProbability yields a uniform distribution of timeouts", () => {
+fastTest("computeTimeoutExpiryProbability yields a uniform distribution of timeouts", () => {
   const electionTick = 7;
   let survivalProbability = 1;
   for (let timeout = electionTick; timeout < 2 * electionTick; timeout += 1) {

@@ -1,7 +1,6 @@
 /** Tests the recovery time distributions that `quorate odds` computes, and its reports. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import { range, sum, sumBy } from "es-toolkit";
 
@@ -33,7 +32,7 @@ import { crashMember } from "../../../model/cluster/member-transition.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { RecoveryTimeOdds } from "../../../traces/schema/documents.ts";
 import { parseQuorateDocument } from "../../../traces/schema/read.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 
 function computeOddsFor(
   variant: string,
@@ -58,17 +57,20 @@ function assertNear(actual: number | undefined, expected: number, label = "value
   assert.ok(Math.abs((actual ?? NaN) - expected) < 1e-9, `${label}: ${actual} is not ${expected}`);
 }
 
-test("for every variant, the probabilities add up to 1 and the cluster reaches a stable leader", () => {
-  for (const { name } of etcdVariants) {
-    const odds = computeOddsFor(name, "rejoin", 2);
-    assertNear(sumProbabilities(odds), 1, name);
-    assert.ok(odds.truncatedProbability < 1e-9, name);
-    assert.equal(odds.neverStableProbability, 0, name);
-    assert.ok(odds.meanTicks !== null && odds.meanTicks > 0, name);
-  }
-});
+slowTest(
+  "for every variant, the probabilities add up to 1 and the cluster reaches a stable leader",
+  () => {
+    for (const { name } of etcdVariants) {
+      const odds = computeOddsFor(name, "rejoin", 2);
+      assertNear(sumProbabilities(odds), 1, name);
+      assert.ok(odds.truncatedProbability < 1e-9, name);
+      assert.equal(odds.neverStableProbability, 0, name);
+      assert.ok(odds.meanTicks !== null && odds.meanTicks > 0, name);
+    }
+  },
+);
 
-test("a new cluster's election time is the minimum of three timeouts", () => {
+fastTest("a new cluster's election time is the minimum of three timeouts", () => {
   const electionTick = 4;
   const odds = computeOddsFor("etcd-3.4", "bootstrap", electionTick);
   const { distribution, expectedCampaigns, expectedStepDowns } = odds;
@@ -90,34 +92,37 @@ test("a new cluster's election time is the minimum of three timeouts", () => {
   assertNear(expectedStepDowns, 0, "step-downs");
 });
 
-test("the recovery time is zero for a cluster that is initially stable", () => {
+fastTest("the recovery time is zero for a cluster that is initially stable", () => {
   const odds = computeOddsFor("etcd-3.1.4", "partition", 5);
   assert.deepEqual(odds.distribution, [[0, 1]]);
   assert.deepEqual([odds.meanTicks, odds.p99Ticks, odds.expectedCampaigns], [0, 0, 0]);
 });
 
-test("a cluster without a quorum never stabilizes, and the truncated probability is zero", () => {
-  const setup = buildModelSetup("etcd-3.4+prevote", {
-    electionTick: 3,
-    budgets: {},
-    searchConfig: {},
-  });
-  const searchConfig = overrideSearchConfig(setup.searchConfig, { skew: "async", por: false });
-  const cluster = createTransitionSystemForSetup({ ...setup, searchConfig });
-  const [{ localStates, shared }] = cluster.initial;
-  const crashed = localStates.map((member, processIndex) =>
-    processIndex === 0 ? member : crashMember(member),
-  );
-  const builder = createMarkovChainBuilder(
-    { ...cluster, initial: [{ localStates: crashed, shared }] },
-    1000,
-  );
-  const { neverStableProbability, truncatedProbability, distribution } =
-    computeLastElectionDistribution(builder.build([0, 1, 2]));
-  assert.deepEqual([neverStableProbability, truncatedProbability, distribution], [1, 0, []]);
-});
+fastTest(
+  "a cluster without a quorum never stabilizes, and the truncated probability is zero",
+  () => {
+    const setup = buildModelSetup("etcd-3.4+prevote", {
+      electionTick: 3,
+      budgets: {},
+      searchConfig: {},
+    });
+    const searchConfig = overrideSearchConfig(setup.searchConfig, { skew: "async", por: false });
+    const cluster = createTransitionSystemForSetup({ ...setup, searchConfig });
+    const [{ localStates, shared }] = cluster.initial;
+    const crashed = localStates.map((member, processIndex) =>
+      processIndex === 0 ? member : crashMember(member),
+    );
+    const builder = createMarkovChainBuilder(
+      { ...cluster, initial: [{ localStates: crashed, shared }] },
+      1000,
+    );
+    const { neverStableProbability, truncatedProbability, distribution } =
+      computeLastElectionDistribution(builder.build([0, 1, 2]));
+    assert.deepEqual([neverStableProbability, truncatedProbability, distribution], [1, 0, []]);
+  },
+);
 
-test("reports no mean when the state limit truncates the chain", () => {
+fastTest("reports no mean when the state limit truncates the chain", () => {
   const odds = computeOddsFor("etcd-3.4", "rejoin", 2, { maxStates: 2 });
   assert.ok(odds.truncatedProbability > 0.5);
   assert.equal(odds.neverStableProbability, 0);
@@ -138,7 +143,7 @@ function runOdds(options: Partial<OddsCommandOptions>): {
   return { text: lines.join("\n"), exitCode };
 }
 
-test("the text report starts with the requested probabilities and fits on a screen", () => {
+fastTest("the text report starts with the requested probabilities and fits on a screen", () => {
   const { text, exitCode } = runOdds({ atLeast: [3, 13] });
   const lines = text.split("\n");
   assert.equal(exitCode, 0);
@@ -155,15 +160,18 @@ test("the text report starts with the requested probabilities and fits on a scre
   for (const line of lines) assert.ok(line.length <= 100, line);
 });
 
-test("odds reports truncation and exits with 3 when it reaches the state limit", () => {
+fastTest("odds reports truncation and exits with 3 when it reaches the state limit", () => {
   const { text, exitCode } = runOdds({ maxStates: 5 });
   assert.equal(exitCode, 3);
   assert.match(text, /takes at least 13 s is at most /);
   assert.match(text, /not analyzed to the end have a total probability of \d/);
 });
 
-test("the JSON report is deterministic and matches its schema", () => {
-  const [first, second] = [runOdds({ format: "json" }), runOdds({ format: "json" })];
+fastTest("the JSON report is deterministic and matches its schema", () => {
+  const [first, second] = [
+    runOdds({ format: "json", electionTick: 2 }),
+    runOdds({ format: "json", electionTick: 2 }),
+  ];
   assert.equal(first.text, second.text);
   const parsed = parseQuorateDocument("quorate-odds", first.text);
   assert.ok(parsed.ok);
@@ -173,44 +181,47 @@ test("the JSON report is deterministic and matches its schema", () => {
   );
 });
 
-test("computes quantiles, means and tail probabilities, and returns null for unknown quantiles and means", () => {
-  const upToFiveTicks = {
-    distribution: [0, 0.25, 0.25, 0, 0, 0.4],
-    campaigns: 0,
-    stepDowns: 0,
-    neverStableProbability: 0,
-    truncatedProbability: 0,
-  };
-  const complete = {
-    ...upToFiveTicks,
-    distribution: [...upToFiveTicks.distribution, 0, 0, 0, 0.1],
-  };
-  assert.deepEqual(
-    [0.25, 0.5, 0.9, 0.99].map((quantile) => computeQuantileTicks(complete, quantile)),
-    [1, 2, 5, 9],
-  );
-  assertNear(computeMeanTicks(complete) ?? NaN, 0.25 + 0.5 + 2 + 0.9, "meanTicks");
-  assertNear(computeTailProbability(complete, 5), 0.5, "5 or more");
-  assertNear(computeTailProbability(complete, 10), 0, "10 or more");
-  const withLivelock = { ...upToFiveTicks, neverStableProbability: 0.1 };
-  assert.deepEqual(
-    [0.9, 0.99].map((quantile) => computeQuantileTicks(withLivelock, quantile)),
-    [5, null],
-  );
-  assert.equal(computeMeanTicks(withLivelock), null);
-  assertNear(
-    computeTailProbability(withLivelock, 6),
-    0.1,
-    "the tail includes executions that never stabilize",
-  );
-  const truncated = { ...upToFiveTicks, truncatedProbability: 0.1 };
-  assert.deepEqual(
-    [0.2, 0.45, 0.95].map((quantile) => computeQuantileTicks(truncated, quantile)),
-    [1, 2, null],
-  );
-  assert.equal(secondsToTicks(13, 300), 44);
-  assert.equal(secondsToTicks(1.5, 300), 5);
-});
+fastTest(
+  "computes quantiles, means and tail probabilities, and returns null for unknown quantiles and means",
+  () => {
+    const upToFiveTicks = {
+      distribution: [0, 0.25, 0.25, 0, 0, 0.4],
+      campaigns: 0,
+      stepDowns: 0,
+      neverStableProbability: 0,
+      truncatedProbability: 0,
+    };
+    const complete = {
+      ...upToFiveTicks,
+      distribution: [...upToFiveTicks.distribution, 0, 0, 0, 0.1],
+    };
+    assert.deepEqual(
+      [0.25, 0.5, 0.9, 0.99].map((quantile) => computeQuantileTicks(complete, quantile)),
+      [1, 2, 5, 9],
+    );
+    assertNear(computeMeanTicks(complete) ?? NaN, 0.25 + 0.5 + 2 + 0.9, "meanTicks");
+    assertNear(computeTailProbability(complete, 5), 0.5, "5 or more");
+    assertNear(computeTailProbability(complete, 10), 0, "10 or more");
+    const withLivelock = { ...upToFiveTicks, neverStableProbability: 0.1 };
+    assert.deepEqual(
+      [0.9, 0.99].map((quantile) => computeQuantileTicks(withLivelock, quantile)),
+      [5, null],
+    );
+    assert.equal(computeMeanTicks(withLivelock), null);
+    assertNear(
+      computeTailProbability(withLivelock, 6),
+      0.1,
+      "the tail includes executions that never stabilize",
+    );
+    const truncated = { ...upToFiveTicks, truncatedProbability: 0.1 };
+    assert.deepEqual(
+      [0.2, 0.45, 0.95].map((quantile) => computeQuantileTicks(truncated, quantile)),
+      [1, 2, null],
+    );
+    assert.equal(secondsToTicks(13, 300), 44);
+    assert.equal(secondsToTicks(1.5, 300), 5);
+  },
+);
 
 slowTest(
   "a distribution scaled up to a long election timeout matches the exact distribution within the reported error",
@@ -257,25 +268,28 @@ function assertTotalIsOne({
 const meanRound = ({ distribution }: LastElectionDistribution): number =>
   sum(distribution.map((probability, round) => round * probability));
 
-test("computeLastElectionDistribution matches the closed form of a geometric distribution", () => {
-  const chance = 0.2;
-  const chain: MarkovChain = {
-    initial: 0,
-    transitions: [
-      [buildTransition(1, chance, true, 1), buildTransition(0, 1 - chance, false, 1)],
-      [],
-    ],
-    isGoal: [false, true],
-  };
-  const result = computeLastElectionDistribution(chain);
-  for (const round of [1, 2, 7, 40]) {
-    assertNear(result.distribution[round], (1 - chance) ** (round - 1) * chance);
-  }
-  assertNear(meanRound(result), 1 / chance);
-  assertNear(result.campaigns, 1 / chance);
-  assert.ok(result.truncatedProbability < 1e-12 && result.neverStableProbability === 0);
-  assertTotalIsOne(result);
-});
+fastTest(
+  "computeLastElectionDistribution matches the closed form of a geometric distribution",
+  () => {
+    const chance = 0.2;
+    const chain: MarkovChain = {
+      initial: 0,
+      transitions: [
+        [buildTransition(1, chance, true, 1), buildTransition(0, 1 - chance, false, 1)],
+        [],
+      ],
+      isGoal: [false, true],
+    };
+    const result = computeLastElectionDistribution(chain);
+    for (const round of [1, 2, 7, 40]) {
+      assertNear(result.distribution[round], (1 - chance) ** (round - 1) * chance);
+    }
+    assertNear(meanRound(result), 1 / chance);
+    assertNear(result.campaigns, 1 / chance);
+    assert.ok(result.truncatedProbability < 1e-12 && result.neverStableProbability === 0);
+    assertTotalIsOne(result);
+  },
+);
 
 /**
  * Builds the gambler's ruin chain on fortunes 0 to `maxFortune`. Every bet counts as an election,
@@ -298,7 +312,7 @@ function buildGamblersRuin(start: number, maxFortune: number, isRuinGoal: boolea
   };
 }
 
-test("computeLastElectionDistribution matches the closed form of the gambler's ruin", () => {
+fastTest("computeLastElectionDistribution matches the closed form of the gambler's ruin", () => {
   for (const [start, maxFortune] of [
     [1, 2],
     [3, 7],
@@ -311,7 +325,7 @@ test("computeLastElectionDistribution matches the closed form of the gambler's r
   }
 });
 
-test("an absorbing non-goal state counts as never stable", () => {
+fastTest("an absorbing non-goal state counts as never stable", () => {
   const result = computeLastElectionDistribution(buildGamblersRuin(3, 7, false));
   assertNear(result.neverStableProbability, 1 - 3 / 7);
   assertNear(sum(result.distribution), 3 / 7);
@@ -319,7 +333,7 @@ test("an absorbing non-goal state counts as never stable", () => {
   assertTotalIsOne(result);
 });
 
-test("the recovery time ends at the last election, even if the goal is reached later", () => {
+fastTest("the recovery time ends at the last election, even if the goal is reached later", () => {
   // The transition from state 0 to state 1 always contains an election. From state 1, the chain is
   // equally likely to reach the goal or to return to state 0, so each election is the last one with
   // probability 1/2.
@@ -344,7 +358,7 @@ test("the recovery time ends at the last election, even if the goal is reached l
   assertTotalIsOne(result);
 });
 
-test("the recovery time is zero if the initial state is a goal", () => {
+fastTest("the recovery time is zero if the initial state is a goal", () => {
   const chain: MarkovChain = {
     initial: 0,
     transitions: [[buildTransition(0, 1, false)]],
@@ -360,7 +374,7 @@ test("the recovery time is zero if the initial state is a goal", () => {
   assert.deepEqual(computeLastElectionDistribution(chain), expected);
 });
 
-test("unexplored states count as truncated, not as never stable", () => {
+fastTest("unexplored states count as truncated, not as never stable", () => {
   const chain: MarkovChain = {
     initial: 0,
     transitions: [[buildTransition(1, 0.75, true), buildTransition(2, 0.25, true)], [], []],
@@ -371,7 +385,7 @@ test("unexplored states count as truncated, not as never stable", () => {
   assert.deepEqual([result.truncatedProbability, result.neverStableProbability], [0.25, 0]);
 });
 
-test("computeLastElectionDistribution throws if the probabilities do not add up to 1", () => {
+fastTest("computeLastElectionDistribution throws if the probabilities do not add up to 1", () => {
   const chain: MarkovChain = {
     initial: 0,
     transitions: [[buildTransition(1, 0.75, true)], []],
@@ -380,29 +394,32 @@ test("computeLastElectionDistribution throws if the probabilities do not add up 
   assert.throws(() => computeLastElectionDistribution(chain), /sum to 1, got 0.75/);
 });
 
-test("flagStatesReachingTargets flags exactly the states from which a target is reachable", () => {
-  const successors = [[1], [2], [2], [4], [3, 0]].map((targets) =>
-    targets.map((target) => ({ to: target })),
-  );
-  const thirdIsTarget = [false, false, true, false, false];
-  assert.deepEqual(flagStatesReachingTargets(successors, thirdIsTarget), [
-    true,
-    true,
-    true,
-    true,
-    true,
-  ]);
-  const firstIsTarget = [true, false, false, false, false];
-  assert.deepEqual(flagStatesReachingTargets(successors, firstIsTarget), [
-    true,
-    false,
-    false,
-    true,
-    true,
-  ]);
-});
+fastTest(
+  "flagStatesReachingTargets flags exactly the states from which a target is reachable",
+  () => {
+    const successors = [[1], [2], [2], [4], [3, 0]].map((targets) =>
+      targets.map((target) => ({ to: target })),
+    );
+    const thirdIsTarget = [false, false, true, false, false];
+    assert.deepEqual(flagStatesReachingTargets(successors, thirdIsTarget), [
+      true,
+      true,
+      true,
+      true,
+      true,
+    ]);
+    const firstIsTarget = [true, false, false, false, false];
+    assert.deepEqual(flagStatesReachingTargets(successors, firstIsTarget), [
+      true,
+      false,
+      false,
+      true,
+      true,
+    ]);
+  },
+);
 
-test("listPermutations lists all n! distinct orders", () => {
+fastTest("listPermutations lists all n! distinct orders", () => {
   const three = listPermutations([0, 1, 2]).map((order) => order.join(""));
   assert.deepEqual(three, ["012", "021", "102", "120", "201", "210"]);
   assert.equal(new Set(listPermutations([0, 1, 2, 3, 4]).map(String)).size, 120);

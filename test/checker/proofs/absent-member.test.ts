@@ -4,7 +4,6 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import { verifyAbsentMemberCannotDisrupt } from "../../../checker/proofs/absent-member.ts";
 import { eraseLogAndFlowControl } from "../../../checker/proofs/timing-automaton.ts";
@@ -19,7 +18,7 @@ import { nodeStateKey } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 
 const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
@@ -36,7 +35,7 @@ const verify = (setup: ModelSetup, maxStates = Infinity) =>
     createSilentSearchContext({ ...noSearchLimits, maxStates }),
   );
 
-test("check uses the proof to verify a cluster with PreVote and delayed messages", async () => {
+fastTest("check uses the proof to verify a cluster with PreVote and delayed messages", async () => {
   const { results } = await check(
     { variant: "etcd-3.4+prevote", scenario: "partition", delay: 1 },
     { properties: ["liveness", "StepDowns:0"] },
@@ -46,13 +45,13 @@ test("check uses the proof to verify a cluster with PreVote and delayed messages
   }
 });
 
-test("returns no proof if the absent member can raise its term", async () => {
+fastTest("returns no proof if the absent member can raise its term", async () => {
   for (const variant of ["etcd-3.1.4", "etcd-3.4", "mutant:pre-vote-changes-term"]) {
     assert.equal(await verify(partition(variant)), null, variant);
   }
 });
 
-test("the proof takes per-member rule overrides into account", async () => {
+fastTest("the proof takes per-member rule overrides into account", async () => {
   const setup = partition("etcd-3.5");
   const verifyWith = (memberOverrides: NonNullable<ModelSetup["scenario"]["memberOverrides"]>) =>
     verify({ ...setup, scenario: { ...setup.scenario, memberOverrides } });
@@ -61,7 +60,7 @@ test("the proof takes per-member rule overrides into account", async () => {
   assert.equal(await verifyWith({ 1: { checkQuorum: false } }), null);
 });
 
-test("returns no proof if its preconditions fail or a limit is reached", async () => {
+fastTest("returns no proof if its preconditions fail or a limit is reached", async () => {
   const cases: ModelOptions[] = [
     { targets: ["sn-2"] },
     { targets: ["mn-0", "mn-1"] },

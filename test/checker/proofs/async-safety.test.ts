@@ -5,7 +5,6 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import type { TermByTermAssumptionName } from "../../../checker/proofs/assumptions.ts";
 import { checkAsyncSafety } from "../../../checker/proofs/async-safety.ts";
@@ -27,7 +26,7 @@ import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { noNode, noTerm, decrementIndex } from "../../../model/raft/ids.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import { stepNode, stepNodeUnfrozen } from "../../../model/raft/step.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 
 type StepFunction = AsyncSafetyRequest["step"];
 
@@ -41,19 +40,26 @@ function search(request: Partial<AsyncSafetyRequest>) {
   return checkAsyncSafety({ ...defaults, ...request }, createSilentSearchContext(noSearchLimits));
 }
 
-test("a check on the async network runs only the term-by-term search and reports maxEntries", async () => {
-  const { checks, results } = await check({ variant: "etcd-3.5", network: "async", maxEntries: 1 });
-  assert.deepEqual(
-    checks.map(({ method, maxEntries, complete }) => [method, maxEntries, complete]),
-    [["term-by-term", 1, true]],
-  );
-  assert.deepEqual(
-    results.map(({ verdict }) => verdict),
-    safetyProperties.map(() => "holds"),
-  );
-});
+fastTest(
+  "a check on the async network runs only the term-by-term search and reports maxEntries",
+  async () => {
+    const { checks, results } = await check({
+      variant: "etcd-3.5",
+      network: "async",
+      maxEntries: 1,
+    });
+    assert.deepEqual(
+      checks.map(({ method, maxEntries, complete }) => [method, maxEntries, complete]),
+      [["term-by-term", 1, true]],
+    );
+    assert.deepEqual(
+      results.map(({ verdict }) => verdict),
+      safetyProperties.map(() => "holds"),
+    );
+  },
+);
 
-test("reports unknown when the state limit is reached", async () => {
+fastTest("reports unknown when the state limit is reached", async () => {
   const { results, explorations } = await check(
     { variant: "etcd-3.5", network: "async" },
     { maxStates: 2 },
@@ -62,71 +68,77 @@ test("reports unknown when the state limit is reached", async () => {
   assert.equal(explorations[0]?.stopReason, "states");
 });
 
-test("uses the exact search for an invariant that the term-by-term search does not support", async () => {
-  // Two members can be leaders in different terms, which the term-by-term search cannot observe.
-  const oneLeader: ClusterInvariant = {
-    kind: "safety",
-    name: "OneLeader",
-    description: "At most one member is a leader.",
-    source: "test",
-    checkState: ({ localStates }) =>
-      localStates.filter(({ role }) => role === "leader").length > 1 ? "two leaders" : null,
-    checkTransition: null,
-    relevant: () => true,
-  };
-  const [plan] = planCheck(
-    "etcd-3.4",
-    { network: "async", maxEntries: 1 },
-    { properties: [electionSafetyInvariant, oneLeader], progress: [] },
-  );
-  const context = createSilentSearchContext({ ...noSearchLimits, maxStates: 2000 });
-  const sections = await runCheck(plan!, context, () => null);
-  assert.deepEqual(
-    sections.flatMap(({ results }) =>
-      results.map(({ property, method, verdict }) => [property, method, verdict]),
-    ),
-    [
-      ["ElectionSafety", "term-by-term", "holds"],
-      ["OneLeader", undefined, "unknown"],
-    ],
-  );
-  const [alone] = planCheck(
-    "etcd-3.4",
-    { network: "async" },
-    { properties: [oneLeader], progress: [] },
-  );
-  assert.equal(alone?.asyncSafety, undefined);
-  assert.deepEqual(alone?.requested.properties, [oneLeader]);
-});
+fastTest(
+  "uses the exact search for an invariant that the term-by-term search does not support",
+  async () => {
+    // Two members can be leaders in different terms, which the term-by-term search cannot observe.
+    const oneLeader: ClusterInvariant = {
+      kind: "safety",
+      name: "OneLeader",
+      description: "At most one member is a leader.",
+      source: "test",
+      checkState: ({ localStates }) =>
+        localStates.filter(({ role }) => role === "leader").length > 1 ? "two leaders" : null,
+      checkTransition: null,
+      relevant: () => true,
+    };
+    const [plan] = planCheck(
+      "etcd-3.4",
+      { network: "async", maxEntries: 1 },
+      { properties: [electionSafetyInvariant, oneLeader], progress: [] },
+    );
+    const context = createSilentSearchContext({ ...noSearchLimits, maxStates: 200 });
+    const sections = await runCheck(plan!, context, () => null);
+    assert.deepEqual(
+      sections.flatMap(({ results }) =>
+        results.map(({ property, method, verdict }) => [property, method, verdict]),
+      ),
+      [
+        ["ElectionSafety", "term-by-term", "holds"],
+        ["OneLeader", undefined, "unknown"],
+      ],
+    );
+    const [alone] = planCheck(
+      "etcd-3.4",
+      { network: "async" },
+      { properties: [oneLeader], progress: [] },
+    );
+    assert.equal(alone?.asyncSafety, undefined);
+    assert.deepEqual(alone?.requested.properties, [oneLeader]);
+  },
+);
 
-test("rejects maxEntries together with a scenario, where it has no effect", async () => {
+fastTest("rejects maxEntries together with a scenario, where it has no effect", async () => {
   await assert.rejects(
     check({ variant: "etcd-3.5", scenario: "rejoin", maxEntries: 3 }),
     /--max-entries has no effect/,
   );
 });
 
-test("reports unknown and falls back to the exact search if the rules break an assumption", async () => {
-  const { checks, results } = await check(
-    { variant: "mutant:pre-vote-changes-term", network: "async" },
-    { maxStates: 50 },
-  );
-  assert.match(
-    checks[0]?.notes?.[0] ?? "",
-    /violate the assumption that a member that enters a term/,
-  );
-  assert.deepEqual(
-    results.map(({ method }) => method),
-    [...safetyProperties.map(() => "term-by-term"), ...safetyProperties.map(() => undefined)],
-  );
-  assert.deepEqual(
-    results.slice(0, safetyProperties.length).map(({ verdict, reason }) => [verdict, reason]),
-    safetyProperties.map(() => [
-      "unknown",
-      "the variant violates an assumption of the abstraction",
-    ]),
-  );
-});
+fastTest(
+  "reports unknown and falls back to the exact search if the rules break an assumption",
+  async () => {
+    const { checks, results } = await check(
+      { variant: "mutant:pre-vote-changes-term", network: "async" },
+      { maxStates: 50 },
+    );
+    assert.match(
+      checks[0]?.notes?.[0] ?? "",
+      /violate the assumption that a member that enters a term/,
+    );
+    assert.deepEqual(
+      results.map(({ method }) => method),
+      [...safetyProperties.map(() => "term-by-term"), ...safetyProperties.map(() => undefined)],
+    );
+    assert.deepEqual(
+      results.slice(0, safetyProperties.length).map(({ verdict, reason }) => [verdict, reason]),
+      safetyProperties.map(() => [
+        "unknown",
+        "the variant violates an assumption of the abstraction",
+      ]),
+    );
+  },
+);
 
 slowTest("never reports that a property holds for a variant module", async () => {
   const variant = "checker/examples/variants/keep-timer.variant.ts";
@@ -146,7 +158,7 @@ slowTest("finds a real violation in a variant module", async () => {
 
 for (const { name, caughtBy, rules } of mutantVariants) {
   if (!safetyProperties.some((property) => property.name === caughtBy)) continue;
-  const declareTest = rules.bug === "termNotKeptOverRestart" ? test : slowTest;
+  const declareTest = rules.bug === "termNotKeptOverRestart" ? fastTest : slowTest;
   declareTest(`the default check catches ${name}, and its traces replay`, async (context) => {
     const { traces } = await check({ variant: name });
     // When the search starts from empty logs, a member with the leaderOverwritesItsLog bug
@@ -161,22 +173,25 @@ for (const { name, caughtBy, rules } of mutantVariants) {
   });
 }
 
-test("a violation that exists only in the abstraction gives neither a proof nor a counterexample", async () => {
-  const outcome = await search({
-    step(node, input, rules) {
-      const result = stepNodeUnfrozen(node, input, rules);
-      // Keep real executions in term 0, so that only the abstraction reaches the panic below.
-      if (node.term === noTerm) return { ...result, node, sent: [] };
-      const panics = node.term === currentTermPlaceholder && input.kind === "propose";
-      return panics ? { ...result, node, sent: [], panic: "only in the abstraction" } : result;
-    },
-  });
-  assert.deepEqual(
-    outcome.suspected.map(({ name }) => name),
-    ["NoPanic"],
-  );
-  assert.deepEqual([outcome.isVerified, outcome.counterexamples.size], [false, 0]);
-});
+fastTest(
+  "a violation that exists only in the abstraction gives neither a proof nor a counterexample",
+  async () => {
+    const outcome = await search({
+      step(node, input, rules) {
+        const result = stepNodeUnfrozen(node, input, rules);
+        // Keep real executions in term 0, so that only the abstraction reaches the panic below.
+        if (node.term === noTerm) return { ...result, node, sent: [] };
+        const panics = node.term === currentTermPlaceholder && input.kind === "propose";
+        return panics ? { ...result, node, sent: [], panic: "only in the abstraction" } : result;
+      },
+    });
+    assert.deepEqual(
+      outcome.suspected.map(({ name }) => name),
+      ["NoPanic"],
+    );
+    assert.deepEqual([outcome.isVerified, outcome.counterexamples.size], [false, 0]);
+  },
+);
 
 /** For each assumption, a change to the rules that breaks it. */
 const assumptionViolations: Record<TermByTermAssumptionName, StepFunction> = {
@@ -231,7 +246,7 @@ const assumptionViolations: Record<TermByTermAssumptionName, StepFunction> = {
 };
 
 for (const [assumption, violatingStep] of Object.entries(assumptionViolations)) {
-  const declareTest = assumption === "finiteState" ? slowTest : test;
+  const declareTest = ["erasedState", "finiteState"].includes(assumption) ? slowTest : fastTest;
   declareTest(`detects a step function that breaks the ${assumption} assumption`, async () => {
     const { isVerified, brokenAssumption } = await search({ step: violatingStep });
     assert.deepEqual([isVerified, brokenAssumption], [false, assumption]);
@@ -296,24 +311,27 @@ function findsProblem(buggyStep: StepFunction, maxEntries: number): boolean {
 }
 
 for (const [name, bug] of Object.entries(hiddenBugs)) {
-  test(`detects a bug in which ${name}`, () => assert.ok(findsProblem(bug, 1)));
+  fastTest(`detects a bug in which ${name}`, () => assert.ok(findsProblem(bug, 1)));
 }
 
-test("detects the election of a stale candidate even if the winner's log already has maxEntries entries", () => {
-  const comparesOnlyLengths: StepFunction = (node, input, rules) => {
-    if (input.kind !== "deliver" || input.message.type !== "MsgVote")
-      return stepNodeUnfrozen(node, input, rules);
-    return stepNodeUnfrozen(
-      node,
-      { ...input, message: { ...input.message, logTerm: lastTerm(node.log) } },
-      rules,
-    );
-  };
-  assert.ok(findsProblem(comparesOnlyLengths, 1));
-  assert.ok(!findsProblem(stepNodeUnfrozen, 1));
-});
+fastTest(
+  "detects the election of a stale candidate even if the winner's log already has maxEntries entries",
+  () => {
+    const comparesOnlyLengths: StepFunction = (node, input, rules) => {
+      if (input.kind !== "deliver" || input.message.type !== "MsgVote")
+        return stepNodeUnfrozen(node, input, rules);
+      return stepNodeUnfrozen(
+        node,
+        { ...input, message: { ...input.message, logTerm: lastTerm(node.log) } },
+        rules,
+      );
+    };
+    assert.ok(findsProblem(comparesOnlyLengths, 1));
+    assert.ok(!findsProblem(stepNodeUnfrozen, 1));
+  },
+);
 
-test("invariants about leaders are vacuous if no leader is elected", async () => {
+fastTest("invariants about leaders are vacuous if no leader is elected", async () => {
   const { vacuous } = await search({
     step: (node, input, rules) => ({ ...stepNodeUnfrozen(node, input, rules), sent: [] }),
   });

@@ -20,7 +20,7 @@ import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
-import { isSlowSuite, slowTest } from "../../support/suite.ts";
+import { fastTest, isSlowSuite, slowTest } from "../../support/suite.ts";
 import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
 
 /**
@@ -168,16 +168,19 @@ for (const [variant, options] of exactSearches) {
   );
 }
 
-test("the abstraction covers every state of a single election, but not every state that a mutant reaches", async () => {
-  const coverage = computeCoverage("etcd-3.4", 1);
-  const options = {
-    budgets: { expiries: 1 },
-    searchConfig: { delay: "async", order: "any" },
-  } as const;
-  const covered = (nodes: readonly NodeState[]): boolean => isCovered(coverage, nodes);
-  assert.ok((await searchExactly("etcd-3.4", options)).every(covered));
-  assert.ok(!(await searchExactly("mutant:minority-quorum", options)).every(covered));
-});
+fastTest(
+  "the abstraction covers every state of a single election, but not every state that a mutant reaches",
+  async () => {
+    const coverage = computeCoverage("etcd-3.4", 1);
+    const options = {
+      budgets: { expiries: 1 },
+      searchConfig: { delay: "async", order: "any" },
+    } as const;
+    const covered = (nodes: readonly NodeState[]): boolean => isCovered(coverage, nodes);
+    assert.ok((await searchExactly("etcd-3.4", options)).every(covered));
+    assert.ok(!(await searchExactly("mutant:minority-quorum", options)).every(covered));
+  },
+);
 
 test("a search with one designated leader reaches the same logs as a search in which any member may lead", () => {
   const [single, all] = [true, false].map((isSingleLeader) => {

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test, { after } from "node:test";
+import { after } from "node:test";
 
 import { check, odds, replay } from "../../../checker/api.ts";
 import type { VariantModule } from "../../../checker/api.ts";
@@ -18,7 +18,7 @@ import { buildModelSetup, resolveVariant } from "../../../checker/check/setup.ts
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { createModelAnalysisJob } from "../../../checker/sweep/jobs.ts";
 import { createJobThread } from "../../../checker/sweep/threads.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
 
@@ -115,7 +115,7 @@ const impurePreamble = `import { randomInt } from "node:crypto";
   let calls = 0;`;
 
 for (const [name, body, message] of contractViolations) {
-  test(`reports the file and input and exits 2 when a module ${name}`, async () => {
+  fastTest(`reports the file and input and exits 2 when a module ${name}`, async () => {
     const file = writeModule(body, impurePreamble);
     const { code, err } = await runQuorate(
       "check",
@@ -131,7 +131,7 @@ for (const [name, body, message] of contractViolations) {
   });
 }
 
-test("rejects a file that is not a valid variant module", () => {
+fastTest("rejects a file that is not a valid variant module", () => {
   for (const [text, message] of [
     ["export const variant = {", /does not compile: .*:1:\d+/],
     [
@@ -151,7 +151,7 @@ test("rejects a file that is not a valid variant module", () => {
   }
 });
 
-test("rejects a module in commands and options that require the built-in rules", async () => {
+fastTest("rejects a module in commands and options that require the built-in rules", async () => {
   const file = writeModule("");
   assert.match(
     (await runQuorate("check", file, "--property", "LinearizableReads")).err,
@@ -159,7 +159,7 @@ test("rejects a module in commands and options that require the built-in rules",
   );
 });
 
-test("rejects two different variants with the same name", async () => {
+fastTest("rejects two different variants with the same name", async () => {
   const file = writeFile(readFileSync(writeModule(""), "utf8"), "etcd-3.4.mjs");
   for (const command of ["check", "compare"])
     assert.match(
@@ -176,7 +176,7 @@ test("rejects two different variants with the same name", async () => {
   assert.match(err, /two different variants are named/);
 });
 
-test("rejects unsupported ways of specifying or configuring a module", () => {
+fastTest("rejects unsupported ways of specifying or configuring a module", () => {
   const file = writeModule("");
   assert.throws(() => resolveVariant(`${file}+prevote`), /Use --pre-vote/);
   assert.throws(
@@ -185,22 +185,28 @@ test("rejects unsupported ways of specifying or configuring a module", () => {
   );
 });
 
-test("the etcd-library variant reports which packages to install if Go is missing", (context) => {
-  const path = process.env["PATH"];
-  context.after(() => void (process.env["PATH"] = path));
-  process.env["PATH"] = directory;
-  assert.throws(() => resolveVariant("etcd-library"), /needs Go.*apt-get install golang-go/);
-});
+fastTest(
+  "the etcd-library variant reports which packages to install if Go is missing",
+  (context) => {
+    const path = process.env["PATH"];
+    context.after(() => void (process.env["PATH"] = path));
+    process.env["PATH"] = directory;
+    assert.throws(() => resolveVariant("etcd-library"), /needs Go.*apt-get install golang-go/);
+  },
+);
 
-test("a module that only suppresses log events has the same mean recovery time as the built-in rules", () => {
-  const variant = writeModule("return { ...r, events: [] }");
-  const actual = odds({ variant, electionTick: 3, preVote: true });
-  const expected = odds({ variant: "etcd-3.4+prevote", electionTick: 3 });
-  assert.ok(Math.abs(actual.meanTicks! - expected.meanTicks!) < 1e-9);
-  assert.ok(Math.abs(actual.expectedCampaigns! - expected.expectedCampaigns!) < 1e-9);
-});
+fastTest(
+  "a module that only suppresses log events has the same mean recovery time as the built-in rules",
+  () => {
+    const variant = writeModule("return { ...r, events: [] }");
+    const actual = odds({ variant, electionTick: 3, preVote: true });
+    const expected = odds({ variant: "etcd-3.4+prevote", electionTick: 3 });
+    assert.ok(Math.abs(actual.meanTicks! - expected.meanTicks!) < 1e-9);
+    assert.ok(Math.abs(actual.expectedCampaigns! - expected.expectedCampaigns!) < 1e-9);
+  },
+);
 
-test("computes the distribution of a timeout that is the sum of two independent draws", () => {
+fastTest("computes the distribution of a timeout that is the sum of two independent draws", () => {
   const file = writeModule(
     "if (input.kind === 'propose') return set({ timeout: input.draws[0] + input.draws[1] })",
   );
@@ -218,7 +224,7 @@ test("computes the distribution of a timeout that is the sum of two independent 
   );
 });
 
-test("uses the module's restart step to compute the post-reboot state", () => {
+fastTest("uses the module's restart step to compute the post-reboot state", () => {
   const file = writeModule("if (input.kind === 'restart') return set({ own: { rebooted: true } })");
   const { localStates } = createTransitionSystemForSetup(buildModelSetup(file)).initial[0];
   assert.deepEqual(
@@ -248,7 +254,7 @@ const valueDependencies = {
 };
 
 for (const [name, body] of Object.entries(valueDependencies)) {
-  test(`disables term normalization when a module depends on ${name}`, async () => {
+  fastTest(`disables term normalization when a module depends on ${name}`, async () => {
     const { result } = await runCheckAndParseReport(
       writeModule(body, body.includes("computed") ? "const computed = 31 * 37;" : ""),
       `${smallScenario} --property NoPanic --max-states 30`,
@@ -258,7 +264,7 @@ for (const [name, body] of Object.entries(valueDependencies)) {
   });
 }
 
-test("a module can read the pendingConfIndex that the built-in rules have set", async () => {
+fastTest("a module can read the pendingConfIndex that the built-in rules have set", async () => {
   const file = writeModule("if (node.pendingConfIndex > 0) return { ...r, panic: 'pending' }");
   const { result } = await runCheckAndParseReport(
     file,
@@ -268,7 +274,7 @@ test("a module can read the pendingConfIndex that the built-in rules have set", 
   assert.equal(result("NoPanic").reductions.termNormalization, true);
 });
 
-test("changes a sweep job's ID when a file imported by its module changes", () => {
+fastTest("changes a sweep job's ID when a file imported by its module changes", () => {
   const file = writeModule(
     "if (isMute) return { ...r, sent: [] }",
     "import { isMute } from './flag.ts';",
@@ -291,34 +297,40 @@ function writeLoadDetectingModule(): { file: string; wasLoaded: () => boolean } 
   return { file, wasLoaded: () => existsSync(marker) };
 }
 
-test("replay requires the module that recorded a trace, and never loads it implicitly", async () => {
-  const file = writeModule(
-    "if (r.node.role === 'candidate') return { ...r, panic: 'at ' + node.commit }",
-  );
-  const { traces } = await check(
-    { variant: file, scenario: "rejoin", electionTick: 2 },
-    { properties: ["NoPanic"] },
-  );
-  const trace = traces["NoPanic"]!;
-  const path = writeFile(JSON.stringify(trace), "panic.trace.json");
-  const copy = writeFile(readFileSync(file, "utf8"));
-  assert.equal((await runQuorate("replay", path, "--variant", copy)).code, 0);
-  assert.equal((await runQuorate("export", path, "--to", "md", "--variant", copy)).code, 0);
-  assert.throws(() => replay(trace, null, unchanged), /Specify the module that recorded the trace/);
+fastTest(
+  "replay requires the module that recorded a trace, and never loads it implicitly",
+  async () => {
+    const file = writeModule(
+      "if (r.node.role === 'candidate') return { ...r, panic: 'at ' + node.commit }",
+    );
+    const { traces } = await check(
+      { variant: file, scenario: "rejoin", electionTick: 2 },
+      { properties: ["NoPanic"] },
+    );
+    const trace = traces["NoPanic"]!;
+    const path = writeFile(JSON.stringify(trace), "panic.trace.json");
+    const copy = writeFile(readFileSync(file, "utf8"));
+    assert.equal((await runQuorate("replay", path, "--variant", copy)).code, 0);
+    assert.equal((await runQuorate("export", path, "--to", "md", "--variant", copy)).code, 0);
+    assert.throws(
+      () => replay(trace, null, unchanged),
+      /Specify the module that recorded the trace/,
+    );
 
-  const detector = writeLoadDetectingModule();
-  const forged = {
-    ...trace,
-    variant: detector.file,
-    rules: { ...trace.rules, module: "0".repeat(24) },
-  };
-  const { code, err } = await runQuorate(
-    "replay",
-    writeFile(JSON.stringify(forged), "forged.json"),
-  );
-  assert.match(err, /not loaded\. Specify the module with --variant/);
-  assert.deepEqual([code, detector.wasLoaded()], [2, false]);
-});
+    const detector = writeLoadDetectingModule();
+    const forged = {
+      ...trace,
+      variant: detector.file,
+      rules: { ...trace.rules, module: "0".repeat(24) },
+    };
+    const { code, err } = await runQuorate(
+      "replay",
+      writeFile(JSON.stringify(forged), "forged.json"),
+    );
+    assert.match(err, /not loaded\. Specify the module with --variant/);
+    assert.deepEqual([code, detector.wasLoaded()], [2, false]);
+  },
+);
 
 slowTest(
   "a worker thread rejects a job whose module has not already been loaded",
@@ -383,39 +395,45 @@ slowTest("a module that votes twice fails the default check", async () => {
   );
 });
 
-test("reports liveness as unknown when an infinite message exchange prevents ticks", async () => {
-  const variant = writeModule(`if (input.kind === "deliver") {
+fastTest(
+  "reports liveness as unknown when an infinite message exchange prevents ticks",
+  async () => {
+    const variant = writeModule(`if (input.kind === "deliver") {
       const { from, to } = input.message;
       return { node, events: [], sent: [{ ...input.message, from: to, to: from }] };
     }`);
-  const { results } = await check(
-    { variant, scenario: "rejoin" },
-    { properties: ["EventuallyStableLeader", "ElectionRounds"] },
-  );
-  assert.deepEqual(
-    results.map(({ verdict }) => verdict),
-    ["unknown", "unknown"],
-  );
-  assert.match(JSON.stringify(results), /time can stop forever/);
-});
+    const { results } = await check(
+      { variant, scenario: "rejoin" },
+      { properties: ["EventuallyStableLeader", "ElectionRounds"] },
+    );
+    assert.deepEqual(
+      results.map(({ verdict }) => verdict),
+      ["unknown", "unknown"],
+    );
+    assert.match(JSON.stringify(results), /time can stop forever/);
+  },
+);
 
-test("does not compute a recovery time for a module that exchanges messages forever", async () => {
-  const variant = writeModule(`if (input.kind === "deliver") {
+fastTest(
+  "does not compute a recovery time for a module that exchanges messages forever",
+  async () => {
+    const variant = writeModule(`if (input.kind === "deliver") {
       const reply = { ...input.message, from: input.message.to, to: input.message.from };
       return { node, events: [], sent: [reply, reply] };
     }`);
-  assert.throws(() => odds({ variant }), {
-    name: "UsageError",
-    message: /exchange messages indefinitely/,
-  });
-  const row = await computeComparisonRow(
-    buildModelSetup(variant),
-    createSilentSearchContext({ ...noSearchLimits, maxStates: 10 }),
-  );
-  assert.equal(row.meanSeconds, null);
-});
+    assert.throws(() => odds({ variant }), {
+      name: "UsageError",
+      message: /exchange messages indefinitely/,
+    });
+    const row = await computeComparisonRow(
+      buildModelSetup(variant),
+      createSilentSearchContext({ ...noSearchLimits, maxStates: 10 }),
+    );
+    assert.equal(row.meanSeconds, null);
+  },
+);
 
-test("detects a module that loses its vote on restart", async () => {
+fastTest("detects a module that loses its vote on restart", async () => {
   const variant = writeModule('if (input.kind === "restart") return set({ vote: 0 })');
   await assert.rejects(check({ variant, scenario: "rejoin" }), /preserve the member.s term, vote/);
   const { results } = await check({ variant, maxEntries: 1 }, { properties: ["VoteOncePerTerm"] });
@@ -427,7 +445,7 @@ for (const [budget, condition] of [
   ["reads", "input.kind === 'readIndex' && node.lead === 0"],
   ["transfers", "input.kind === 'transferLeader' && node.role !== 'leader'"],
 ]) {
-  test(`a module receives the ${budget} that the built-in rules would drop`, async () => {
+  fastTest(`a module receives the ${budget} that the built-in rules would drop`, async () => {
     const { result } = await runCheckAndParseReport(
       writeModule(`if (${condition}) return { ...r, panic: "reached" }`),
       `--${budget} 1 --election-tick 2 --property NoPanic --max-states 500 --scenario`,
@@ -437,31 +455,37 @@ for (const [budget, condition] of [
   });
 }
 
-test("explores every random timeout even if a module reads input.draws through a property descriptor", () => {
-  const file = writeModule(
-    "if (input.kind === 'propose') return set({ timeout: 2 * Object.getOwnPropertyDescriptor(input.draws, 0).value })",
-  );
-  const { steps, initial } = createTransitionSystemForSetup(
-    buildModelSetup(file, { electionTick: 2 }),
-  );
-  const outcomes = steps.outcomes(initial[0].localStates[0]!.node, { kind: "propose" });
-  assert.deepEqual(
-    outcomes.map(({ step }) => step.node.timeout),
-    [4, 6],
-  );
-});
+fastTest(
+  "explores every random timeout even if a module reads input.draws through a property descriptor",
+  () => {
+    const file = writeModule(
+      "if (input.kind === 'propose') return set({ timeout: 2 * Object.getOwnPropertyDescriptor(input.draws, 0).value })",
+    );
+    const { steps, initial } = createTransitionSystemForSetup(
+      buildModelSetup(file, { electionTick: 2 }),
+    );
+    const outcomes = steps.outcomes(initial[0].localStates[0]!.node, { kind: "propose" });
+    assert.deepEqual(
+      outcomes.map(({ step }) => step.node.timeout),
+      [4, 6],
+    );
+  },
+);
 
-test("the report returned by odds() notes that a module can panic", () => {
+fastTest("the report returned by odds() notes that a module can panic", () => {
   const variant = writeModule("if (r.node.role === 'candidate') return { ...r, panic: 'boom' }");
   assert.match(odds({ variant, electionTick: 2 }).assumptions!.join(), /can panic \("boom"\)/);
 });
 
-test("rejects an explicit --term-normalization when a module depends on concrete terms", async () => {
-  const file = writeModule(valueDependencies["the parity of the term"]);
-  for (const command of ["check", "compare"]) {
-    const options = `${smallScenario} --term-normalization --max-states 30 --quiet`.split(" ");
-    const { code, err } = await runQuorate(command, file, ...options);
-    assert.match(err, /requires term normalization/);
-    assert.equal(code, 2);
-  }
-});
+fastTest(
+  "rejects an explicit --term-normalization when a module depends on concrete terms",
+  async () => {
+    const file = writeModule(valueDependencies["the parity of the term"]);
+    for (const command of ["check", "compare"]) {
+      const options = `${smallScenario} --term-normalization --max-states 30 --quiet`.split(" ");
+      const { code, err } = await runQuorate(command, file, ...options);
+      assert.match(err, /requires term normalization/);
+      assert.equal(code, 2);
+    }
+  },
+);

@@ -16,7 +16,7 @@ import {
 } from "../../../model/cluster/scenarios.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
-import { stepNode } from "../../../model/raft/step.ts";
+import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 
 /**
  * The tick of the last election in each run. It is 0 if the run had no election, and Infinity if no
@@ -94,7 +94,7 @@ function simulateLastElection(
       events,
       sent: outgoing,
       panic,
-    } = stepNode(member.node, { ...input, draws }, rules);
+    } = stepNodeUnfrozen(member.node, { ...input, draws }, rules);
     members[processIndex] = panic === null ? { ...member, node } : { ...member, up: false };
     if (events.some(({ kind }) => kind === "becameLeader")) lastElection = lastChange = now;
     if (member.node.role === "leader" && node.role !== "leader") lastChange = now;
