@@ -1,0 +1,16 @@
+// Based on the fix of tikv/tikv#16429: a vote or pre-vote request wakes a hibernating follower.
+
+import type { VariantModule } from "quorate";
+
+import { variant as hibernating } from "./tikv-16429.variant.ts";
+
+export const variant: VariantModule = {
+  extends: "etcd-3.4+prevote",
+  step(node, input, rules, base) {
+    const result = hibernating.step(node, input, rules, base);
+    const isRequest =
+      input.kind === "deliver" && ["MsgVote", "MsgPreVote"].includes(input.message.type);
+    if (!isRequest || result.node.electionElapsed > 0) return result;
+    return { ...result, node: { ...result.node, electionElapsed: 1 } };
+  },
+};
