@@ -130,6 +130,10 @@ export function getMaxMessageDelayTicks({ delay }: NetworkModel): number | null 
   return delay === "async" ? null : delay;
 }
 
+/** Tests whether channels are FIFO and lose no messages. */
+export const isLosslessFifo = ({ network: { loss, order } }: SearchConfig): boolean =>
+  loss === 0 && order === "fifo";
+
 /** One line of help for each option that users can set. */
 export const searchOptionDescriptions = {
   delay: "bounded delay: the receiver may tick this many times before a message arrives",

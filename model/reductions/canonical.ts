@@ -51,6 +51,7 @@ import {
   createTermIndexSignatureFunction,
 } from "./renumbering.ts";
 import type { TermIndexRenumbering } from "./renumbering.ts";
+import { isLosslessFifo } from "../cluster/config.ts";
 import type { SearchConfig } from "../cluster/config.ts";
 import type { ClusterCanonicalizer, CanonicalStateRelabeling } from "../cluster/system.ts";
 import { hashConsTablesFor } from "../cluster/hash-consing.ts";
@@ -274,10 +275,6 @@ function createSymmetricCanonicalizer(
     ),
   };
 }
-
-/** Tests whether channels are FIFO and lose no messages. */
-const isLosslessFifo = ({ network: { loss, order } }: SearchConfig): boolean =>
-  loss === 0 && order === "fifo";
 
 /** Applies an optional relabeling, and then clears each member's timers with `change`. */
 const withTimersCleared = (

@@ -6,6 +6,7 @@
 import { createUnreducedCluster } from "../cluster/cluster.ts";
 import { createTimerValueCanonicalizer } from "../cluster/free-timers.ts";
 import type { Member } from "../cluster/member.ts";
+import { isLosslessFifo } from "../cluster/config.ts";
 import type { SearchConfig } from "../cluster/config.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../cluster/system.ts";
@@ -15,7 +16,7 @@ import { findAmpleTransition } from "./partial-order.ts";
 import { createCanonicalizer } from "./canonical.ts";
 import { selectReductions } from "./registry.ts";
 import { mayTermsDiverge } from "./applicability.ts";
-import { createStableLeaderReduction } from "./stable-leader.ts";
+import { createStableLeaderReduction, markFirstDeliveryAmpleIfStable } from "./stable-leader.ts";
 import { computeSymmetryClasses } from "./symmetry.ts";
 
 /** Creates the transition system of a cluster with its reductions applied. */
@@ -57,8 +58,23 @@ export function createReducedCluster(
   };
   if (searchConfig.network.timers === "free")
     return withFreeTimers(cluster, scenario, searchConfig, selected.includes("dead messages"));
-  return cluster;
+  const ordersDeliveries =
+    stableLeader !== null && abstraction === "safety" && isLosslessFifo(searchConfig);
+  return ordersDeliveries ? withOneDeliveryOrderIfStable(cluster) : cluster;
 }
+
+/** Explores only one order of deliveries once the leader is stable (see stable-leader.ts). */
+const withOneDeliveryOrderIfStable = (
+  cluster: ClusterTransitionSystem,
+): ClusterTransitionSystem => ({
+  ...cluster,
+  transitions: (processIndex, member) =>
+    markFirstDeliveryAmpleIfStable(
+      cluster.transitions(processIndex, member),
+      member,
+      cluster.rules,
+    ),
+});
 
 /**
  * Normalizes the timers of each member (see cluster/free-timers.ts) and, if `dropsMessages` is set,

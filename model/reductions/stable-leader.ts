@@ -22,6 +22,14 @@
  * any term, and matters only if a pre-candidate can still be granted a pre-vote. The argument
  * assumes that no term has two leaders (ElectionSafety).
  *
+ * On lossless FIFO channels, a safety search also discards the clocks of a stable cluster, and
+ * delivers its messages in only one order, before time passes. The leader's log no longer grows,
+ * and no other log is replicated, so the order affects the time at which members learn the commit
+ * index, but not how entries are replaced: deliveries to different members commute, and the leader
+ * tracks each follower separately. Commit indexes only grow, so a violation at a lower commit index
+ * persists at a higher one. If two logs conflict, one of them conflicts with the leader's log, or
+ * did so when the cluster became stable.
+ *
  * The reduction is disabled if messages can be duplicated or any of the scenario's budgets is
  * nonzero. applicability.ts lists what else the argument does not cover.
  */
@@ -35,6 +43,7 @@ import type { RaftRules } from "../raft/rules.ts";
 import { createMember } from "../cluster/member.ts";
 import type { InFlightMessage, Member } from "../cluster/member.ts";
 import type { FaultBudgets, SearchConfig } from "../cluster/config.ts";
+import type { EnabledMemberTransitions } from "../cluster/system.ts";
 import { memoizeByString } from "../memoize.ts";
 import {
   createFollowerNode,
@@ -251,12 +260,27 @@ function mayGrant(
   return !(rules.checkQuorum && isInLease);
 }
 
-/** Clears the timers. The timeout is longer than any that can be drawn, so it never expires. */
+/** Clears the timers. An impossibly long timeout marks the member as part of a stable cluster. */
 function withoutTimers(member: Member, rules: RaftRules): Member {
   const { node } = member;
   const progress = node.progress.map((peer) => ({ ...peer, recentActive: true }));
   const timer = { electionElapsed: 0, timeout: 2 * rules.electionTick, timeoutOpen: false };
   return { ...member, node: { ...node, ...timer, progress } };
+}
+
+/**
+ * If `withoutTimers` has marked the member, makes its first delivery ample, so that only one
+ * delivery order is explored.
+ */
+export function markFirstDeliveryAmpleIfStable(
+  enabled: EnabledMemberTransitions,
+  { node }: Member,
+  { electionTick }: RaftRules,
+): EnabledMemberTransitions {
+  const isInStableCluster = node.timeout === 2 * electionTick;
+  if (enabled.ample !== null || !isInStableCluster) return enabled;
+  const first = enabled.transitions.findIndex(({ kind }) => kind === "deliver");
+  return first === -1 ? enabled : { ...enabled, ample: first };
 }
 
 function createRepresentativeMember(

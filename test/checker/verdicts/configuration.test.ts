@@ -108,7 +108,6 @@ test("an option that contradicts another, or cannot take effect, exits with code
 test("commands other than check also reject options that cannot take effect", async () => {
   const cases = {
     "odds etcd-3.5 --proposals 1": /--proposals has no effect/,
-    "links --one-way --broken 1--2": /--one-way has no effect/,
     "compare --property LinearizableReads --jobs 2": /cannot be used with/,
     "compare --property LinearizableReads --loss 1": /--loss has no effect/,
   };

@@ -229,6 +229,20 @@ test("with free timers, a dead message is dropped on arrival", () => {
   assert.deepEqual(receive(free, down, heartbeat), buildMember(down));
 });
 
+test("a safety search explores one delivery order in a stable cluster with lossless FIFO links", () => {
+  const stable = withMessage({ timeout: 10 }, "MsgHeartbeat");
+  const safety = { abstraction: "safety" } as const;
+  assertAcceptsAndRejects(
+    (config: SearchConfigOverrides) => hasAmple(stable, createCluster(config)),
+    {
+      yes: [safety],
+      no: [{}, { ...safety, order: "any" }, { ...safety, loss: 1 }],
+    },
+  );
+  assert.ok(!hasAmple(withMessage({}, "MsgHeartbeat"), createCluster(safety)));
+  assert.ok(!hasAmple({ timeout: 10 }, createCluster(safety)));
+});
+
 test("a fast-forward tick after a restart is not ample if it sends pre-vote requests", () => {
   const expiring = {
     advancing: true,
