@@ -58,7 +58,8 @@ export class CachedSystem<LocalState, Shared> {
   /** The transitions of each local state, by ID, or null if they are not known yet. */
   readonly #transitions: (InternedEnabledTransitions | null)[] = [];
   readonly #arrivals = new PairCache((id, message) => this.#computeArrival(id, message));
-  readonly #guardResults = new PairCache((id, effect) => this.#computeGuardResult(id, effect));
+  /** The results of `guard` for each shared state, by ID, and then by the ID of the effect. */
+  readonly #guardResults: (InternedGuardResult[] | null)[] = [];
 
   /** @param checkStep - Returns the properties that a change of one local state violates. */
   constructor(
@@ -72,12 +73,11 @@ export class CachedSystem<LocalState, Shared> {
   }
 
   get bytes(): number {
-    return this.#arrivals.bytes + this.#guardResults.bytes;
+    return this.#arrivals.bytes;
   }
 
   transitions(localState: number): InternedEnabledTransitions {
-    // V8 would turn an array with large gaps into a slow dictionary.
-    while (this.#transitions.length <= localState) this.#transitions.push(null);
+    if (localState >= this.#transitions.length) padToIndex(this.#transitions, localState);
     return (this.#transitions[localState] ??= this.#computeTransitions(localState));
   }
 
@@ -86,7 +86,9 @@ export class CachedSystem<LocalState, Shared> {
   }
 
   guard(shared: number, sharedEffect: number): InternedGuardResult {
-    return this.#guardResults.get(shared, sharedEffect);
+    if (shared >= this.#guardResults.length) padToIndex(this.#guardResults, shared);
+    const results = (this.#guardResults[shared] ??= []);
+    return (results[sharedEffect] ??= this.#computeGuardResult(shared, sharedEffect));
   }
 
   #computeTransitions(id: number): InternedEnabledTransitions {
@@ -155,4 +157,9 @@ export class CachedSystem<LocalState, Shared> {
       violated: this.#checkStep(before, after),
     };
   }
+}
+
+/** Appends nulls until `index` is valid. V8 turns an array with large gaps into a slow dictionary. */
+function padToIndex(array: unknown[], index: number): void {
+  while (array.length <= index) array.push(null);
 }

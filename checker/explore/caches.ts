@@ -1,6 +1,6 @@
 /** Caches of functions whose arguments are integer IDs. */
 
-import { IntegerList } from "./memory.ts";
+import { ensureCapacity, IntegerList } from "./memory.ts";
 import { mixHash, RowTable } from "./row-table.ts";
 
 /** Caches a function of two IDs. A lookup takes a fraction of the time of one in a `Map`. */
@@ -11,8 +11,8 @@ export class PairCache<Result> {
    * A hash table with linear probing. A slot has three elements: the two IDs, and the index of
    * their result plus 1. A free slot holds zeros.
    */
-  #slots = new Int32Array(3 * 2 ** 6);
-  #mask = 2 ** 6 - 1;
+  #slots = new Int32Array(3 * 2 ** 12);
+  #mask = 2 ** 12 - 1;
   readonly #results: Result[] = [];
 
   /**
@@ -81,8 +81,9 @@ export class PairCache<Result> {
 export class ProjectionCache {
   readonly #project: (component: number) => number;
   readonly #compute: (projections: readonly number[]) => number;
-  /** The projection of each component, by ID. */
-  readonly #projections = new IntegerList();
+  /** The projections of the first `#projectedCount` components, by ID. */
+  #projections = new Int32Array(0);
+  #projectedCount = 0;
   readonly #rows: RowTable;
   /** The result for each row of `#rows`. */
   readonly #results = new IntegerList();
@@ -106,28 +107,36 @@ export class ProjectionCache {
   }
 
   get bytes(): number {
-    return this.#projections.bytes + this.#rows.bytes + this.#results.bytes;
+    return this.#projections.byteLength + this.#rows.bytes + this.#results.bytes;
   }
 
   projectionOf(component: number): number {
-    const projections = this.#projections;
-    while (projections.length <= component) projections.push(this.#project(projections.length));
-    return projections.get(component);
+    if (component >= this.#projectedCount) this.#projectUpTo(component);
+    return this.#projections[component]!;
   }
 
   /** Returns the result for the state that begins at `states[start]`. */
   get(states: Int32Array, start: number): number {
     const row = this.#lastRow;
-    let isRepeated = true;
+    let difference = 0;
     for (let i = 0; i < row.length; i += 1) {
       const projection = this.projectionOf(states[start + i]!);
-      if (row[i] !== projection) isRepeated = false;
+      difference |= row[i]! ^ projection;
       row[i] = projection;
     }
-    if (isRepeated) return this.#lastResult;
+    if (difference !== 0) this.#lastResult = this.#lookUp(row);
+    return this.#lastResult;
+  }
+
+  #lookUp(row: Int32Array): number {
     const number = this.#rows.add(row);
     if (number === this.#results.length) this.#results.push(this.#compute(Array.from(row)));
-    this.#lastResult = this.#results.get(number);
-    return this.#lastResult;
+    return this.#results.get(number);
+  }
+
+  #projectUpTo(component: number): void {
+    this.#projections = ensureCapacity(this.#projections, component + 1);
+    for (; this.#projectedCount <= component; this.#projectedCount += 1)
+      this.#projections[this.#projectedCount] = this.#project(this.#projectedCount);
   }
 }
