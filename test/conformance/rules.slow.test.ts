@@ -18,16 +18,11 @@ import { readRecordedTraces } from "./recording.ts";
 import type { RecordedTrace } from "./recording.ts";
 import { deriveRulesFromRecordingHeader, replayTrace } from "./replay.ts";
 
-const serverRule = "the server implements this rule, so no recording of the library exercises it";
+/** The server implements these rules, so no recording of the library exercises them. */
+const serverRules: readonly string[] = ["restartTicks", "repeatedRead"];
 
 /** The rule values that no recording contradicts, each with the reason. */
 const exceptions: Readonly<Record<string, string>> = {
-  "restartTicks=electionTickLess1AtOnce": serverRule,
-  "restartTicks=electionTickLess2OncePeersConnect": serverRule,
-  "restartTicks=none": serverRule,
-  "repeatedRead=newId": serverRule,
-  "repeatedRead=sameId": serverRule,
-  "repeatedRead=none": serverRule,
   "earlyRead=postponed":
     "only the recording of 3.4.23 contains reads, and that release does postpone them",
   "snapshotEnds=onceHeld": "the library's interaction tests cover it",
@@ -51,6 +46,7 @@ const ruleValues: readonly (readonly [string, readonly (string | boolean)[]])[] 
 /** Lists the rules that differ from `rules` in a single value. */
 function listRuleChanges(rules: RaftRules): readonly RuleChange[] {
   return ruleValues.flatMap(([rule, values]) => {
+    if (serverRules.includes(rule)) return [];
     const current = rules[rule as keyof RaftRules] ?? (rule === "bug" ? null : values[0]);
     return values
       .filter((value) => value !== current)

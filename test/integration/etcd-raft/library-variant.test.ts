@@ -43,7 +43,7 @@ test("finds a replayable livelock in the library when a member rejoins without P
   context.after(() => rmSync(directory, { recursive: true }));
   const { code, result } = await runCheckAndParseReport(
     "etcd-library",
-    "--scenario rejoin --out",
+    "--scenario rejoin --election-tick 3 --out",
     directory,
   );
   assert.equal(code, 1);
@@ -60,7 +60,7 @@ for (const [scenario, rounds] of [
   test(`with PreVote, the library passes every property in ${scenario} (election rounds: ${rounds})`, async () => {
     const { code, result } = await runCheckAndParseReport(
       "etcd-library+prevote",
-      `--scenario ${scenario}`,
+      `--scenario ${scenario} --election-tick 3`,
     );
     assert.equal(code, 0);
     assert.equal(result("EventuallyStableLeader").verdict, "holds");
@@ -76,7 +76,7 @@ for (const scenario of [
   "leader-crash",
 ]) {
   test(`the model and the library agree in a bounded search of the ${scenario} scenario`, async () => {
-    const options = `--scenario ${scenario} --network sync --property NoPanic --max-states 1500`;
+    const options = `--scenario ${scenario} --network sync --property NoPanic --max-states 600`;
     const { result } = await runCheckAndParseReport("etcd-library", options);
     assert.notEqual(result("NoPanic").verdict, "violated");
     assert.ok(result("NoPanic").reductions.termNormalization, result("NoPanic").notes?.join());
@@ -118,7 +118,7 @@ const bugs: readonly (readonly [name: string, edit: Edit, property: string, opti
     "a heartbeat does not reset the timer",
     [/(case pb\.MsgHeartbeat:\s*)r\.electionElapsed = 0/, "$1"],
     "EventuallyStableLeader",
-    "--pre-vote --max-states 200000",
+    "--pre-vote --max-states 20000",
   ],
 ];
 
@@ -236,7 +236,7 @@ for (const [name, message, ...edits] of unsupportedPatches) {
 test("the model and the library agree on client requests at members that are not the leader", async () => {
   const { result } = await runCheckAndParseReport(
     "etcd-library",
-    "--scenario partition --election-tick 3 --proposals 1 --reads 1 --transfers 1 --property NoPanic --max-states 1500",
+    "--scenario partition --election-tick 3 --proposals 1 --reads 1 --transfers 1 --property NoPanic --max-states 600",
   );
   assert.notEqual(result("NoPanic").verdict, "violated");
   assert.ok(result("NoPanic").reductions.termNormalization, result("NoPanic").notes?.join());

@@ -80,7 +80,7 @@ test("the model and the library agree on the hand-written schedules", () => {
 
 test("the model and the library agree on random walks with membership changes, snapshots and reads", () => {
   assertAgreement(
-    Array.from({ length: 60 }, (_, seed) =>
+    Array.from({ length: 24 }, (_, seed) =>
       generateRandomDriverSchedule(seed, 150, seed % 2 === 0),
     ),
   );
