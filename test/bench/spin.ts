@@ -16,9 +16,9 @@ import {
   parseElectionBenchmarkBounds,
   electionBenchmarkReferenceCounts,
   electionBenchmarkNames,
-} from "../checker/searches/toys/rejoin-t-counts.ts";
-import type { ElectionBenchmarkName } from "../checker/searches/toys/rejoin-t-counts.ts";
-import { createElectionBenchmarkSystem } from "../checker/searches/toys/rejoin-t.ts";
+} from "../checker/explore/toys/rejoin-t-counts.ts";
+import type { ElectionBenchmarkName } from "../checker/explore/toys/rejoin-t-counts.ts";
+import { createElectionBenchmarkSystem } from "../checker/explore/toys/rejoin-t.ts";
 
 interface Measurement {
   readonly states: number;

@@ -8,7 +8,7 @@ import test from "node:test";
 
 import { noSearchLimits } from "../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../checker/explore/successors.ts";
-import { computeReducedSuccessors } from "../checker/searches/naive-search.ts";
+import { computeReducedSuccessors } from "../checker/explore/naive-search.ts";
 import type { InvariantProperty } from "../../checker/explore/system.ts";
 import { findInvariant, safetyProperties } from "../../checker/properties/properties.ts";
 import { buildModelSetup } from "../../checker/check/setup.ts";
@@ -21,7 +21,7 @@ import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import type { ObservableEnvironmentState } from "../../model/cluster/environment.ts";
 import type { ObservableMemberState } from "../../model/cluster/member.ts";
-import { exploreWithTestDefaults } from "../checker/searches/search-helpers.ts";
+import { exploreWithTestDefaults } from "../checker/explore/search-helpers.ts";
 import { fastTest, isSlowSuite, slowTest } from "../support/suite.ts";
 
 type ObservedInvariant = InvariantProperty<ObservableMemberState, ObservableEnvironmentState>;

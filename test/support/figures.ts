@@ -11,7 +11,7 @@ import { etcdVariants } from "../../model/cluster/variants.ts";
 import type { VariantComparison } from "../../traces/schema/documents.ts";
 import { parseQuorateDocument } from "../../traces/schema/read.ts";
 import { runQuorate } from "../checker/commands/in-process.ts";
-import { writeGoldenReductionSavings } from "../checker/searches/reduction-savings.ts";
+import { writeGoldenReductionSavings } from "../model/reductions/reduction-savings.ts";
 
 export const repositoryRoot = join(fileURLToPath(new URL(".", import.meta.url)), "../..");
 const goldenPath = (name: string): string => join(repositoryRoot, "test", "golden", `${name}.json`);

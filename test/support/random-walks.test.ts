@@ -6,7 +6,7 @@ import { buildModelSetup } from "../../checker/check/setup.ts";
 import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { ClusterStepWithOutputs } from "../../traces/trace/record.ts";
-import { listRandomWalkActions } from "../checker/searches/search-helpers.ts";
+import { listRandomWalkActions } from "../checker/explore/search-helpers.ts";
 import { createSeededRandom } from "./random-walks.ts";
 
 test("createSeededRandom returns uniform numbers that depend on the seed", () => {

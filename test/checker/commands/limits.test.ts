@@ -10,8 +10,8 @@ import { buildModelSetup } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchProgress } from "../../../checker/explore/explore.ts";
-import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
-import { createCountersSystem } from "../searches/toys/closed-form-systems.ts";
+import { exploreWithTestDefaults } from "../explore/search-helpers.ts";
+import { createCountersSystem } from "../explore/toys/closed-form-systems.ts";
 import { slowTest } from "../../support/suite.ts";
 
 const wideSystem = createCountersSystem(3, 40);

@@ -19,7 +19,7 @@ import type { Member } from "../../../model/cluster/member.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
-import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
+import { exploreWithTestDefaults } from "../explore/search-helpers.ts";
 
 const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
   resolveModelOptions(variant, {

@@ -21,7 +21,7 @@ import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import { fastTest, isSlowSuite, slowTest } from "../../support/suite.ts";
-import { exploreWithTestDefaults } from "../searches/search-helpers.ts";
+import { exploreWithTestDefaults } from "../explore/search-helpers.ts";
 
 /**
  * The abstract states, keyed by a description of the members' Raft logs. For each member, an

@@ -48,7 +48,7 @@ import type { ObservableMemberState } from "../../../model/cluster/member.ts";
 import { replayTraceSteps } from "../../../traces/trace/replay.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { exploreWithTestDefaults } from "./search-helpers.ts";
+import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];

@@ -13,7 +13,7 @@ import { buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { pickProgressVerdicts } from "./search-helpers.ts";
+import { pickProgressVerdicts } from "../../checker/explore/search-helpers.ts";
 import {
   measureReductionSavings,
   reductionBenchmarks,

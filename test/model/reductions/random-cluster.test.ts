@@ -14,7 +14,7 @@ import { isSlowSuite } from "../../support/suite.ts";
 import {
   assertExplorerMatchesNaiveSearch,
   assertReductionsPreserveResults,
-} from "./compare-searches.ts";
+} from "../../checker/explore/compare-searches.ts";
 
 test("the explorer agrees with the naive search", (context) =>
   assertForRandomSetups(context, isSlowSuite ? 10 : 3, async (setup) => {

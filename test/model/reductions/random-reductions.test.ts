@@ -18,7 +18,10 @@ import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { ObservableEnvironmentState } from "../../../model/cluster/environment.ts";
 import type { ObservableMemberState } from "../../../model/cluster/member.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
-import { exploreWithTestDefaults, pickProgressVerdicts } from "./search-helpers.ts";
+import {
+  exploreWithTestDefaults,
+  pickProgressVerdicts,
+} from "../../checker/explore/search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type ClusterProperty = InvariantProperty<ObservableMemberState, ObservableEnvironmentState>;

@@ -12,7 +12,7 @@ import { createTransitionSystemForSetup } from "../../../checker/variants/transi
 import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
-import { exploreWithTestDefaults } from "./search-helpers.ts";
+import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";
 
 type Reductions = Required<Omit<SearchConfig["reductions"], "abstraction">>;
 

@@ -34,7 +34,10 @@ import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
 import type { MutationName } from "../../../model/raft/rules.ts";
 import { countBisimulationClasses } from "./bisimulation.ts";
-import { exploreWithTestDefaults, pickProgressVerdicts } from "./search-helpers.ts";
+import {
+  exploreWithTestDefaults,
+  pickProgressVerdicts,
+} from "../../checker/explore/search-helpers.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 const buildSetup = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
