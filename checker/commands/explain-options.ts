@@ -8,7 +8,7 @@ import type { CommandContext } from "./options.ts";
 
 export function addExplainCommand(program: Command, { out, setExitCode }: CommandContext): void {
   addQuietOption(program.command("explain"))
-    .description("diagnose etcd, Consul, Nomad or Vault logs")
+    .description("diagnose etcd logs")
     .argument("<log...>", 'log files or directories, or "-" for standard input')
     .option(
       "--member <name=id>",

@@ -233,11 +233,6 @@ export function validateLogsAgainstVariants(
   { variant, electionTick }: Pick<ValidateLogsCommandOptions, "variant" | "electionTick">,
   isTimeUp: () => boolean,
 ): LogValidationReport {
-  if (history.product !== "etcd") {
-    throw new UsageError(
-      `these logs are from ${history.product}, but quorate validate supports only etcd. Run "quorate explain" to diagnose them.`,
-    );
-  }
   const ticks = electionTick ?? inferElectionTick(history);
   const validateAs = (name: string): VariantValidation =>
     validateHistory(

@@ -39,16 +39,7 @@ export interface ProductProfile {
   readonly advertiseSetting: string;
 }
 
-const hashicorp = {
-  library: "hashicorp",
-  experimental: true,
-  detectionTimeouts: 1.5,
-  stepDownTimeouts: 0.5,
-  stableTimeouts: 1,
-  reportDelayMs: 11_000,
-} as const;
-
-export const productProfiles: Readonly<Record<ServerProduct, ProductProfile>> = {
+export const productProfiles: Readonly<Record<"etcd", ProductProfile>> = {
   etcd: {
     name: "etcd",
     library: "etcd",
@@ -62,42 +53,6 @@ export const productProfiles: Readonly<Record<ServerProduct, ProductProfile>> = 
     transferLeadership: "etcdctl move-leader",
     timeoutSetting: "--election-timeout",
     advertiseSetting: "--initial-advertise-peer-urls",
-  },
-  Consul: {
-    ...hashicorp,
-    name: "Consul",
-    defaultElectionMs: 5000,
-    listMembers: "consul operator raft list-peers",
-    transferLeadership: "consul operator raft transfer-leader, available in recent releases",
-    timeoutSetting: "performance.raft_multiplier",
-    advertiseSetting: "advertise_addr",
-  },
-  Nomad: {
-    ...hashicorp,
-    name: "Nomad",
-    defaultElectionMs: 1000,
-    listMembers: "nomad operator raft list-peers",
-    transferLeadership: "nomad operator raft transfer-leadership, available since Nomad 1.7",
-    timeoutSetting: "server.raft_multiplier",
-    advertiseSetting: "advertise.rpc",
-  },
-  Vault: {
-    ...hashicorp,
-    name: "Vault",
-    defaultElectionMs: 5000,
-    listMembers: "vault operator raft list-peers",
-    transferLeadership: "vault operator step-down",
-    timeoutSetting: "performance_multiplier",
-    advertiseSetting: "cluster_addr",
-  },
-  "hashicorp/raft": {
-    ...hashicorp,
-    name: "hashicorp/raft",
-    defaultElectionMs: 1000,
-    listMembers: "the Raft configuration",
-    transferLeadership: "LeadershipTransfer",
-    timeoutSetting: "HeartbeatTimeout and ElectionTimeout",
-    advertiseSetting: "the advertised address",
   },
 };
 

@@ -1,7 +1,6 @@
 /** Types for parsed log lines that have not yet been assigned to a member and a process. */
 
 import type { ParsedRaftLine } from "./etcd/raft-lines.ts";
-import type { HashicorpLine } from "./hashicorp/lines.ts";
 import type {
   FileParseReport,
   ServerLogEvent,
@@ -17,8 +16,6 @@ export interface LogRecord {
   readonly text: string;
   readonly parsed: ParsedRaftLine | null;
   readonly event: ServerLogEvent | null;
-  /** The parsed hashicorp/raft line, or null for an etcd line. */
-  readonly hashicorp: HashicorpLine | null;
   readonly pid: number | null;
   /** The pod, container or host that the line came from, or null if the line does not name it. */
   readonly origin: string | null;
@@ -33,8 +30,6 @@ export interface LogRecord {
   readonly stage: number | null;
   /** The etcd release, such as "3.5", or null if the line's format does not identify it. */
   readonly family: string | null;
-  /** Whether the line was inferred from the logs of other members rather than read from a file. */
-  readonly inferred?: boolean;
 }
 
 export interface ParsedLogFile {

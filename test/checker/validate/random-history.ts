@@ -97,7 +97,7 @@ function runCluster(cluster: SimulatedCluster, steps: number, next: () => void):
   const members = cluster.lines.map((lines, processIndex) =>
     toMemberHistory(ids[processIndex] ?? "", lines),
   );
-  return { product: "etcd", members, absent: [], clusterSize: members.length, sources: [] };
+  return { members, absent: [], clusterSize: members.length, sources: [] };
 }
 
 const toMemberHistory = (

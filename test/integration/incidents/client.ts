@@ -4,7 +4,7 @@
  */
 
 import type { RealServerCluster } from "./cluster.ts";
-import type { RealServerOperations } from "./products.ts";
+import type { RealServerOperations } from "./operations.ts";
 import type { ServicePeriod } from "./recording.ts";
 
 export interface WriteAvailabilityProbe {

@@ -49,14 +49,13 @@ export interface RealServerCluster {
     method: string,
     path: string,
     body?: object,
-    headers?: Record<string, string>,
   ) => Promise<Reply>;
-  /** Returns the logs so far, with the temporary directory replaced by /var/lib/PRODUCT. */
+  /** Returns the logs so far, with the temporary directory replaced by /var/lib/etcd. */
   readonly collectLogs: () => RecordedLogFile[];
   readonly close: () => void;
 }
 
-const httpPorts = { etcd: 2379, consul: 8500, nomad: 4646, vault: 8200 };
+const clientPort = 2379;
 
 /**
  * A proxy that runs in the bridge's network namespace and exposes each member's HTTP port as a Unix
@@ -96,9 +95,9 @@ export async function pollUntilReady<Value>(
   throw new UnreliableRecordingError(`timed out waiting until ${goal}${lastError}`);
 }
 
-function findProgram({ product, version }: FaultInjectionSchedule): string {
+function findProgram({ version }: FaultInjectionSchedule): string {
   const root = process.env["QUORATE_SERVERS"] ?? join(homedir(), ".cache", "quorate", "servers");
-  const path = resolve(root, `${product}-${version}`, "bin", product);
+  const path = resolve(root, `etcd-${version}`, "bin", "etcd");
   if (!existsSync(path)) throw new Error(`${path}: not found; run .ci/install-servers`);
   return path;
 }
@@ -107,13 +106,10 @@ function findProgram({ product, version }: FaultInjectionSchedule): string {
 export async function createRealServerCluster(
   schedule: FaultInjectionSchedule,
 ): Promise<RealServerCluster> {
-  const { product, size, faults } = schedule;
+  const { size, faults } = schedule;
   const program = findProgram(schedule);
   const length = size + faults.filter(({ kind }) => kind === "addMember").length;
-  const names = Array.from(
-    { length },
-    (_, i) => `${product === "etcd" ? "kv" : "server-"}${i + 1}`,
-  );
+  const names = Array.from({ length }, (_, i) => `kv${i + 1}`);
   const network = await createNamespaceNetwork(names);
   const directory = join(tmpdir(), `quorate-incident-${randomUUID().slice(0, 8)}`);
   const removeDirectory = createSelfCleaningDirectory(directory);
@@ -122,7 +118,7 @@ export async function createRealServerCluster(
     process.execPath,
     "-e",
     forwarderScript,
-    String(httpPorts[product]),
+    String(clientPort),
     ...names.map(network.addressOf),
   ];
   const forwarder = spawnServerWithWatchdog(
@@ -146,8 +142,7 @@ export async function createRealServerCluster(
       cluster.note(`start ${member}`);
       const lines = logs.get(member) ?? [];
       logs.set(member, lines);
-      // Start from an empty environment, because all products take settings from environment
-      // variables, and Vault logs their names.
+      // Start from an empty environment, because etcd takes settings from environment variables.
       const command = [
         "env",
         "-i",
@@ -186,14 +181,14 @@ export async function createRealServerCluster(
           );
       }
     },
-    async call<Reply>(member: string, method: string, path: string, body?: object, headers = {}) {
+    async call<Reply>(member: string, method: string, path: string, body?: object) {
       const response = await new Promise<IncomingMessage>((done, fail) => {
         const outgoing = request({
           method,
           path,
           socketPath: join(directory, `${network.addressOf(member)}.sock`),
-          headers: { "Content-Type": "application/json", ...headers },
-          // Requests with a body include slow administrative ones, such as Vault's initialization.
+          headers: { "Content-Type": "application/json" },
+          // Requests with a body include slow administrative ones, such as a leadership transfer.
           timeout: body === undefined ? 5000 : 30_000,
         });
         outgoing.on("response", done).on("timeout", () => outgoing.destroy());
@@ -212,7 +207,7 @@ export async function createRealServerCluster(
     collectLogs: () =>
       [...logs].map(([member, lines]) => ({
         name: `${member}.log`,
-        text: `${lines.join("\n")}\n`.replaceAll(directory, `/var/lib/${product}`),
+        text: `${lines.join("\n")}\n`.replaceAll(directory, "/var/lib/etcd"),
       })),
     close() {
       for (const server of [forwarder, ...running.values()]) server.process.kill("SIGKILL");

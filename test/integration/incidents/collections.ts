@@ -71,7 +71,7 @@ export function* generateRearrangedLogs({
         `${host}.txt`,
         lines.map(({ text, timeMs }) => {
           const [, day, month, , time] = new Date(timeMs).toUTCString().split(" ");
-          return { text: `${month} ${day} ${time} ${host} ${truth.schedule.product}: ${text}` };
+          return { text: `${month} ${day} ${time} ${host} etcd: ${text}` };
         }),
       ),
     ),

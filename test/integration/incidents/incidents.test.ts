@@ -1,10 +1,10 @@
 /**
- * Kills the leader of a real etcd, Consul, Nomad or Vault cluster, and checks the diagnosis of its
+ * Kills the leader of a real etcd cluster, and checks the diagnosis of its
  * logs. No assertion depends on how fast the machine is.
  */
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { test } from "node:test";
 import type { TestContext } from "node:test";
 
 import { UnreliableRecordingError } from "./cluster.ts";
@@ -13,13 +13,6 @@ import { listMeasuredOutages } from "./recording.ts";
 import type { IncidentRecording } from "./recording.ts";
 import type { FaultInjectionSchedule } from "./schedule.ts";
 import { diagnoseLogsWithoutModel, scoreExplanation } from "./score.ts";
-
-const releases = [
-  ["etcd", "3.1.12"],
-  ["consul", "1.7.3"],
-  ["nomad", "1.11.3"],
-  ["vault", "1.21.4"],
-] as const;
 
 /**
  * Records an incident. If the recording is unreliable, retries with twice the election timeout,
@@ -38,30 +31,25 @@ async function recordWithRetries(
   }
 }
 
-describe("explain on real servers", { concurrency: true }, () => {
-  for (const [product, version] of releases) {
-    it(`names the killed leader of ${product} ${version} and its successor`, async (context) => {
-      const { truth, logs } = await recordWithRetries(
-        {
-          seed: 1,
-          product,
-          version,
-          size: 3,
-          logFormat: "text",
-          electionMs: 2000,
-          preVote: false,
-          faults: [{ kind: "kill", target: "leader" }],
-        },
-        context,
-      );
-      assert.notEqual(truth.leader, null);
-      assert.notEqual(truth.leader, truth.faults[0]!.leaderBefore);
-      assert.notDeepEqual(listMeasuredOutages(truth), []);
+test("explain names the successor of a killed etcd leader", async (context) => {
+  const { truth, logs } = await recordWithRetries(
+    {
+      seed: 1,
+      version: "3.1.12",
+      size: 3,
+      logFormat: "text",
+      electionMs: 2000,
+      preVote: false,
+      faults: [{ kind: "kill", target: "leader" }],
+    },
+    context,
+  );
+  assert.notEqual(truth.leader, null);
+  assert.notEqual(truth.leader, truth.faults[0]!.leaderBefore);
+  assert.notDeepEqual(listMeasuredOutages(truth), []);
 
-      const explanation = await diagnoseLogsWithoutModel(logs);
-      const { leader, cause, culprit } = scoreExplanation(explanation, truth);
-      const details = [...truth.journal, JSON.stringify(explanation.answer)].join("\n");
-      assert.deepEqual([leader, cause, culprit], ["right", "right", "right"], details);
-    });
-  }
+  const explanation = await diagnoseLogsWithoutModel(logs);
+  const { leader, cause, culprit } = scoreExplanation(explanation, truth);
+  const details = [...truth.journal, JSON.stringify(explanation.answer)].join("\n");
+  assert.deepEqual([leader, cause, culprit], ["right", "right", "right"], details);
 });

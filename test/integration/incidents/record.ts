@@ -9,8 +9,8 @@ import { startWriteAvailabilityProbe } from "./client.ts";
 import type { WriteAvailabilityProbe } from "./client.ts";
 import { UnreliableRecordingError, createRealServerCluster, pollUntilReady } from "./cluster.ts";
 import type { RealServerCluster } from "./cluster.ts";
-import { serverOperationsByProduct } from "./products.ts";
-import type { RealServerOperations } from "./products.ts";
+import { createEtcdDriver } from "./operations.ts";
+import type { RealServerOperations } from "./operations.ts";
 import type { InjectedFault, IncidentRecording } from "./recording.ts";
 import { createSeededPicker } from "./schedule.ts";
 import type { ScheduledFault, FaultInjectionSchedule } from "./schedule.ts";
@@ -26,7 +26,7 @@ const stableTimeouts = 6;
  */
 export async function recordIncident(schedule: FaultInjectionSchedule): Promise<IncidentRecording> {
   const cluster = await createRealServerCluster(schedule);
-  const driver = serverOperationsByProduct[schedule.product](cluster);
+  const driver = createEtcdDriver(cluster);
   const client = startWriteAvailabilityProbe(cluster, driver);
   try {
     return await new IncidentRun(cluster, driver, client).record();
@@ -57,7 +57,7 @@ class IncidentRun {
   async record(): Promise<IncidentRecording> {
     const { cluster, client } = this;
     const { schedule } = cluster;
-    await this.start(cluster.founders);
+    this.start(cluster.founders);
     let leader = await this.settle();
     if (client.service.length > 1)
       throw new UnreliableRecordingError("the service was interrupted before the first fault");
@@ -120,8 +120,8 @@ class IncidentRun {
     }
   }
 
-  private async start(members: readonly string[]): Promise<void> {
-    await Promise.all(members.map(async (member) => this.driver.start(member)));
+  private start(members: readonly string[]): void {
+    for (const member of members) this.driver.start(member);
   }
 
   private async terminate(members: readonly string[], signal: NodeJS.Signals): Promise<void> {
@@ -162,7 +162,7 @@ class IncidentRun {
         for (const next of members) {
           await cluster.terminate(next, "SIGTERM");
           await sleep(fault.holdMs);
-          await driver.start(next);
+          driver.start(next);
           await this.waitUntilHealthy();
           await sleep(3000);
         }
@@ -188,7 +188,7 @@ class IncidentRun {
         );
         return;
       case "addMember":
-        await driver.announce?.(leader, member);
+        await driver.announce(leader, member);
         return driver.start(member);
       case "removeMember":
         this.voterCount--;
@@ -217,9 +217,7 @@ class IncidentRun {
     const stableMs = stableTimeouts * this.cluster.schedule.electionMs;
     if (this.listConnected().length <= this.voterCount / 2) {
       await sleep(stableMs + this.pick([4000, 10_000, 25_000]));
-      // The Autopilot feature of Consul and Nomad may have removed the failed voters, so the quorum
-      // counts as lost only if writes are failing too.
-      if (this.client.getCurrentPeriod() === null) return null;
+      return null;
     }
     await this.waitUntilHealthy();
     await sleep(stableMs + this.pick([0, 2000, 5000]));

@@ -66,8 +66,8 @@ export interface IncidentRecording {
   readonly logs: readonly RecordedLogFile[];
 }
 
-export const formatIncidentName = ({ seed, product, version }: FaultInjectionSchedule): string =>
-  `${seed}-${product}-${version}`;
+export const formatIncidentName = ({ seed, version }: FaultInjectionSchedule): string =>
+  `${seed}-etcd-${version}`;
 
 /**
  * Lists the intervals in which no member accepted writes, including an outage that is still ongoing

@@ -5,8 +5,6 @@
 
 import { createSeededRandom } from "../../support/random-walks.ts";
 
-export type ProductName = "etcd" | "consul" | "nomad" | "vault";
-
 /** The target of a fault. It is resolved to specific members when the fault is injected. */
 export type FaultTargetRole = "leader" | "follower" | "majority" | "all";
 
@@ -27,53 +25,35 @@ export type ScheduledFault = { readonly target: FaultTargetRole } & (
 
 export interface FaultInjectionSchedule {
   readonly seed: number;
-  readonly product: ProductName;
   readonly version: string;
   readonly size: number;
   readonly logFormat: "text" | "json";
   readonly electionMs: number;
-  /**
-   * The value of etcd's `--pre-vote` flag. The other products use the default PreVote setting of
-   * their version.
-   */
+  /** The value of `--pre-vote`, which only etcd 3.4 has among the recorded versions. */
   readonly preVote: boolean;
   readonly faults: readonly ScheduledFault[];
 }
 
-/**
- * The product versions to record. Seeds cycle through this list, so 60 consecutive seeds give 36
- * etcd incidents and 8 of each other product.
- */
-const releases: readonly (readonly [ProductName, string])[] = [
-  ["etcd", "3.4.16"],
-  ["consul", "1.7.3"],
-  ["etcd", "3.1.12"],
-  ["nomad", "1.11.3"],
-  ["etcd", "3.2.21"],
-  ["vault", "1.21.4"],
-  ["etcd", "3.3.15"],
-  ["etcd", "3.4.16"],
-  ["consul", "1.7.3"],
-  ["etcd", "3.1.12"],
-  ["nomad", "1.3.14"],
-  ["etcd", "3.4.16"],
-  ["vault", "1.21.4"],
-  ["etcd", "3.3.15"],
-  ["etcd", "3.4.16"],
+/** The etcd versions to record. Seeds cycle through this list. */
+const releases = [
+  "3.4.16",
+  "3.1.12",
+  "3.1.12",
+  "3.4.16",
+  "3.2.21",
+  "3.1.12",
+  "3.3.15",
+  "3.4.16",
+  "3.1.12",
+  "3.1.12",
+  "3.2.21",
+  "3.4.16",
+  "3.1.12",
+  "3.3.15",
+  "3.4.16",
 ];
 
-/**
- * The election timeouts to choose from. Consul and Vault default to 5 s, and recommend 1 s for
- * production.
- */
-const electionTimeoutsMs: Record<ProductName, readonly number[]> = {
-  etcd: [1000, 1000, 1000, 1500],
-  consul: [1000, 1000, 2000, 5000],
-  nomad: [1000, 1000, 2000],
-  vault: [1000, 1000, 2000, 5000],
-};
-
-const versionsWithoutTransfer = ["3.1.12", "3.2.21", "1.7.3", "1.3.14"];
+const versionsWithoutTransfer = ["3.1.12", "3.2.21"];
 
 /**
  * Returns a function that picks a random item from a non-empty list. The seed determines the
@@ -94,8 +74,8 @@ export function createSeededPicker(seed: number): <Item>(items: readonly Item[])
  */
 export function generateFaultInjectionSchedule(seed: number): FaultInjectionSchedule {
   const pick = createSeededPicker(seed);
-  const [product, version] = releases[seed % releases.length]!;
-  const electionMs = pick(electionTimeoutsMs[product]);
+  const version = releases[seed % releases.length]!;
+  const electionMs = pick([1000, 1000, 1000, 1500]);
   const kinds: ScheduledFault["kind"][] = [
     "kill",
     "kill",
@@ -144,15 +124,13 @@ export function generateFaultInjectionSchedule(seed: number): FaultInjectionSche
     }
   }
 
-  const isEtcd34 = product === "etcd" && version.startsWith("3.4.");
-  const hasJson = isEtcd34 || product !== "etcd";
+  const isEtcd34 = version.startsWith("3.4.");
   return {
     seed,
-    product,
     version,
     electionMs,
     size: pick([3, 3, 5]),
-    logFormat: hasJson ? pick(["text", "json"] as const) : "text",
+    logFormat: isEtcd34 ? pick(["text", "json"] as const) : "text",
     preVote: isEtcd34 && pick([false, false, true]),
     faults: Array.from(
       { length: pick([0, 1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 3, 3, 3]) },

@@ -39,10 +39,6 @@ const createRow = () => ({
   falseCollections: 0,
 });
 const table = {
-  etcd: createRow(),
-  consul: createRow(),
-  nomad: createRow(),
-  vault: createRow(),
   all: createRow(),
 };
 
@@ -55,7 +51,6 @@ for (const directory of command.args) {
   const { truth, logs } = recording;
   const name = formatIncidentName(truth.schedule);
   const count = (column: keyof typeof table.all): void => {
-    table[truth.schedule.product][column]++;
     table.all[column]++;
   };
   const explanation = await diagnoseLogsWithoutModel(logs);

@@ -132,7 +132,6 @@ function gradeKind(
   truth: IncidentGroundTruth,
 ): DiagnosisGrade {
   const { fault, members, leaderBefore } = injected;
-  const { product } = truth.schedule;
   const exit = classifyExit(fault);
   const wasAbsent = exit !== null || fault.kind === "pause" || fault.kind === "partition";
   const hitLeader = members.includes(leaderBefore);
@@ -143,7 +142,6 @@ function gradeKind(
   if ((reason === "killed" || reason === "stopped") && reason !== exit) return "false";
   const hadOutage = measureOutages(injected, truth).length > 0;
   const returned = wasAbsent && !isLasting(fault);
-  const hasAutopilotCleanup = product === "consul" || product === "nomad";
   const grades: Partial<Record<ReportedCause["kind"], DiagnosisGrade>> = {
     memberDown: grade(exit !== null && fault.kind !== "removeMember", exit !== null),
     processPaused: grade(fault.kind === "pause"),
@@ -157,8 +155,7 @@ function gradeKind(
     ),
     staleCandidate: grade(false, returned),
     plannedTransfer: grade(hitLeader && isPlanned(fault), hitLeader && exit === "stopped"),
-    memberRemoved: grade(fault.kind === "removeMember", wasAbsent && hasAutopilotCleanup),
-    sealed: grade(false, product === "vault" && exit !== null),
+    memberRemoved: grade(fault.kind === "removeMember"),
   };
   return grades[kind] ?? "false";
 }

@@ -8,15 +8,15 @@ export interface TimedLine {
   readonly timeMs: number;
 }
 
-/** Matches the timestamp of a line, but not the build time in Vault's banner. */
-const timestampPattern = /(?<!built )(\d{4})([-/])(\d\d)\2(\d\d)([T ])(\d\d:\d\d:\d\d)(\.\d+)?/;
+/** Matches the timestamp of a line. */
+const timestampPattern = /(\d{4})([-/])(\d\d)\2(\d\d)([T ])(\d\d:\d\d:\d\d)(\.\d+)?/;
 
 const parseWholeSecondsMs = ([, year, , month, day, , time]: RegExpExecArray): number =>
   Date.parse(`${year}-${month}-${day}T${time}Z`);
 
 /**
  * Splits a log into lines whose times never decrease. A line without a timestamp, such as a
- * startup banner, gets the time of the next line that has one.
+ * panic, gets the time of the next line that has one.
  */
 export function splitIntoTimedLines({ text: content }: RecordedLogFile): TimedLine[] {
   const lines: TimedLine[] = [];

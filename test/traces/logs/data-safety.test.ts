@@ -14,7 +14,7 @@ import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
 /** The input log files of each test case in the golden files (see golden.test.ts). */
-const cases = ["field.txt", "forum.txt", "hashicorp.txt"]
+const cases = ["field.txt", "forum.txt"]
   .map((name) => readFileSync(new URL(name, import.meta.url), "utf8"))
   .join("\n")
   .split(/^# /m)

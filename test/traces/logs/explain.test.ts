@@ -288,36 +288,3 @@ test("does not describe a rejected campaign as unanswered", async () => {
   assert.match(out, /rejects mn-1's vote request for term 156/);
   assert.doesNotMatch(out, /receive\s+responses\s+from\s+a\s+quorum/);
 });
-
-test("mentions in the summary that Consul lines in an etcd log were ignored", async (context) => {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-journal-"));
-  context.after(() => rmSync(directory, { recursive: true }));
-  const lines = [
-    "2021-03-04 10:00:01.000000 I | raft: raft.node: a1c74e5f60718293 elected leader b2d85f607182934e at term 4",
-    '2021-03-04T10:00:03.000Z [ERROR] agent.server: failed to sync: error="No cluster leader"',
-  ];
-  writeFileSync(join(directory, "journal.log"), lines.join("\n"));
-  assert.match(
-    (await runQuorate("explain", directory, "--quiet")).out,
-    /^Scope: The logs of Consul/m,
-  );
-});
-
-test("given Nomad logs, explain omits the etcd-specific estimates and validate reports an error", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-nomad-"));
-  const log = join(directory, "mill-1.log");
-  const lines = [
-    "18:27:17 [WARN] raft: Failed to contact 192.0.2.12:4647 in 500.1ms",
-    "18:27:26 [ERR] raft: peer 192.0.2.12:4647 has newer term, stopping replication",
-    '18:27:26 [INFO] raft: Node at 192.0.2.11:4647 [Follower] entering Follower state (Leader: "")',
-  ];
-  writeFileSync(log, lines.map((line) => `2016/08/03 ${line}\n`).join(""));
-  try {
-    const { out } = await runQuorate("explain", log, "--full", "--quiet");
-    assert.match(out, /Upgrade to Nomad 1\.9/);
-    assert.doesNotMatch(out, /etcd|odds/);
-    assert.match((await runQuorate("validate", log)).err, /logs are from Nomad/);
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
-});

@@ -11,9 +11,7 @@ import test from "node:test";
 import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 
-const files = ["field.txt", "forum.txt", "hashicorp.txt"].map(
-  (name) => new URL(name, import.meta.url),
-);
+const files = ["field.txt", "forum.txt"].map((name) => new URL(name, import.meta.url));
 
 const readGoldenCases = (file: URL) =>
   readFileSync(file, "utf8")

@@ -26,10 +26,7 @@ const explainFiles = async (files: LogFiles): Promise<Explanation> =>
 
 const diagnose = async (scenario: string) => (await explainFiles(recordings[scenario]!)).answer;
 
-for (const [scenario, survivor] of [
-  ["etcd-forced-recovery", "n2"],
-  ["consul-peers-file", "n3"],
-] as const) {
+for (const [scenario, survivor] of [["etcd-forced-recovery", "n2"]] as const) {
   test(`does not advise starting the members that a forced recovery removed (${scenario})`, async () => {
     const { cause, actions } = await diagnose(scenario);
     assert.deepEqual([cause.kind, cause.members], ["forcedRecovery", [survivor]]);
@@ -90,10 +87,6 @@ test("reports a time range when several members restart at different times", asy
   assert.match(summary.cause, /became available again between 19:29:57 and 19:30:36/);
 });
 
-test("recognizes the first start of a server that bootstraps itself", async () => {
-  assert.equal((await diagnose("consul-single-server")).cause.kind, "bootstrap");
-});
-
 const lossAndElection = (lostAt: string, electedAt: string, lastAt = electedAt): LogFiles => ({
   "a.log": [
     `${lostAt} a etcd[1]: aaaaaaaaaaaaaaaa stepped down to follower since quorum is not active`,
@@ -130,24 +123,4 @@ test("infers etcd 3.1 or 3.2 only if a deposed leader records the sender of a re
   };
   assert.equal(await inferVersion("MsgAppResp"), "3.1-3.2");
   assert.notEqual(await inferVersion("MsgHeartbeat"), "3.1-3.2");
-});
-
-test("does not treat a configuration reload as a shutdown", async () => {
-  const { "n1.log": log } = recordings["consul-single-server"]!;
-  const findCause = async (line: string) =>
-    (await explainFiles({ "n1.log": `${log}${line}\n` })).answer.cause.kind;
-  const time = "2026-12-25T19:30:00.000Z";
-  for (const [signal, kind] of [
-    ["hangup", "bootstrap"],
-    ["terminated", "memberDown"],
-  ]) {
-    const fields = {
-      "@level": "info",
-      "@message": "Caught",
-      "@module": "agent",
-      "@timestamp": time,
-    };
-    assert.equal(await findCause(JSON.stringify({ ...fields, signal })), kind);
-    assert.equal(await findCause(`    ${time} [INFO]  agent: Caught: signal=${signal}`), kind);
-  }
 });

@@ -15,8 +15,6 @@ import { groupLogEventsIntoSteps } from "../../../traces/timeline/from-logs.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../../../traces/timeline/timeline.ts";
 import { buildLogTimeline } from "../../../traces/timeline/build.ts";
 import { createTimeScale, formatStepTime } from "../../../traces/viewer/time-scale.ts";
-import { buildLogPageData, buildPageHeaderData } from "../../../traces/viewer/page-data.ts";
-import { readLogHistoryOrThrow } from "../../checker/validate/helpers.ts";
 import { loadIncidentHistory } from "./incident.ts";
 
 function toTimeline(history: LogHistory): ExecutionTimeline {
@@ -130,18 +128,6 @@ test("uses a linear time axis and labels steps with their original timestamps in
   const shown = labels.filter((label) => label !== "");
   assert.deepEqual(shown, shown.toSorted());
   assert.deepEqual([shown[0], shown.at(-1)], ["05:50:52", "05:51:22"]);
-});
-
-test("the page header does not attribute a Consul version to etcd", async () => {
-  const text = [
-    "==> Starting Consul agent...",
-    "           Version: '1.16.2'",
-    '2024-05-01T10:00:00.000Z [INFO]  agent.server.raft: entering candidate state: node="Node at 10.0.0.1:8300 [Candidate]" term=2',
-  ].join("\n");
-  const history = await readLogHistoryOrThrow({ name: "server.log", text });
-  const explanation = diagnoseLogHistory(history, { remedyModel: null });
-  const { subtitle } = buildPageHeaderData(buildLogPageData(history, explanation));
-  assert.match(subtitle, /\(version 1\.16\.2\)$/);
 });
 
 test("a pre-vote response follows its request when all timestamps are equal", async () => {

@@ -100,19 +100,17 @@ export function diagnoseLogHistory(
     clockDifferences: analysis.order.clocks.offsets.map((offset) =>
       explainClockOffset(offset, analysis),
     ),
-    checks: Object.entries(serverLogInvariantDescriptions)
-      .filter(([name]) => history.product === "etcd" || name === "ElectionSafety")
-      .map(([name, description]) => {
-        const checkViolations = violations
-          .filter(({ check }) => check === name)
-          .map(({ message, evidence }) => ({ message, evidence }));
-        return {
-          name: name as ServerLogInvariantName,
-          description,
-          holds: checkViolations.length === 0,
-          violations: checkViolations,
-        };
-      }),
+    checks: Object.entries(serverLogInvariantDescriptions).map(([name, description]) => {
+      const checkViolations = violations
+        .filter(({ check }) => check === name)
+        .map(({ message, evidence }) => ({ message, evidence }));
+      return {
+        name: name as ServerLogInvariantName,
+        description,
+        holds: checkViolations.length === 0,
+        violations: checkViolations,
+      };
+    }),
     sources: history.sources.map(
       ({ file, lines, raft, server, noise, unknownCount, formats, warnings }) => ({
         file,

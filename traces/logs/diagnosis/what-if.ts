@@ -70,12 +70,7 @@ function buildQueries(
     preVote: action === "enablePreVote",
     tickAdvance,
   });
-  if (
-    history.product !== "etcd" ||
-    variant === null ||
-    (action !== "upgrade" && action !== "enablePreVote")
-  )
-    return null;
+  if (variant === null || (action !== "upgrade" && action !== "enablePreVote")) return null;
   const after: RejoinRecoveryTimeQuery = {
     variant,
     scenario: "rejoin",

@@ -56,7 +56,7 @@ export function estimateClockSkew(
     reference,
     delays.map(({ from, to, ms }) => ({ from: to, to: from, ms })),
   );
-  const aligned = findAlignedOffsets(history);
+  const aligned = estimateOffsetsFromAlignmentEvents(members.flatMap(listSharedEtcdEvents));
   const clockOffsets = members
     .filter(({ id }) => id !== reference)
     .map(({ id: member }): ClockOffset => {
@@ -91,20 +91,6 @@ export function estimateClockSkew(
       return offsetMs === null ? null : timestamp.ms + timestamp.resolutionMs / 2 + offsetMs;
     },
   };
-}
-
-/**
- * Returns the offsets implied by events that several members log. For hashicorp/raft, they were
- * already computed when the logs were translated.
- */
-function findAlignedOffsets({ product, members }: LogHistory): ReadonlyMap<string, number> {
-  if (product === "etcd")
-    return estimateOffsetsFromAlignmentEvents(members.flatMap(listSharedEtcdEvents));
-  return new Map(
-    members.flatMap(({ id, server }) =>
-      server.flatMap(({ event }) => (event.kind === "clockOffset" ? [[id, event.offsetMs]] : [])),
-    ),
-  );
 }
 
 /**

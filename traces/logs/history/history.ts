@@ -4,21 +4,17 @@
  */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
-import type { RaftConfigurationServer } from "../hashicorp/lines.ts";
-import type { ServerProduct } from "../products.ts";
 
 /**
  * The parsed logs. Lines of different members are not ordered relative to each other;
  * `causal-order.ts` merges them into one sequence.
  */
 export interface LogHistory {
-  /** The program that wrote the logs. */
-  readonly product: ServerProduct;
   /** The members that have log lines, sorted by name. The others are in `absent`. */
   readonly members: readonly MemberHistory[];
   /** The members that other logs mention, but whose own logs were not given. */
   readonly absent: readonly MemberWithoutLog[];
-  /** The members or programs whose logs were in the input but which belong to other clusters. */
+  /** The members whose logs were in the input but which belong to other clusters. */
   readonly otherClusterMembers?: readonly string[];
   /** The number of voters, or null if the logs do not show it. */
   readonly clusterSize: number | null;
@@ -97,11 +93,6 @@ export interface CommonLogLineFields {
   readonly process: number;
   /** The line's position among all Raft and server lines of its member. */
   readonly order: number;
-  /**
-   * True if the line was inferred from the logs of other members, and was not written by this
-   * member.
-   */
-  readonly inferred?: boolean;
   /** The message alone, without the logger's prefix. */
   readonly text: string;
 }
@@ -203,22 +194,6 @@ export type ServerLogEvent =
   | { readonly kind: "stopping" }
   /** A Consul, Nomad or Vault server is waiting for peers or for its unseal keys. */
   | { readonly kind: "notBootstrapped" | "sealed" | "unsealed" }
-  /**
-   * The offset that converts the member's timestamps to a time base that all members share. It is
-   * estimated by comparing the logs of all members.
-   */
-  | { readonly kind: "clockOffset"; readonly offsetMs: number }
-  /** A Vault leader has taken the HA lock. Until then it serves no requests. */
-  | { readonly kind: "active" }
-  /** The configuration and the local address with which hashicorp/raft started. */
-  | {
-      readonly kind: "configured";
-      /** The index of the configuration entry in the Raft log. */
-      readonly index: number;
-      /** `raftId` is the ID as logged; `id` is the member that it was resolved to. */
-      readonly servers: readonly (RaftConfigurationServer & { readonly raftId: string })[];
-      readonly own: string | null;
-    }
   /** The journal marks a reboot of the host. */
   | { readonly kind: "rebooted" }
   /** The kernel's OOM killer terminated the process. */

@@ -78,8 +78,7 @@ export function findInvariantViolationsInLogs(
         second,
       );
     }),
-    // hashicorp/raft does not log terms and indexes often enough to check the other invariants.
-    ...(history.product === "etcd" ? members : []).flatMap((member) => {
+    ...members.flatMap((member) => {
       const unpersisted = findUnpersistedLines(member, history);
       const persisted = member.raft.filter((line) => !unpersisted.has(line));
       return [

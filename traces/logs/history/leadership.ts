@@ -194,12 +194,9 @@ const hasLogEndedWithoutLeader = (summary: MemberLogSummary | undefined, timeMs:
  */
 function findServiceStart(
   { leader, startMs, endMs, first }: LeaderTenure,
-  { serverEvents, electionEvents, electionMs }: LogObservations,
+  { electionEvents, electionMs }: LogObservations,
 ): number {
   if (startMs === -Infinity || first.member.id !== leader) return startMs;
-  const lock = sliceByTime(serverEvents("active"), startMs, endMs).find(
-    ({ member }) => member.id === leader,
-  );
   const window = {
     startMs,
     endMs: Math.min(
@@ -210,8 +207,8 @@ function findServiceStart(
   const accepted = filterElectionEventsByKind(
     "follows",
     sliceByTime(electionEvents, window.startMs, window.endMs),
-  ).findLast(({ lead, event }) => lead === leader && !event.line.inferred);
-  return (lock ?? accepted?.event)?.timeMs ?? startMs;
+  ).findLast(({ lead }) => lead === leader);
+  return accepted?.event.timeMs ?? startMs;
 }
 
 /** Tests whether a claim begins a new tenure, as opposed to referring to an earlier one. */

@@ -303,24 +303,17 @@ interface ForcedRecovery {
 export function listForcedRecoveries({
   serverEvents,
   summaries,
-  profile,
 }: LogObservations): ForcedRecovery[] {
   return serverEvents("started")
     .filter(({ line }) => line.event.mode === "forced")
     .map((event) => {
       const { id } = event.member;
-      const configuration = serverEvents("configured").find(
-        (other) => other.member.id === id && other.timeMs > event.timeMs,
-      );
-      if (profile.library === "hashicorp" && configuration === undefined)
-        return { event, excluded: [] };
-      const kept = [id, ...(configuration?.line.event.servers.map((server) => server.id) ?? [])];
       const { contacts, reports } = summaries.get(id)!;
       const isEarlier = ({ timeMs }: { timeMs: number }): boolean => timeMs < event.timeMs;
       const formerPeers = new Set([
         ...[...contacts].filter(([, lines]) => lines.some(isEarlier)).map(([peer]) => peer),
         ...reports.filter(isEarlier).map(({ peer }) => peer),
       ]);
-      return { event, excluded: [...formerPeers].filter((peer) => !kept.includes(peer)).sort() };
+      return { event, excluded: [...formerPeers].filter((peer) => peer !== id).sort() };
     });
 }

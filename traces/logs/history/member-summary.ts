@@ -154,7 +154,7 @@ export class MemberLogSummarizer implements MemberLogSummary {
   summarize(events: readonly HistoryEvent[]): MemberLogSummary {
     for (const event of events) {
       if (event.line.process !== this.#process) this.#beginProcess(event);
-      if (!event.line.inferred) this.events.push(event);
+      this.events.push(event);
       if (isRaftHistoryEvent(event)) this.#readRaftLine(event);
       else this.#readServerLine(event as ServerHistoryEvent);
     }
@@ -259,12 +259,6 @@ export class MemberLogSummarizer implements MemberLogSummary {
         this.isVoter = false;
         this.#isWaitingForPeers = true;
         return;
-      case "configured":
-        this.#isWaitingForPeers = false;
-        this.isVoter =
-          logged.servers.length === 0 ||
-          logged.servers.some(({ id, isVoter }) => isVoter && id === this.member.id);
-        return;
       default:
     }
   }
@@ -317,7 +311,6 @@ export class MemberLogSummarizer implements MemberLogSummary {
       interval.next = claim;
       interval.endMs = event.timeMs;
     }
-    if (event.line.inferred) return;
     this.claims.push(claim);
     this.#hearFrom(leader, event);
   }

@@ -446,7 +446,6 @@ function hasReporterWithLeader(
     if (interval === undefined) return claims.length > 0 || ownReports.length < run.length;
     return (
       interval.next !== null &&
-      !interval.next.event.line.inferred &&
       interval.next.leader !== peer &&
       interval.endMs < recoveredMs - electionMs
     );

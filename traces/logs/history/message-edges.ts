@@ -20,17 +20,14 @@ export interface SendReceiveEdge {
 }
 
 /** Returns an edge for each received message that can be matched to a line in the sender's log. */
-export function findSendReceiveEdges({ members, product }: LogHistory): readonly SendReceiveEdge[] {
+export function findSendReceiveEdges({ members }: LogHistory): readonly SendReceiveEdge[] {
   const sentMessages = new Map(members.map((member) => [member.id, indexSentMessages(member)]));
   return members.flatMap((member) =>
     member.raft.flatMap((received): readonly SendReceiveEdge[] => {
-      // When hashicorp/raft lines are translated into etcd's format, most of their terms are
-      // estimated. Matching on an estimated term would select the wrong message.
-      if (product !== "etcd" && !received.inferred) return [];
       const receipt = identifyReceivedMessage(member.id, received);
       const sent = receipt === null ? undefined : sentMessages.get(receipt.from)?.get(receipt.key);
       if (receipt === null || sent === undefined || receipt.from === member.id) return [];
-      const isCertain = !received.inferred && received.parsed.kind !== "leaseNotExpired";
+      const isCertain = received.parsed.kind !== "leaseNotExpired";
       return [{ from: receipt.from, sent, to: member.id, received, isCertain }];
     }),
   );

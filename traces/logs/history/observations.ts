@@ -65,7 +65,7 @@ export function collectLogObservations(history: LogHistory): LogObservations {
     raftEvents("becameLeader").map(({ member, line }) => `${line.parsed.fields.term} ${member.id}`),
   );
   const interpretations: RaftLineInterpretations = new Map();
-  const profile = productProfiles[history.product];
+  const profile = productProfiles.etcd;
   const electionMs =
     history.members.map(({ settings }) => settings.electionMs).find((ms) => ms !== null) ??
     profile.defaultElectionMs;

@@ -5,8 +5,6 @@
 
 import { parseRaftLine } from "../etcd/raft-lines.ts";
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
-import { parseHashicorpLine } from "../hashicorp/lines.ts";
-import type { HashicorpLine } from "../hashicorp/lines.ts";
 import { parseUnclassifiedEtcdError } from "../etcd/unclassified-errors.ts";
 import type { ServerLogEvent } from "../history/history.ts";
 import { mayContainEtcdServerEvent, parseEtcdServerEvents } from "../etcd/server-lines.ts";
@@ -15,7 +13,7 @@ import type { StructuredLogFields } from "../structured-fields.ts";
 /** The text prefixes and structured objects that enclose a log message, outermost first. */
 export type LogMessageWrappers = readonly (string | StructuredLogFields)[];
 
-/** A log message from etcd, or from a product that uses hashicorp/raft. */
+/** A log message from etcd. */
 export interface ExtractedLogMessage {
   /** The enclosing prefixes and objects, which may contain host names and timestamps. */
   readonly wrappers: LogMessageWrappers;
@@ -27,16 +25,11 @@ export interface ExtractedLogMessage {
   readonly events: readonly ServerLogEvent[];
   /** Any fields that follow the message, such as `channel=system node=1`. */
   readonly suffix: string;
-  /** The parsed hashicorp/raft line, or null for an etcd message. */
-  readonly hashicorp: HashicorpLine | null;
 }
 
 /** Tests whether a message was parsed. An unparsed message is a Raft line in an unknown format. */
-export const isRecognizedLogMessage = ({
-  parsed,
-  events,
-  hashicorp,
-}: ExtractedLogMessage): boolean => parsed !== null || events.length > 0 || hashicorp !== null;
+export const isRecognizedLogMessage = ({ parsed, events }: ExtractedLogMessage): boolean =>
+  parsed !== null || events.length > 0;
 /**
  * Tests whether a message was parsed as something other than an unclassified error. An unclassified
  * error does not count because it may be only the first part of a wrapped line.
@@ -141,23 +134,11 @@ function searchPlainText(
   const fields =
     wrappers.findLast((wrapper): wrapper is StructuredLogFields => typeof wrapper !== "string") ??
     null;
-  const hashicorpMatch = parseHashicorpLine(text, fields);
   const raft = findRaftMessage(text);
-  if (hashicorpMatch !== null && raft === null) {
-    const content = {
-      text: hashicorpMatch.text,
-      parsed: null,
-      events: [],
-      suffix: "",
-      hashicorp: hashicorpMatch.line,
-    };
-    results.push({ ...content, wrappers: [...wrappers, text.slice(0, hashicorpMatch.offset)] });
-    return true;
-  }
   const addRaftMessage = (): boolean => {
     if (raft === null) return false;
     const { prefix, ...content } = raft;
-    results.push({ ...content, wrappers: [...wrappers, prefix], events: [], hashicorp: null });
+    results.push({ ...content, wrappers: [...wrappers, prefix], events: [] });
     return true;
   };
   if (raft?.parsed != null) return addRaftMessage();
@@ -191,7 +172,6 @@ function searchServerEvents(
       parsed: null,
       events,
       suffix: "",
-      hashicorp: null,
     };
     if (isKeywordMatch(message)) fallback ??= message;
     else {
@@ -214,7 +194,7 @@ function searchUnclassifiedError(
   if (unclassifiedError === null) return false;
   const { offset, message } = unclassifiedError;
   const events = [{ kind: "unclassifiedError", message }] as const;
-  const content = { text: text.slice(offset), parsed: null, events, suffix: "", hashicorp: null };
+  const content = { text: text.slice(offset), parsed: null, events, suffix: "" };
   results.push({ ...content, wrappers: [...wrappers, text.slice(0, offset)] });
   return true;
 }

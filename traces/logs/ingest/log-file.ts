@@ -15,7 +15,6 @@ import {
   systemdUnitFailedReasonText,
 } from "../etcd/server-lines.ts";
 import { etcdZapCallerPattern } from "../etcd/unclassified-errors.ts";
-import { isRepetitiveHashicorpLine } from "../hashicorp/lines.ts";
 import type { SourceLocation, UnparsedLine } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import type { LineSink } from "./lines.ts";
@@ -171,7 +170,7 @@ function processLine(
   for (const message of messages) {
     state.formats[message.wrappers.some((part) => typeof part !== "string") ? "JSON" : "text"] += 1;
     if (isRecognizedLogMessage(message)) {
-      const isFromLibrary = message.parsed !== null || (message.hashicorp?.isFromLibrary ?? false);
+      const isFromLibrary = message.parsed !== null;
       count[isFromLibrary ? "raft" : "server"] += 1;
       sampler.add(message, () => createRecords(message, location, state.heading));
       continue;
@@ -287,7 +286,7 @@ function createRecords(
   location: SourceLocation,
   heading: string | null,
 ): readonly LogRecord[] {
-  const { text, parsed, events, suffix, wrappers, hashicorp } = message;
+  const { text, parsed, events, suffix, wrappers } = message;
   const { name, timestamp, outer, pid, family } = parseLogLineMetadata(wrappers);
   const fields = wrappers.findLast((part) => typeof part !== "string") ?? null;
   const start =
@@ -303,7 +302,6 @@ function createRecords(
     text,
     parsed,
     event: null,
-    hashicorp,
     origin: name ?? heading,
     owner:
       parsed === null
@@ -312,7 +310,7 @@ function createRecords(
     group: /\b(?:channel|group|shard|range)(?:_?id)?=([\w.-]+)/i.exec(suffix)?.[1] ?? null,
     stage: start === -1 ? null : start,
   };
-  if (parsed !== null || hashicorp !== null) return [record];
+  if (parsed !== null) return [record];
   return events.map((event, i) => ({ ...record, event, stage: i === 0 ? record.stage : null }));
 }
 
@@ -419,11 +417,7 @@ function createSampler(keep: (record: LogRecord) => void): Sampler {
 }
 
 /** Returns the key by which the sampler groups a line, or null if the line must always be kept. */
-function samplingKeyOf({ parsed, events: [event], hashicorp }: ExtractedLogMessage): string | null {
-  if (hashicorp !== null)
-    return isRepetitiveHashicorpLine(hashicorp)
-      ? `${hashicorp.kind} ${hashicorp.values.peer}`
-      : null;
+function samplingKeyOf({ parsed, events: [event] }: ExtractedLogMessage): string | null {
   if (parsed !== null || event === undefined || unsampledEventKinds.has(event.kind)) return null;
   return "peer" in event ? `${event.kind} ${event.peer}` : event.kind;
 }

@@ -52,16 +52,14 @@ export function mergeMemberLogFiles(memberLogs: readonly MemberLogRecords[]): Me
  *
  * @param parts - The copies of one log, sorted by their first timestamps.
  */
-export function dropOverlappingRecords<Item extends LogRecord>(
-  parts: readonly (readonly Item[])[],
-): readonly (readonly Item[])[] {
+function dropOverlappingRecords(
+  parts: readonly (readonly LogRecord[])[],
+): readonly (readonly LogRecord[])[] {
   if (parts.length === 1) return parts;
   const seen = new Set<string | null>();
   return parts.map((records) => {
-    const keys = records.map(({ timestamp, origin, text, event, hashicorp }) =>
-      timestamp === null
-        ? null
-        : JSON.stringify([timestamp.ms, origin, text, event, hashicorp?.values]),
+    const keys = records.map(({ timestamp, origin, text, event }) =>
+      timestamp === null ? null : JSON.stringify([timestamp.ms, origin, text, event]),
     );
     const isCopy = seen.has(keys.find((key) => key !== null) ?? null);
     const overlapEnd = isCopy ? keys.findLastIndex((key) => seen.has(key)) + 1 : 0;
@@ -176,13 +174,13 @@ function countTermDecreases(records: readonly LogRecord[]): number {
  * Tests whether the records are in reverse chronological order, as exports from log aggregators
  * often are.
  */
-export function isLogNewestFirst(records: readonly LogRecord[]): boolean {
+function isLogNewestFirst(records: readonly LogRecord[]): boolean {
   // Any log may have a few lines out of order, so compare the time differences between all
   // consecutive lines instead of relying on a single pair.
   const stepsMs: number[] = [];
   let previous: LogTimestamp | null = null;
-  for (const { timestamp, inferred } of records) {
-    if (timestamp === null || inferred === true) continue;
+  for (const { timestamp } of records) {
+    if (timestamp === null) continue;
     if (previous?.basis === timestamp.basis) {
       const earlier = timestamp.ms < previous.ms ? timestamp : previous;
       if (Math.abs(timestamp.ms - previous.ms) >= Math.max(1, earlier.resolutionMs))
@@ -235,7 +233,7 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
   const server: ServerLogLine[] = [];
   const starts = findProcessStarts(records);
   for (const [order, record] of records.entries()) {
-    const { location, timestamp, text, parsed, event, pid, inferred = false } = record;
+    const { location, timestamp, text, parsed, event, pid } = record;
     const current = processes.at(-1);
     const begins = starts.has(order);
     const hasOtherPid = pid !== null && current?.pid != null && pid !== current.pid;
@@ -261,7 +259,6 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
         process: process.number,
         order,
         text,
-        inferred,
         parsed,
       });
     else if (event !== null)
@@ -272,7 +269,6 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
         process: process.number,
         order,
         text,
-        inferred,
         event,
       });
   }
@@ -295,9 +291,7 @@ function findProcessStarts(records: readonly LogRecord[]): ReadonlySet<number> {
         starts.add(
           includePreamble(
             records,
-            parsed?.kind === "newRaft" && records[i]!.hashicorp === null
-              ? findFirstStartupRaftLine(records, i)
-              : i,
+            parsed?.kind === "newRaft" ? findFirstStartupRaftLine(records, i) : i,
           ),
         );
       lastStage = stage;

@@ -7,7 +7,6 @@ import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import { formatValueForError } from "../../schema/read.ts";
 import { isHexMemberId } from "../etcd/server-lines.ts";
-import { detectHashicorpProduct, normalizeHashicorpLogs } from "../hashicorp/translate.ts";
 import type {
   FileParseReport,
   LogHistory,
@@ -15,7 +14,6 @@ import type {
   MemberHistory,
   MemberWithoutLog,
 } from "../history/history.ts";
-import type { ServerProduct } from "../products.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import { readLines } from "./lines.ts";
 import type { FileChunks } from "./lines.ts";
@@ -72,58 +70,13 @@ export async function readHistoryFromStreams(
     }
   }
   const logs = parsers.map((parser) => parser.getResult());
-  const history = assembleHistory(logs, readErrors, options);
+  const etcdLogs = logs.filter(
+    ({ report, etcdLineCount }) => report.raft + report.server > 0 || etcdLineCount > 0,
+  );
+  const history = buildHistory(selectRaftGroup(rollOverNewYear(etcdLogs)), readErrors, options);
   if (history.members.length > 0 || logs.some(({ etcdLineCount }) => etcdLineCount > 0))
     return { ok: true, value: history };
   return err(describeUnsupportedInput(logs, readErrors));
-}
-
-function assembleHistory(
-  logs: readonly ParsedLogFile[],
-  readErrors: ReadonlyMap<string, string>,
-  options: LogReadOptions,
-): LogHistory {
-  const { selected, ignoredProduct } = selectLibrary(
-    logs.filter(
-      ({ report, etcdLineCount }) => report.raft + report.server > 0 || etcdLineCount > 0,
-    ),
-  );
-  const product = detectHashicorpProduct(selected);
-  const history = buildHistory(
-    selectRaftGroup(normalizeHashicorpLogs(rollOverNewYear(selected))),
-    product,
-    readErrors,
-    options,
-  );
-  return ignoredProduct === null
-    ? history
-    : { ...history, otherClusterMembers: [...(history.otherClusterMembers ?? []), ignoredProduct] };
-}
-
-/**
- * If the input mixes etcd and hashicorp/raft logs, keeps only the records of the library that
- * logged more Raft lines.
- */
-function selectLibrary(logs: readonly ParsedLogFile[]): {
-  selected: readonly ParsedLogFile[];
-  ignoredProduct: string | null;
-} {
-  const allRecords = logs.flatMap(({ records }) => records);
-  const etcdRecordCount = allRecords.filter(
-    ({ parsed, event }) => parsed !== null || (event !== null && "peer" in event),
-  ).length;
-  if (etcdRecordCount === 0 || allRecords.every(({ hashicorp }) => hashicorp === null))
-    return { selected: logs, ignoredProduct: null };
-  const isEtcd =
-    etcdRecordCount > allRecords.filter(({ hashicorp }) => hashicorp?.isFromLibrary).length;
-  const selected = logs.map((log) => ({
-    ...log,
-    records: log.records.filter(({ hashicorp }) => (hashicorp === null) === isEtcd),
-  }));
-  return {
-    selected,
-    ignoredProduct: isEtcd ? (detectHashicorpProduct(logs) ?? "hashicorp/raft") : "etcd",
-  };
 }
 
 /**
@@ -154,7 +107,7 @@ function describeUnsupportedInput(
   logs: readonly ParsedLogFile[],
   readErrors: ReadonlyMap<string, string>,
 ): string {
-  const expected = "Expected a log of etcd, Consul, Nomad or Vault.";
+  const expected = "Expected a log of etcd.";
   const [readError] = readErrors;
   if (logs.length === 0 && readError === undefined) return `no files found. ${expected}`;
   const location = logs.length === 1 ? logs[0]!.report.file : `${logs.length} files`;
@@ -180,7 +133,6 @@ function describeUnsupportedInput(
 
 function buildHistory(
   logs: readonly ParsedLogFile[],
-  product: ServerProduct | null,
   readErrors: ReadonlyMap<string, string>,
   options: LogReadOptions,
 ): LogHistory {
@@ -209,11 +161,8 @@ function buildHistory(
       server,
     };
   });
-  // Some etcd lines name a peer by its host; do not mistake a host for a member ID.
-  const isMember = product === null ? isHexMemberId : () => true;
   const [cluster = [], ...others] = groupIntoClusters(
     members.filter(({ raft, server }) => raft.length + server.length > 0),
-    isMember,
   );
   const sorted = assignMissingTimeZones(cluster).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   return {
@@ -221,10 +170,8 @@ function buildHistory(
     otherClusterMembers: others
       .flat()
       .map(({ name, id }) => (sorted.some((member) => member.name === name) ? id : name)),
-    absent: listMembersWithoutLog(sorted, names, options.members ?? [], isMember),
-    clusterSize:
-      product === null ? inferEtcdClusterSize(sorted) : inferHashicorpClusterSize(sorted),
-    product: product ?? "etcd",
+    absent: listMembersWithoutLog(sorted, names, options.members ?? []),
+    clusterSize: inferClusterSize(sorted),
     sources: logs.map(({ report }): FileParseReport => {
       const reason = readErrors.get(report.file);
       const fileWarnings = [
@@ -297,13 +244,12 @@ function identifyMember(
  */
 function groupIntoClusters(
   members: readonly MemberHistory[],
-  isMember: MemberIdPredicate,
 ): readonly (readonly MemberHistory[])[] {
   const clusters: { ids: ReadonlySet<string>; members: readonly MemberHistory[] }[] = [];
-  const withoutPeers = members.filter((member) => listMentionedIds(member, isMember).size < 2);
+  const withoutPeers = members.filter((member) => listMentionedIds(member).size < 2);
   for (const member of members.filter((candidate) => !withoutPeers.includes(candidate))) {
     let merged = {
-      ids: listMentionedIds(member, isMember),
+      ids: listMentionedIds(member),
       members: [member] as readonly MemberHistory[],
     };
     for (const overlapping of clusters.filter(({ ids }) =>
@@ -325,7 +271,7 @@ function groupIntoClusters(
   const fragments = clusters.filter(
     (cluster) =>
       cluster.ids.size < 3 &&
-      inferEtcdClusterSize(cluster.members) === null &&
+      inferClusterSize(cluster.members) === null &&
       !cluster.members.some(hasLeader),
   );
   const [largest = [], ...others] = clusters
@@ -338,13 +284,8 @@ function groupIntoClusters(
   ];
 }
 
-type MemberIdPredicate = (peer: string) => boolean;
-
 /** Returns the member IDs that a member's log mentions, including its own. */
-function listMentionedIds(
-  { id, raft, server }: MemberHistory,
-  isMember: MemberIdPredicate,
-): ReadonlySet<string> {
+function listMentionedIds({ id, raft, server }: MemberHistory): ReadonlySet<string> {
   const mentioned = new Set([id]);
   for (const { parsed } of raft) {
     const fields = parsed.fields as Readonly<Record<string, unknown>>;
@@ -354,7 +295,8 @@ function listMentionedIds(
     }
   }
   for (const { event } of server)
-    if ("peer" in event && event.peer !== null && isMember(event.peer)) mentioned.add(event.peer);
+    if ("peer" in event && event.peer !== null && isHexMemberId(event.peer))
+      mentioned.add(event.peer);
   return mentioned;
 }
 
@@ -363,10 +305,9 @@ function listMembersWithoutLog(
   members: readonly MemberHistory[],
   names: ReadonlyMap<string, string>,
   userAliases: readonly MemberAlias[],
-  isMember: MemberIdPredicate,
 ): readonly MemberWithoutLog[] {
   const present = new Set(members.map(({ id }) => id));
-  const loggedIds = members.flatMap((member) => [...listMentionedIds(member, isMember)]);
+  const loggedIds = members.flatMap((member) => [...listMentionedIds(member)]);
   const mentioned = new Set([...userAliases.map(({ id }) => id), ...loggedIds]);
   return [...mentioned]
     .filter((id) => !present.has(id))
@@ -378,7 +319,7 @@ function listMembersWithoutLog(
  * Infers the cluster size from the last logged configuration. Falls back to the recipients of vote
  * requests, and then to the logged quorum size. Returns null if none of these was logged.
  */
-function inferEtcdClusterSize(members: readonly MemberHistory[]): number | null {
+function inferClusterSize(members: readonly MemberHistory[]): number | null {
   let configured = 0;
   let pending = 0;
   let quorum = 0;
@@ -405,26 +346,6 @@ function inferEtcdClusterSize(members: readonly MemberHistory[]): number | null 
   const campaignVoters = Math.max(0, ...members.map(countCampaignVoters));
   if (campaignVoters > 0) return campaignVoters;
   return quorum > 0 ? quorum * 2 - 1 : null;
-}
-
-/**
- * Infers the size of a hashicorp/raft cluster as the largest size logged. A single configuration
- * may be incomplete, because Autopilot temporarily removes unreachable servers.
- */
-function inferHashicorpClusterSize(members: readonly MemberHistory[]): number | null {
-  const sizes = members.flatMap(({ raft }) =>
-    raft.map(({ parsed }) => {
-      // A server that joins as a non-voter does not log later changes, so ignore a configuration
-      // that does not include the server itself.
-      if (parsed.kind === "newRaft")
-        return parsed.fields.peers.includes(parsed.fields.node) ? parsed.fields.peers.length : 0;
-      if (parsed.kind === "switchedConfiguration") return parsed.fields.voters.length;
-      return parsed.kind === "tally" && "quorum" in parsed.fields
-        ? parsed.fields.quorum * 2 - 1
-        : 0;
-    }),
-  );
-  return sizes.reduce((max, size) => Math.max(max, size), 0) || null;
 }
 
 /** Counts the voters in the last fully logged campaign, or returns 0 if there is none. */

@@ -19,7 +19,6 @@ export function detectEtcdVersion(records: readonly LogRecord[]): DetectedVersio
     if (event?.kind === "version" && event.version !== "") logged = event.version;
   }
   if (logged !== null) return { version: logged, from: "line" };
-  if (records.some(({ hashicorp }) => hashicorp !== null)) return { version: null, from: null };
   const family = inferVersionRange(records);
   return { version: family, from: family === null ? null : "wording" };
 }

@@ -8,7 +8,7 @@ import type { FatalErrorKind } from "../../history/history.ts";
 import { isIntervalOngoing } from "../../history/intervals.ts";
 import { groupToMap } from "../../../util/group.ts";
 import { createSafeAdvice } from "../advice.ts";
-import type { KnownLogErrorCatalog, ErrorInterpretation } from "../advice.ts";
+import type { ErrorInterpretation } from "../advice.ts";
 import {
   defineCauseDetector,
   createDetectionFromLines,
@@ -18,7 +18,6 @@ import {
 } from "../cause.ts";
 import type { CauseTextContext, CauseDetection } from "../cause.ts";
 import { etcdErrorCatalog } from "../etcd-errors.ts";
-import { hashicorpErrorCatalog } from "../hashicorp-errors.ts";
 
 export interface DetectedLoggedError extends CauseDetection {
   /** The message as logged, for display only. */
@@ -27,15 +26,12 @@ export interface DetectedLoggedError extends CauseDetection {
   readonly meaning: ErrorInterpretation | null;
 }
 
-const catalogOf = ({ profile }: LogAnalysis): KnownLogErrorCatalog =>
-  profile.library === "etcd" ? etcdErrorCatalog : hashicorpErrorCatalog;
-
 function lookUpError(
   text: string,
   member: string,
   analysis: LogAnalysis,
 ): ErrorInterpretation | null {
-  for (const [pattern, interpret] of catalogOf(analysis)) {
+  for (const [pattern, interpret] of etcdErrorCatalog) {
     const match = pattern.exec(text);
     if (match !== null) return interpret(analysis.formatNames([member]), match);
   }
@@ -169,7 +165,7 @@ const otherError = defineCauseDetector({
     )
       return [];
     const lines = analysis.serverEvents("unclassifiedError");
-    const [known] = catalogOf(analysis).flatMap(
+    const [known] = etcdErrorCatalog.flatMap(
       ([pattern]) => lines.findLast(({ line }) => pattern.test(line.event.message)) ?? [],
     );
     const event = known ?? lines.at(-1);

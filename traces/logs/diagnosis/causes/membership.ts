@@ -8,18 +8,10 @@ import { isIntervalOngoing, intervalsOverlap, sliceByTime } from "../../history/
 import { groupToMap } from "../../../util/group.ts";
 import { createSafeAdvice } from "../advice.ts";
 import type { OperatorAdvice } from "../advice.ts";
-import {
-  combineFaultPeriods,
-  chooseSingularOrPlural,
-  defineCauseDetector,
-  createDetectionFromLines,
-  extendCauseDetectionUntilRecovery,
-} from "../cause.ts";
+import { combineFaultPeriods, defineCauseDetector, createDetectionFromLines } from "../cause.ts";
 import type { CauseTextContext, CauseDetection } from "../cause.ts";
 import { findClusterIdsInMismatchErrors } from "../data-safety.ts";
-import { buildPeersFile } from "../peers-file.ts";
 import { detectLoggedErrors } from "./errors.ts";
-import { quorumSize } from "../../../../model/raft/node.ts";
 
 function adviseRejoin(_: CauseDetection, { who, profile }: CauseTextContext): OperatorAdvice[] {
   if (profile.library === "hashicorp")
@@ -190,101 +182,11 @@ const clusterIdMismatch = defineCauseDetector({
   ],
 });
 
-const addressesChanged = defineCauseDetector({
-  kind: "addressesChanged",
-  priority: "configuration",
-  detect(analysis) {
-    const starts = analysis.serverEvents("configured").filter(
-      ({
-        member,
-        line: {
-          event: { servers, own },
-        },
-      }) =>
-        servers.some(
-          ({ id, address }) => id === member.id && own !== null && own !== id && own !== address,
-        ),
-    );
-    const moved = new Set(starts.map(({ member }) => member.id));
-    const voters = starts[0]?.line.event.servers.filter(({ isVoter }) => isVoter).length ?? 0;
-    // New addresses are harmless as long as a quorum of members keep their old addresses, because
-    // the leader then updates the configuration.
-    if (
-      voters - moved.size >= quorumSize(voters) &&
-      (analysis.leader.state === "leads" || moved.size < analysis.summaries.size)
-    )
-      return [];
-    return createDetectionFromLines([...moved], starts).map((found) =>
-      extendCauseDetectionUntilRecovery(found, analysis),
-    );
-  },
-  describe: ({ members }, { who }) =>
-    `${who} started at ${chooseSingularOrPlural(members, "a new address", "new addresses")}, but the Raft configuration still had the old ${chooseSingularOrPlural(members, "one", "ones")}.`,
-  advise(found, { history, leader, profile, who, formatNames }) {
-    if (!isIntervalOngoing(found)) return [];
-    // A peers.json recovery can break a healthy cluster, so advise it only if the logs prove that
-    // there is no leader.
-    if (leader.state !== "none")
-      return [
-        createSafeAdvice(
-          "seeOtherLogs",
-          `Check the member list (${profile.listMembers}) on another server. If there is a leader, rejoin only ${who} to the cluster. Otherwise, run "quorate explain" on the logs of all servers.`,
-        ),
-      ];
-    const file = buildPeersFile(history, formatNames);
-    if (!file.established)
-      return [
-        createSafeAdvice(
-          "seeOtherLogs",
-          `Do not write peers.json yet, because ${file.problem}. Restart each server so that it logs its configuration, then run "quorate explain" on all logs.`,
-        ),
-      ];
-    let notes = `The latest configuration has index ${file.index}.`;
-    if (file.omitted.length > 0) notes += ` It no longer contains ${formatNames(file.omitted)}.`;
-    if (file.withoutAddress.length > 0)
-      notes += ` Fill in the address of ${formatNames(file.withoutAddress)}.`;
-    const path = `${profile.name === "Nomad" ? "server/" : ""}raft/peers.json`;
-    return [
-      {
-        kind: "recoverPeers",
-        message: `Back up each data directory while all servers are stopped. ${notes} Write the following JSON to ${path} in each data directory, then start all servers: ${file.json}`,
-      },
-    ];
-  },
-});
-
-const neverBootstrapped = defineCauseDetector({
-  kind: "neverBootstrapped",
-  priority: "trigger",
-  detect(analysis) {
-    const lines = analysis.tenures.length > 0 ? [] : analysis.serverEvents("notBootstrapped");
-    return createDetectionFromLines(
-      lines.map(({ member }) => member.id),
-      lines,
-      "likely",
-    ).map((found) => extendCauseDetectionUntilRecovery(found, analysis));
-  },
-  describe: ({ members }, { who }) =>
-    `${who} ${chooseSingularOrPlural(members, "is", "are")} waiting for more servers before the first election.`,
-  advise: () => [
-    createSafeAdvice(
-      "startPeers",
-      "Start the missing servers. The bootstrap_expect setting specifies how many servers are required.",
-    ),
-    createSafeAdvice(
-      "fixInitialCluster",
-      "If all servers are running, check retry_join, and check that every server has the same bootstrap_expect.",
-    ),
-  ],
-});
-
 export const membershipCauseDetectors = [
-  addressesChanged,
   loopbackAddress,
   memberRemoved,
   memberReplaced,
   unknownPeer,
   wrongInitialCluster,
   clusterIdMismatch,
-  neverBootstrapped,
 ];

@@ -2,7 +2,6 @@
 
 import type { CauseKind } from "../../../schema/explanation.ts";
 import { formatDuration } from "../../../util/format.ts";
-import { isLoopbackAddress } from "../../hashicorp/identity.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { MemberFaultPeriod } from "../../history/fault-period.ts";
 import { containsTime, isIntervalOngoing } from "../../history/intervals.ts";
@@ -243,7 +242,7 @@ const rejectedConnections = defineCauseDetector({
     const peers = faults
       .filter((fault) => fault.error?.text.includes(` ${from}:`))
       .map(({ member }) => member);
-    const isLocal = isLoopbackAddress(from);
+    const isLocal = /^(?:127\.|\[?::1\b|localhost)/.test(from);
     const isPeer =
       peers.length > 0 ||
       error.problem === "wrongPeerName" ||

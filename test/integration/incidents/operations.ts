@@ -1,0 +1,77 @@
+/**
+ * Starts, queries and administers real etcd servers. These operations never read a log, so the
+ * facts that they record are independent of the logs that `quorate explain` reads.
+ */
+
+import type { RealServerCluster } from "./cluster.ts";
+
+export interface VoterNameAndId {
+  readonly name: string;
+  readonly id: string;
+}
+
+/**
+ * The operations on the servers of a cluster. Each promise rejects if the server returns an error or
+ * does not respond.
+ */
+export interface RealServerOperations {
+  readonly start: (member: string) => void;
+  readonly claimsLeadership: (member: string) => Promise<boolean>;
+  /** Commits one entry through Raft. */
+  readonly write: (member: string) => Promise<unknown>;
+  readonly listVoters: (leader: string) => Promise<VoterNameAndId[]>;
+  readonly transfer: (leader: string, successor: VoterNameAndId) => Promise<unknown>;
+  /** Registers a new member before its first start. */
+  readonly announce: (leader: string, member: string) => Promise<void>;
+  /** Removes a member and waits for its process to exit. */
+  readonly remove: (leader: string, member: VoterNameAndId) => Promise<void>;
+}
+
+/** Creates a driver that uses etcd's v2 API, which is the same from 3.1 to 3.4. */
+export function createEtcdDriver(cluster: RealServerCluster): RealServerOperations {
+  const { call, schedule, network, founders } = cluster;
+  const members = new Set(founders);
+  const peerUrl = (member: string): string => `http://${network.addressOf(member)}:2380`;
+  return {
+    start(member) {
+      const clientUrl = `http://${network.addressOf(member)}:2379`;
+      const flags = [
+        `--name=${member}`,
+        `--data-dir=${cluster.dataDirectoryOf(member)}`,
+        `--listen-peer-urls=${peerUrl(member)}`,
+        `--initial-advertise-peer-urls=${peerUrl(member)}`,
+        `--listen-client-urls=${clientUrl}`,
+        `--advertise-client-urls=${clientUrl}`,
+        `--initial-cluster=${[...members].map((name) => `${name}=${peerUrl(name)}`).join()}`,
+        `--initial-cluster-token=incident-${schedule.seed}`,
+        `--initial-cluster-state=${founders.includes(member) ? "new" : "existing"}`,
+        `--election-timeout=${schedule.electionMs}`,
+        `--heartbeat-interval=${schedule.electionMs / 10}`,
+      ];
+      if (schedule.version.startsWith("3.4."))
+        flags.push("--enable-v2", `--pre-vote=${schedule.preVote}`);
+      if (schedule.logFormat === "json") flags.push("--logger=zap", "--log-outputs=stderr");
+      cluster.spawn(member, flags);
+    },
+    claimsLeadership: async (member) =>
+      (await call<{ state: string }>(member, "GET", "/v2/stats/self")).state === "StateLeader",
+    write: (member) => call(member, "PUT", "/v2/keys/probe?value=1"),
+    listVoters: async (leader) =>
+      (await call<{ members: VoterNameAndId[] }>(leader, "GET", "/v2/members")).members,
+    transfer: (leader, { id }) =>
+      call(leader, "POST", "/v3beta/maintenance/transfer-leadership", {
+        targetID: BigInt(`0x${id}`).toString(),
+      }),
+    async announce(leader, member) {
+      await call(leader, "POST", "/v2/members", { peerURLs: [peerUrl(member)] });
+      members.add(member);
+    },
+    async remove(leader, { name, id }) {
+      // A leader that removes itself may exit before it responds, so ignore errors and wait for the
+      // exit instead.
+      await call(leader, "DELETE", `/v2/members/${id}`).catch(() => undefined);
+      await cluster.waitForExit(name);
+      members.delete(name);
+    },
+  };
+}
