@@ -14,9 +14,9 @@ export default {
       to: { pathNot: ["^model/", "node_modules/(immer|es-toolkit)/"] },
     },
     {
-      name: "model-checker-does-not-use-log-diagnosis",
+      name: "model-checker-does-not-read-logs",
       from: { path: "^checker/(analysis|check|explore|proofs|properties|variants)/" },
-      to: { path: "^traces/logs/diagnosis/", reachable: true },
+      to: { path: "^traces/logs/(ingest|explain)", reachable: true },
     },
     ...libraryLayers.map((layer, i) => ({
       name: `${layer}-uses-only-lower-layers`,

@@ -45,7 +45,7 @@ import {
 import type { SearchContext } from "./explore/search-context.ts";
 import { resolveVariant, variantsAndMutants } from "./check/setup.ts";
 import { createOptionsValidator } from "./check/options-validator.ts";
-import { diagnoseWithRecoveryPredictions } from "./commands/explain.ts";
+import { explainLogHistory } from "../traces/logs/explain.ts";
 import { verifyAndExportTrace } from "./commands/export.ts";
 import { traceExporters } from "./commands/exporters.ts";
 import { validateLogsAgainstVariants } from "./commands/validate.ts";
@@ -375,41 +375,20 @@ function requireHistory(history: Partial<LogHistory> | undefined): void {
     throw new UsageError("history: expected the awaited result of parseLogs().");
 }
 
-/** The options of {@link explain}. */
-export interface ExplainOptions {
-  /** Whether to run the model to estimate the effect of each recommended setting. Default: true. */
-  readonly model?: boolean;
-}
-
-const validateExplainOptions = createOptionsValidator("options", { model: { type: "boolean" } });
-
 /**
- * Diagnoses an incident from parsed logs, like `quorate explain`.
+ * Lists the leaders, outages and restarts in parsed logs, like `quorate explain`.
  *
  * @param history - The result of {@link parseLogs}.
- * @param options - Whether to include the model's estimates.
- * @returns The cluster's status, the cause and the recommended actions, with the log lines as
- *   evidence.
- * @throws {@link UsageError} if an argument is invalid.
+ * @throws {@link UsageError} if the argument is invalid.
  * @example
  * ```ts
- * const { answer } = await explain(await parseLogs(["logs/"]));
- * console.log(answer.summary.cause);
+ * const { leader, outages } = explain(await parseLogs(["logs/"]));
+ * console.log(leader.member, outages.length);
  * ```
  */
-export async function explain(
-  history: LogHistory,
-  options: ExplainOptions = {},
-): Promise<Explanation> {
+export function explain(history: LogHistory): Explanation {
   requireHistory(history);
-  const { model = true } = validateExplainOptions(options);
-  return await Promise.resolve(
-    diagnoseWithRecoveryPredictions(
-      history,
-      { predictsEffect: model, episodes: model },
-      silentProgressReporter,
-    ),
-  );
+  return explainLogHistory(history);
 }
 
 /** The options of {@link validate}. */

@@ -14,7 +14,7 @@ import type { Argument } from "commander";
 import manifest from "../package.json" with { type: "json" };
 import { addCheckCommand } from "./commands/check-options.ts";
 import { addCompareCommand } from "./commands/compare-options.ts";
-import { addExplainCommand } from "./commands/explain-options.ts";
+import { addExplainCommand } from "./commands/explain.ts";
 import { addExportCommand, addReplayCommand } from "./commands/export-options.ts";
 import { addIncidentCaseStudyCommand } from "./commands/incident-options.ts";
 import { addListCommand } from "./commands/list-options.ts";

@@ -6,7 +6,6 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { diagnoseLogHistory } from "../../traces/logs/diagnosis/explain.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
 import type { VerdictCellData } from "../../traces/viewer/incident-report.tsx";
@@ -57,7 +56,6 @@ export async function runIncidentCaseStudyCommand(
   const report = {
     ...summary,
     history,
-    explanation: diagnoseLogHistory(history, { remedyModel: null }),
   };
   out(
     `\nReport  ${unwrapOrThrowUsageError(await writeIncidentCaseStudyReport(options.out, report))}`,

@@ -7,7 +7,7 @@
 import { existsSync, readdirSync } from "node:fs";
 
 import { etcdVariants } from "../../model/cluster/variants.ts";
-import { diagnoseLogHistory } from "../../traces/logs/diagnosis/explain.ts";
+import { estimateTimers, findLoggedTimers } from "../../traces/logs/history/timers.ts";
 import { maxClusterSize } from "../../traces/schema/model-schema.ts";
 import type { EpisodeMatchSummary, LogValidationReport } from "../../traces/schema/documents.ts";
 import {
@@ -201,21 +201,19 @@ function resolveTimers(
   history: LogHistory,
   options: ValidateLogsCommandOptions,
 ): TimerSettings & { source: string } {
-  const { heartbeatMs, electionTick, estimated } = diagnoseLogHistory(history, {
-    remedyModel: null,
-  }).settings;
-  const tickMs = options.heartbeatInterval ?? heartbeatMs;
-  const ticks = options.electionTick ?? electionTick;
-  if (tickMs !== null && ticks !== null) {
-    const isLogged = tickMs === heartbeatMs && ticks === electionTick;
+  const logged = findLoggedTimers(history);
+  const tickMs = options.heartbeatInterval ?? logged?.heartbeatMs;
+  const ticks = options.electionTick ?? logged?.electionTick;
+  if (tickMs !== undefined && ticks !== undefined) {
+    const isLogged = tickMs === logged?.heartbeatMs && ticks === logged.electionTick;
     return {
       tickMs,
       electionTick: Math.max(2, ticks),
       source: isLogged ? "from the logs" : "set or overridden by options",
     };
   }
-  const guess =
-    estimated?.heartbeatMs == null ? "assumed to be etcd's defaults" : "estimated from the logs";
+  const estimated = estimateTimers(history);
+  const guess = estimated === null ? "assumed to be etcd's defaults" : "estimated from the logs";
   return {
     tickMs: tickMs ?? estimated?.heartbeatMs ?? 100,
     electionTick: ticks ?? estimated?.electionTick ?? inferElectionTick(history),

@@ -1,15 +1,15 @@
 /**
- * Diagnoses the etcd 3.1.4 incident (etcd#9464) from its logs, and computes the recovery time with
+ * Finds the final leader of the etcd 3.1.4 incident (etcd#9464) from its logs, and computes the recovery time with
  * PreVote.
  */
 
 import { explain, odds, parseLogs } from "quorate";
 
 const history = await parseLogs(["test/traces/logs/samples/incident.txt"]);
-const { episodes } = await explain(history, { model: false });
-console.log(episodes.at(-1)?.stable);
+const { leader } = explain(history);
+console.log(leader.member, leader.term);
 const { meanTicks, p99Ticks, tickMs } = odds({ variant: "etcd-3.4+prevote" });
 for (const ticks of [meanTicks, p99Ticks]) console.log((((ticks ?? 0) * tickMs) / 1000).toFixed(1));
-// { leader: 'mn-0', term: 159 }
+// mn-0 159
 // 2.4
 // 3.0

@@ -27,7 +27,7 @@ import type {
   IncidentCaseStudyAnalysis,
 } from "./analyze.ts";
 
-export type IncidentCaseStudySummary = Omit<IncidentReport, "history" | "explanation">;
+export type IncidentCaseStudySummary = Omit<IncidentReport, "history">;
 
 /**
  * Builds the summary of the analysis: the root cause, the verdict table, the bounds and the fix.

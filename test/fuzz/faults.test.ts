@@ -82,7 +82,7 @@ test("reports a partial write to standard output", (context) => {
   const page = join(createTempDirectory(context), "page.html");
   const log = "test/traces/logs/samples/incident.txt";
   const truncated = bash(
-    `trap '' XFSZ; ulimit -f 40; $quorate explain ${log} --quiet --format html > ${page}`,
+    `trap '' XFSZ; ulimit -f 40; $quorate explain ${log} --format html > ${page}`,
   );
   assert.match(truncated.stderr, /^quorate: cannot write to standard output \(EFBIG[^\n]+\n$/);
   assert.equal(truncated.status, 2);

@@ -11,7 +11,7 @@ import { formatGithubAnnotations } from "../../checker/report/github.ts";
 import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { findJsonDepthOrProtoKeyError } from "../../traces/schema/parse-json.ts";
-import { diagnoseLogHistory } from "../../traces/logs/diagnosis/explain.ts";
+import { explainLogHistory } from "../../traces/logs/explain.ts";
 import {
   becameFollowerLine,
   readHistoryFromTexts,
@@ -55,7 +55,7 @@ test("ignores out-of-range numeric fields in log lines", async () => {
   assert.ok(member.processes.every(({ pid }) => pid === null));
   assert.equal(member.settings.heartbeatMs, null);
   assert.equal(member.settings.electionMs, null);
-  diagnoseLogHistory(history, { remedyModel: null });
+  explainLogHistory(history);
 });
 
 test("escapes control characters without changing the meaning of JSON", () => {

@@ -168,7 +168,7 @@ const mutateDocument = (text: string, random: SeededRandom): Buffer | string =>
 
 async function fuzzExplain(path: string, random: SeededRandom): Promise<string | null> {
   const format = pickRandomElement(random, ["text", "text", "json"] as const);
-  const options = { format, member: [], model: false, quiet: true } as const;
+  const options = { format, member: [] } as const;
   const outcome = await captureCommandOutcome((out) => runExplainCommand([path], options, out));
   return findCliOutcomeProblem(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
 }

@@ -35,8 +35,6 @@ export interface LogRecord {
 export interface ParsedLogFile {
   readonly records: readonly LogRecord[];
   readonly report: FileParseReport;
-  /** The number of lines in etcd's own format. */
-  readonly etcdLineCount: number;
-  /** The number of lines that appear to come from each unsupported Raft implementation. */
-  readonly foreignLineCounts: ReadonlyMap<string, number>;
+  /** Whether the file has a line that only etcd writes. */
+  readonly isEtcdLog: boolean;
 }

@@ -13,7 +13,6 @@ import { replaceMemberIdsDeeply } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import { orderStepsCausally } from "./logged-messages.ts";
 import type { LogLinesOfStep, LoggedMessageReceipt } from "./logged-messages.ts";
-import { formatDuration } from "../util/format.ts";
 import type { TimelineEvent, LogLineLocation, TimelineLogLine } from "./timeline.ts";
 
 /** An execution reconstructed from logs. It is plain data, so an HTML report can embed it. */
@@ -298,20 +297,15 @@ const hasNote = (line: HistoryLine): boolean =>
 function describeServerEvent(event: ServerLogEvent, nameOf: NameOf): string | null {
   switch (event.kind) {
     case "peerInactive":
-    case "heartbeatUnanswered":
       return `loses its connection to ${nameOf(event.peer)}`;
-    case "clusterIdMismatch":
-      return "reports a cluster ID mismatch";
-    case "diskSlow":
-      return `waits ${event.durationMs === null ? "too long" : formatDuration(event.durationMs)} for its disk to sync`;
-    case "heartbeatLate":
-      return "fails to send heartbeats on time";
     case "stopping":
       return "begins to shut down";
     case "panic":
       return `panics: ${event.message.slice(0, 120)}`;
-    case "failure":
-      return `reports a failure: ${event.message.slice(0, 120)}`;
+    case "removed":
+      return event.member === null
+        ? "learns that it was removed"
+        : `removes ${nameOf(event.member)}`;
     default:
       return null;
   }

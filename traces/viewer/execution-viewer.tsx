@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 
-import type { Explanation } from "../schema/explanation.ts";
+import type { SourceLocation } from "../logs/history/history.ts";
 import { buildLogTimeline, buildTraceTimeline } from "../timeline/build.ts";
 import type { ExecutionTimeline } from "../timeline/timeline.ts";
 import {
@@ -15,8 +15,7 @@ import {
   useStepInUrl,
 } from "./page-helpers.tsx";
 import { OverviewChart } from "./chart.tsx";
-import { LogDiagnosisPanel } from "./explanation-panel.tsx";
-import { CopyMarkdownButton } from "./export-buttons.tsx";
+import { ExplanationPanel } from "./explanation-panel.tsx";
 import { buildPageHeaderData, findStepForLogLine } from "./page-data.ts";
 import type { ExecutionPageData } from "./page-data.ts";
 import { StepDetailsPanel, TraceSummaryPanel } from "./step-panel.tsx";
@@ -31,7 +30,7 @@ export function ExecutionViewer({ data }: { readonly data: ExecutionPageData }) 
   );
   const isNarrow = useIsNarrowViewport();
   const explanation = data.kind === "logs" ? data.explanation : null;
-  const navigation = useNavigation(timeline, explanation?.finding ?? null);
+  const navigation = useNavigation(timeline, data.kind === "logs" ? data.outageStart : null);
   const { rows, row, selected, matches, tab, showStep } = navigation;
   const panel = () => {
     if (tab === "Step")
@@ -39,16 +38,13 @@ export function ExecutionViewer({ data }: { readonly data: ExecutionPageData }) 
         <StepDetailsPanel timeline={timeline} firstStep={row.firstStep} lastStep={row.lastStep} />
       );
     if (data.kind === "logs")
-      return <LogDiagnosisPanel explanation={data.explanation} timeline={timeline} />;
+      return <ExplanationPanel explanation={data.explanation} timeline={timeline} />;
     return (
       <TraceSummaryPanel jsonPath={data.options?.jsonPath} trace={data.trace} timeline={timeline} />
     );
   };
   return (
-    <PageLayout
-      {...buildPageHeaderData(data)}
-      tools={explanation && <CopyMarkdownButton explanation={explanation} />}
-    >
+    <PageLayout {...buildPageHeaderData(data)}>
       <main class="viewer">
         <OverviewChart
           timeline={timeline}
@@ -77,12 +73,13 @@ type Navigation = ReturnType<typeof useNavigation>;
 
 /**
  * Manages the selected step, the active tab, the search query and the keyboard shortcuts. If the
- * page shows logs, the initial selection is the step at which the diagnosed problem begins.
+ * page shows logs, the initial selection is the step at which the longest outage begins.
  */
-function useNavigation(timeline: ExecutionTimeline, finding: Explanation["finding"]) {
+function useNavigation(timeline: ExecutionTimeline, outageStart: SourceLocation | null) {
   const last = timeline.steps.length - 1;
   const first = useMemo(
-    () => (finding === null ? 0 : findStepForLogLine(timeline, finding.file, finding.line)),
+    () =>
+      outageStart === null ? 0 : findStepForLogLine(timeline, outageStart.file, outageStart.line),
     [timeline],
   );
   const [selected, select] = useStepInUrl(last + 1, first);

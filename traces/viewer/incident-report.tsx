@@ -4,7 +4,6 @@
  * JavaScript.
  */
 
-import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
 import type { LogHistory } from "../logs/history/history.ts";
 import { formatDuration, formatCountWithNoun } from "../util/format.ts";
@@ -23,7 +22,6 @@ import type { TimeAxisLabel } from "./time-scale.ts";
 export interface IncidentReport {
   readonly title: string;
   readonly history: LogHistory;
-  readonly explanation: Explanation;
   /** The root cause in one sentence. */
   readonly causeSummary: string;
   /**
@@ -180,15 +178,11 @@ interface Track {
  * Builds a track for the log and for each trace that is drawn. For the log, time 0 is the start of
  * the outage. For a trace, it is the initial state.
  */
-function buildTracks({
-  history,
-  explanation,
-  matching,
-  preVote,
-}: IncidentReport): readonly Track[] {
-  const log = buildLogTimeline(buildLogPageData(history, explanation).execution);
-  const { finding } = explanation;
-  const firstStep = finding === null ? 0 : findStepForLogLine(log, finding.file, finding.line);
+function buildTracks({ history, matching, preVote }: IncidentReport): readonly Track[] {
+  const { execution, outageStart } = buildLogPageData(history);
+  const log = buildLogTimeline(execution);
+  const firstStep =
+    outageStart === null ? 0 : findStepForLogLine(log, outageStart.file, outageStart.line);
   const startTime = formatStepTime(log, firstStep);
   const tracks: Track[] = [
     {

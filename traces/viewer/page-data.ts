@@ -3,9 +3,9 @@
 import { upperFirst } from "es-toolkit";
 
 import type { Explanation } from "../schema/explanation.ts";
-import { listDiagnosisParagraphs } from "../logs/diagnosis/render.ts";
+import { explainLogHistory, findLongestOutage } from "../logs/explain.ts";
 import type { Trace } from "../schema/documents.ts";
-import type { LogHistory } from "../logs/history/history.ts";
+import type { LogHistory, SourceLocation } from "../logs/history/history.ts";
 import type { HistoryEvent } from "../logs/history/causal-order.ts";
 import { analyzeLogHistory } from "../logs/history/analysis.ts";
 import type { LogAnalysis } from "../logs/history/analysis.ts";
@@ -15,12 +15,14 @@ import { formatCountWithNoun } from "../util/format.ts";
 import type { ExecutionTimeline } from "../timeline/timeline.ts";
 import { describeTraceConfiguration, formatTraceTitle } from "../timeline/build.ts";
 
-/** The content of a page that shows one execution: either a trace, or logs with their diagnosis. */
+/** The content of a page that shows one execution: either a trace, or logs with their explanation. */
 export type ExecutionPageData =
   | { readonly kind: "trace"; readonly trace: Trace; readonly options?: ReportPageOptions }
   | {
       readonly kind: "logs";
       readonly explanation: Explanation;
+      /** The first line of the longest outage, or null if there is no outage. */
+      readonly outageStart: SourceLocation | null;
       readonly execution: LogEventsGroupedIntoSteps;
       readonly options?: ReportPageOptions;
     };
@@ -40,17 +42,18 @@ export interface PageLink {
 }
 
 /**
- * Builds the data for a page that shows logs. The data consists of the diagnosis and the steps that
+ * Builds the data for a page that shows logs. The data consists of the explanation and the steps that
  * were reconstructed from the logs.
  */
 export function buildLogPageData(
   history: LogHistory,
-  explanation: Explanation,
 ): Extract<ExecutionPageData, { kind: "logs" }> {
   const analysis = analyzeLogHistory(history);
+  const explanation = explainLogHistory(history);
   return {
     kind: "logs",
     explanation,
+    outageStart: findLongestOutage(explanation)?.began ?? null,
     execution: groupLogEventsIntoSteps(analysis, selectLines(analysis)),
   };
 }
@@ -94,8 +97,8 @@ export function findStepForLogLine(
 
 export interface PageHeaderData {
   readonly title: string;
-  /** The paragraphs below the title. `label` is empty if a paragraph has no label. */
-  readonly paragraphs: readonly { readonly label: string; readonly text: string }[];
+  /** The paragraphs below the title. */
+  readonly paragraphs: readonly string[];
   /** A line that identifies the source of the data. */
   readonly subtitle: string;
   readonly links?: readonly PageLink[];
@@ -108,14 +111,14 @@ export const buildPageHeaderData = (data: ExecutionPageData): PageHeaderData =>
     : { ...buildLogHeader(data.explanation), links: data.options?.links ?? [] };
 
 function buildLogHeader(explanation: Explanation): PageHeaderData {
-  const { members } = explanation;
-  const [first, ...paragraphs] = listDiagnosisParagraphs(explanation);
+  const { members, leader } = explanation;
+  const outage = findLongestOutage(explanation);
   const names = members.map(({ name, version }) =>
     version === null ? name : `${name} (version ${version})`,
   );
   return {
-    title: first?.text ?? "",
-    paragraphs,
+    title: (outage ?? leader).message,
+    paragraphs: outage === undefined ? [] : [leader.message],
     subtitle: `From the logs of ${names.join(", ")}`,
   };
 }
@@ -136,7 +139,7 @@ function buildTraceHeader(trace: Trace, options?: ReportPageOptions): PageHeader
   const texts = options?.description === undefined ? [finding] : [options.description, finding];
   return {
     title: options?.title ?? formatTraceTitle(trace),
-    paragraphs: texts.map((text) => ({ label: "", text })),
+    paragraphs: texts,
     links: options?.links ?? [],
     subtitle: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeTraceConfiguration(trace).network}. Length: ${length}.`,
   };

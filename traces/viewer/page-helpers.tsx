@@ -10,20 +10,11 @@ import { escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageHeaderData } from "./page-data.ts";
 
 interface PageLayoutProps extends PageHeaderData {
-  /** The buttons to show next to the title. */
-  readonly tools?: ComponentChildren;
   readonly children: ComponentChildren;
 }
 
 /** Renders the page header, followed by `children`. */
-export function PageLayout({
-  title,
-  paragraphs,
-  subtitle,
-  links = [],
-  tools,
-  children,
-}: PageLayoutProps) {
+export function PageLayout({ title, paragraphs, subtitle, links = [], children }: PageLayoutProps) {
   return (
     <div class="shell fitted">
       <header class="head">
@@ -38,15 +29,13 @@ export function PageLayout({
             </nav>
           )}
           <h1>{escapeInvisibleCharacters(title)}</h1>
-          {paragraphs.map(({ label, text }) => (
+          {paragraphs.map((text) => (
             <p key={text} class="summary-line">
-              {label === "" ? null : <b>{label}</b>}
-              <span>{escapeInvisibleCharacters(text)}</span>
+              {escapeInvisibleCharacters(text)}
             </p>
           ))}
           <p class="subtitle">{escapeInvisibleCharacters(subtitle)}</p>
         </div>
-        <div class="tools">{tools}</div>
       </header>
       {children}
     </div>

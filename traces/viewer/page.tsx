@@ -10,7 +10,6 @@ import { deflateRawSync } from "node:zlib";
 import type { Plugin } from "esbuild";
 import { renderToString } from "preact-render-to-string";
 
-import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
 import type { Result } from "../util/result.ts";
 import { serializeQuorateDocument, writeFileAtomic } from "../schema/write.ts";
@@ -26,11 +25,9 @@ import { buildTermColorCss } from "./icons.tsx";
 export const renderTracePage = (trace: Trace, options?: ReportPageOptions): Promise<string> =>
   renderInteractivePage({ kind: "trace", trace, ...(options && { options }) });
 
-/** Renders the HTML report of logs and their diagnosis. */
-export const renderExplanationPage = (
-  history: LogHistory,
-  explanation: Explanation,
-): Promise<string> => renderInteractivePage(buildLogPageData(history, explanation));
+/** Renders the HTML report of logs, with their outages and restarts. */
+export const renderLogPage = (history: LogHistory): Promise<string> =>
+  renderInteractivePage(buildLogPageData(history));
 
 /**
  * Writes the report on etcd#9464 to `directory`: index.html, logs.html, and each trace as JSON and
@@ -55,7 +52,7 @@ export async function writeIncidentCaseStudyReport(
       await renderTracePage(trace, { links, jsonPath: join(directory, jsonName) }),
     );
   }
-  const logs = buildLogPageData(report.history, report.explanation);
+  const logs = buildLogPageData(report.history);
   files.set("logs.html", await renderInteractivePage({ ...logs, options: { links } }));
   for (const [name, text] of files) {
     const written = writeFileAtomic(directory, name, text);

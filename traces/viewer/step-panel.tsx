@@ -11,7 +11,6 @@ import type {
   TimelineStep,
 } from "../timeline/timeline.ts";
 import { describeTraceConfiguration } from "../timeline/build.ts";
-import { saveBlobAsFile } from "./export-buttons.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import {
   DefinitionList,
@@ -364,4 +363,13 @@ function EventCounts({ timeline }: { readonly timeline: ExecutionTimeline }) {
       })}
     </ul>
   );
+}
+
+/** Makes the browser save `content` as a file. */
+function saveBlobAsFile(fileName: string, content: Blob): void {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(content);
+  link.download = fileName;
+  link.click();
+  URL.revokeObjectURL(link.href);
 }

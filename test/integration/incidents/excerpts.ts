@@ -3,18 +3,13 @@
  * certain about an excerpt, but must not report anything false.
  */
 
-import { UsageError } from "../../../checker/usage-error.ts";
-import type { Diagnosis } from "../../../traces/schema/explanation.ts";
+import { explainLogHistory } from "../../../traces/logs/explain.ts";
+import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
+import type { Explanation } from "../../../traces/schema/explanation.ts";
 import type { TransformedIncidentLogs } from "./collections.ts";
 import { listMeasuredOutages } from "./recording.ts";
 import type { WallClockInterval, IncidentRecording, IncidentGroundTruth } from "./recording.ts";
-import {
-  diagnoseLogsWithoutModel,
-  findMisdiagnosedMemberStates,
-  isBenignCause,
-  isFalseCauseClaim,
-  resolveMemberName,
-} from "./score.ts";
+import { findFalseStatements, resolveMemberName } from "./score.ts";
 import { joinIntoLog, splitIntoTimedLines } from "./timed-lines.ts";
 import type { TimedLine } from "./timed-lines.ts";
 
@@ -65,7 +60,7 @@ export function* generateLogExcerpts({
  * the last log line.
  */
 function isFalseLeader(
-  { state, member }: Diagnosis["leader"],
+  { state, member }: Explanation["leader"],
   lastMs: number,
   truth: IncidentGroundTruth,
 ) {
@@ -76,56 +71,34 @@ function isFalseLeader(
     startMs - slackMs <= lastMs && lastMs <= endMs + slackMs;
   if (state === "none") return !listMeasuredOutages(truth).some(isCurrent);
   return !truth.service.some(
-    (period) =>
-      isCurrent(period) && (member === null || resolveMemberName(member, truth) === period.member),
+    (period) => isCurrent(period) && resolveMemberName(member!, truth) === period.member,
   );
 }
 
 /**
  * Runs `explain` on an excerpt and returns a description of the first false statement, or null if
- * there is none. It is acceptable for `explain` to reject an excerpt with a usage error.
+ * there is none. It is acceptable for `explain` to reject an excerpt.
  */
 export async function findFalseAnswerToExcerpt(
   { logs }: TransformedIncidentLogs,
   truth: IncidentGroundTruth,
 ): Promise<string | null> {
-  let explanation;
-  try {
-    explanation = await diagnoseLogsWithoutModel(logs);
-  } catch (error) {
-    if (error instanceof UsageError) return null;
-    throw error;
-  }
-  const { cause, findings, leader, actions, summary } = explanation.answer;
-  const violated = explanation.checks.find(({ holds }) => !holds);
-  if (violated) return `false alarm: ${violated.name}`;
-  if (cause.certainty !== "unknown" && isFalseCauseClaim(cause, truth)) {
-    const affected = truth.faults.flatMap(({ members }) => members);
-    const blamesHealthy = cause.members.some(
-      (label) => !affected.includes(resolveMemberName(label, truth)),
-    );
-    return `${blamesHealthy ? "wrong culprit" : "wrong cause"}: ${cause.kind}: ${summary.cause}`;
-  }
-  const falseFinding = findings.find(
-    (finding) => finding.certainty !== "unknown" && isFalseCauseClaim(finding, truth),
-  );
-  if (falseFinding !== undefined)
-    return `false finding: ${falseFinding.kind}: ${falseFinding.message}`;
-  const [state] = findMisdiagnosedMemberStates(explanation.timelines, truth);
-  if (state !== undefined) return `false state: ${state}`;
+  const read = await readHistoryFromFiles(logs);
+  if (!read.ok) return null;
+  const explanation = explainLogHistory(read.value);
+  const [statement] = findFalseStatements(explanation, truth);
+  if (statement !== undefined) return statement;
+  const { leader, outages } = explanation;
   const lines = logs.flatMap(splitIntoTimedLines);
   const lastMs = lines.reduce((latest, { timeMs }) => Math.max(latest, timeMs), 0);
-  if (isFalseLeader(leader, lastMs, truth)) return `wrong leader: ${summary.status}`;
+  if (isFalseLeader(leader, lastMs, truth)) return leader.message;
   const totalMs = listMeasuredOutages(truth).reduce(
     (sum, { startMs, endMs }) => sum + endMs - startMs,
     0,
   );
-  const overstated = findings.find(
-    ({ outage }) => outage !== null && outage.minMs > totalMs + 2 * truth.schedule.electionMs,
+  const overstated = outages.find(
+    ({ clusterWide, previousLeader, minMs }) =>
+      clusterWide && previousLeader !== null && minMs > totalMs + 2 * truth.schedule.electionMs,
   );
-  if (overstated !== undefined) return `overstated outage: ${JSON.stringify(overstated.outage)}`;
-  if (!isBenignCause(cause) || actions[0]?.kind !== "none") return null;
-  const isCampaign = ({ text, timeMs }: TimedLine): boolean =>
-    timeMs > truth.startMs && /starting (a new )?election/.test(text);
-  return lines.some(isCampaign) ? "no problem reported despite an election" : null;
+  return overstated?.message ?? null;
 }

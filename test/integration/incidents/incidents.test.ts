@@ -1,5 +1,5 @@
 /**
- * Kills the leader of a real etcd cluster, and checks the diagnosis of its
+ * Kills the leader of a real etcd cluster, and checks what `explain` says about its
  * logs. No assertion depends on how fast the machine is.
  */
 
@@ -12,7 +12,7 @@ import { recordIncident } from "./record.ts";
 import { listMeasuredOutages } from "./recording.ts";
 import type { IncidentRecording } from "./recording.ts";
 import type { FaultInjectionSchedule } from "./schedule.ts";
-import { diagnoseLogsWithoutModel, scoreExplanation } from "./score.ts";
+import { explainLogs, scoreExplanation } from "./score.ts";
 
 /**
  * Records an incident. If the recording is unreliable, retries with twice the election timeout,
@@ -48,8 +48,13 @@ test("explain names the successor of a killed etcd leader", async (context) => {
   assert.notEqual(truth.leader, truth.faults[0]!.leaderBefore);
   assert.notDeepEqual(listMeasuredOutages(truth), []);
 
-  const explanation = await diagnoseLogsWithoutModel(logs);
-  const { leader, cause, culprit } = scoreExplanation(explanation, truth);
-  const details = [...truth.journal, JSON.stringify(explanation.answer)].join("\n");
-  assert.deepEqual([leader, cause, culprit], ["right", "right", "right"], details);
+  const explanation = await explainLogs(logs);
+  const { leader, statements } = scoreExplanation(explanation, truth);
+  const details = [...truth.journal, JSON.stringify(explanation)].join("\n");
+  assert.deepEqual([leader, statements], ["right", "right"], details);
+  assert.deepEqual(
+    explanation.downtimes.map(({ member }) => member),
+    truth.faults[0]!.members,
+    details,
+  );
 });

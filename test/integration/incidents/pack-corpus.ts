@@ -1,6 +1,6 @@
 /**
- * Adds recorded incidents to the corpus on which `npm test` measures the accuracy of the log
- * diagnosis. Usage: `tsx pack-corpus.ts DIRECTORY…`.
+ * Adds recorded incidents to the corpus on which `npm test` measures the accuracy of `explain`.
+ * Usage: `tsx pack-corpus.ts DIRECTORY…`.
  */
 
 import { addToIncidentCorpus, readIncidentRecording } from "./recording.ts";

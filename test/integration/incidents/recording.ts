@@ -52,7 +52,7 @@ export interface IncidentGroundTruth extends WallClockInterval {
   readonly service: readonly ServicePeriod[];
   /** The leader at the end, or null if no member accepted writes. */
   readonly leader: string | null;
-  /** Every action of the recorder with its time, to help debug a wrong diagnosis. */
+  /** Every action of the recorder with its time, to help debug a wrong answer. */
   readonly journal: readonly string[];
 }
 

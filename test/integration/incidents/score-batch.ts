@@ -1,5 +1,5 @@
 /**
- * Scores the diagnoses of `quorate explain` on recorded incidents. Exits with code 1 if they miss
+ * Scores `quorate explain` on recorded incidents. Exits with code 1 if it misses
  * the accuracy target in this directory's README.md.
  */
 
@@ -11,12 +11,7 @@ import { Command } from "commander";
 import { generateRearrangedLogs } from "./collections.ts";
 import { findFalseAnswerToExcerpt, generateLogExcerpts } from "./excerpts.ts";
 import { formatIncidentName, readIncidentRecording } from "./recording.ts";
-import {
-  diagnoseLogsWithoutModel,
-  findFalseStatements,
-  scoreExplanation,
-  pickWorstGrade,
-} from "./score.ts";
+import { explainLogs, findFalseStatements, scoreExplanation, pickWorstGrade } from "./score.ts";
 
 const command = new Command("incidents:score")
   .argument("<directories...>", "one directory per incident")
@@ -24,12 +19,12 @@ const command = new Command("incidents:score")
   .option("--collections", "also score rotated, merged and clock-skewed versions of the logs")
   .option(
     "--verbose",
-    "print the diagnosis and the ground truth for each incident that was not diagnosed correctly",
+    "print the answer and the ground truth of each incident that is not graded right",
   )
   .parse();
 const options = command.opts<{ excerpts?: true; collections?: true; verbose?: true }>();
 
-const createRow = () => ({
+const counts = {
   right: 0,
   unknown: 0,
   false: 0,
@@ -37,9 +32,6 @@ const createRow = () => ({
   falseExcerpts: 0,
   collections: 0,
   falseCollections: 0,
-});
-const table = {
-  all: createRow(),
 };
 
 for (const directory of command.args) {
@@ -50,56 +42,51 @@ for (const directory of command.args) {
   const recording = readIncidentRecording(directory);
   const { truth, logs } = recording;
   const name = formatIncidentName(truth.schedule);
-  const count = (column: keyof typeof table.all): void => {
-    table.all[column]++;
-  };
-  const explanation = await diagnoseLogsWithoutModel(logs);
+  const explanation = await explainLogs(logs);
   const score = scoreExplanation(explanation, truth);
-  count(pickWorstGrade(Object.values(score)));
+  counts[pickWorstGrade(score)] += 1;
   const misses = Object.entries(score).filter(([, grade]) => grade !== "right");
   if (misses.length > 0) console.log(`${name}: ${misses.map((miss) => miss.join(" ")).join(", ")}`);
   if (misses.length > 0 && options.verbose) {
-    const { cause, outage, summary } = explanation.answer;
     const journal = truth.journal.slice(truth.schedule.size);
     const details = [
-      JSON.stringify({ ...cause, outage }),
-      summary.status,
-      summary.cause,
+      ...[explanation.leader, ...explanation.outages].map(({ message }) => message),
       ...findFalseStatements(explanation, truth),
       ...journal,
     ];
     for (const line of details) console.log(`    ${line}`);
   }
   for (const collection of options.collections ? generateRearrangedLogs(recording) : []) {
-    count("collections");
-    const grades = Object.values(
-      scoreExplanation(await diagnoseLogsWithoutModel(collection.logs), truth),
-    );
-    if (pickWorstGrade(grades) !== "false") continue;
-    count("falseCollections");
+    counts.collections += 1;
+    const collectionScore = scoreExplanation(await explainLogs(collection.logs), truth);
+    if (pickWorstGrade(collectionScore) !== "false") continue;
+    counts.falseCollections += 1;
     console.log(`${name}, ${collection.label}: false`);
   }
   if (!options.excerpts) continue;
   for (const excerpt of generateLogExcerpts(recording)) {
-    count("excerpts");
+    counts.excerpts += 1;
     const problem = await findFalseAnswerToExcerpt(excerpt, truth);
     if (problem === null) continue;
-    count("falseExcerpts");
+    counts.falseExcerpts += 1;
     console.log(`${name}, ${excerpt.label}: ${problem}`);
   }
 }
 
-console.table(table, [
-  ...["right", "unknown", "false"],
-  ...(options.excerpts ? ["excerpts", "falseExcerpts"] : []),
-  ...(options.collections ? ["collections", "falseCollections"] : []),
-]);
-const { all } = table;
-const hasTooManyFalseExcerpts = all.falseExcerpts > 0 && all.falseExcerpts >= 0.01 * all.excerpts;
+console.table(
+  [counts],
+  [
+    ...["right", "unknown", "false"],
+    ...(options.excerpts ? ["excerpts", "falseExcerpts"] : []),
+    ...(options.collections ? ["collections", "falseCollections"] : []),
+  ],
+);
+const hasTooManyFalseExcerpts =
+  counts.falseExcerpts > 0 && counts.falseExcerpts >= 0.01 * counts.excerpts;
 if (
-  all.false > 0 ||
-  all.falseCollections > 0 ||
-  all.right < 0.9 * command.args.length ||
+  counts.false > 0 ||
+  counts.falseCollections > 0 ||
+  counts.right < 0.9 * command.args.length ||
   hasTooManyFalseExcerpts
 )
   process.exitCode = 1;

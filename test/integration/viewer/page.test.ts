@@ -211,8 +211,8 @@ describe("interactive HTML report", () => {
 
   test("links evidence to the step that contains its log line", async () => {
     await withPage(await historyPage(), {}, async ({ page }) => {
-      await page.locator(".cause a.location").first().click();
-      const location = await page.locator(".cause a.location").first().textContent();
+      await page.locator(".citation a.location").first().click();
+      const location = await page.locator(".citation a.location").first().textContent();
       await page.click("#tab-Step");
       const shown = (await page.textContent("#page")) ?? "";
       assert.ok(location !== null && shown.includes(location));

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { Diagnosis } from "../../../traces/schema/explanation.ts";
+import type { Explanation } from "../../../traces/schema/explanation.ts";
 import {
   findFalseAnswerToExcerpt,
   generateLogExcerpts,
@@ -14,7 +14,7 @@ import {
 import { formatIncidentName, readIncidentCorpus } from "../../integration/incidents/recording.ts";
 import { generateFaultInjectionSchedule } from "../../integration/incidents/schedule.ts";
 import {
-  diagnoseLogsWithoutModel,
+  explainLogs,
   scoreExplanation,
   pickWorstGrade,
 } from "../../integration/incidents/score.ts";
@@ -28,10 +28,10 @@ const corpus = readIncidentCorpus();
 for (const { truth, logs } of corpus) {
   const faults = truth.faults.map(({ fault }) => fault.kind).join(", ") || "no fault";
   test(`explains incident ${formatIncidentName(truth.schedule)} (${faults})`, async () => {
-    const explanation = await diagnoseLogsWithoutModel(logs);
+    const explanation = await explainLogs(logs);
     const score = scoreExplanation(explanation, truth);
-    const details = JSON.stringify([score, explanation.answer, truth.journal], null, 2);
-    assert.equal(pickWorstGrade(Object.values(score)), "right", details);
+    const details = JSON.stringify([score, explanation, truth.journal], null, 2);
+    assert.equal(pickWorstGrade(score), "right", details);
   });
 }
 
@@ -39,40 +39,35 @@ const findRecording = (seed: number): IncidentRecording =>
   corpus.find(({ truth }) => truth.schedule.seed === seed)!;
 
 /**
- * Asserts that the diagnosis stays correct when the logs are rotated, merged or shifted in time.
+ * Asserts that the answer stays correct when the logs are rotated, merged or shifted in time.
  */
 async function assertCorrectForAllLogLayouts(recording: IncidentRecording): Promise<void> {
   for (const { label, logs } of generateRearrangedLogs(recording)) {
-    const score = scoreExplanation(await diagnoseLogsWithoutModel(logs), recording.truth);
+    const score = scoreExplanation(await explainLogs(logs), recording.truth);
     const details = `${recording.truth.schedule.seed}, ${label}: ${JSON.stringify(score)}`;
-    assert.equal(pickWorstGrade(Object.values(score)), "right", details);
+    assert.equal(pickWorstGrade(score), "right", details);
   }
 }
 
-test("diagnoses an incident correctly regardless of how its logs were collected", () =>
+test("explains an incident correctly regardless of how its logs were collected", () =>
   assertCorrectForAllLogLayouts(findRecording(1041)));
 
 slowTest(
-  "diagnoses every incident correctly regardless of how its logs were collected",
+  "explains every incident correctly regardless of how its logs were collected",
   async () => {
     for (const recording of corpus) await assertCorrectForAllLogLayouts(recording);
   },
 );
 
-for (const seed of [1024]) {
-  const { logs } = findRecording(seed);
-  test(`reports clock skew only if one log's timestamps are shifted by 45 s`, async () => {
-    const listOffsetsSeconds = async (given: typeof logs): Promise<number[]> =>
-      (await diagnoseLogsWithoutModel(given)).clockDifferences
-        .filter(({ skew }) => skew === "detected")
-        .map(({ offsetMs }) => Math.round(Math.abs(offsetMs!) / 1000));
-    assert.deepEqual(await listOffsetsSeconds(logs), []);
-    const shifted = logs.with(1, shiftLogClock(logs[1]!, 45_000));
-    assert.deepEqual(new Set(await listOffsetsSeconds(shifted)), new Set([45]));
-  });
-}
+test("reports clock skew only if one log's timestamps are shifted by 45 s", async () => {
+  const { logs } = findRecording(1024);
+  assert.deepEqual((await explainLogs(logs)).notes, []);
+  const { notes } = await explainLogs(logs.with(1, shiftLogClock(logs[1]!, 45_000)));
+  assert.ok(notes.length > 0);
+  for (const note of notes) assert.match(note, /^The clock of \w+ is about 45 s /);
+});
 
-slowTest("fewer than 1% of the diagnoses of truncated logs are wrong", async () => {
+slowTest("fewer than 1% of the answers for truncated logs are wrong", async () => {
   const problems: string[] = [];
   let count = 0;
   for (const recording of corpus) {
@@ -91,32 +86,23 @@ test("regenerates each recorded fault schedule from its seed", () => {
     assert.deepEqual(generateFaultInjectionSchedule(truth.schedule.seed), truth.schedule);
 });
 
-test("the scorer detects each kind of wrong or incomplete diagnosis", async () => {
+test("the scorer detects each kind of wrong or incomplete answer", async () => {
   // In this recording, the members kv2, kv3 and kv5 were killed, which left kv1 and kv4 without a
   // quorum for 31 s.
   const { truth, logs } = findRecording(1050);
-  const explanation = await diagnoseLogsWithoutModel(logs);
-  const { answer } = explanation;
-  const score = (change: Partial<Diagnosis>) =>
-    scoreExplanation({ ...explanation, answer: { ...answer, ...change } }, truth);
-  const scoreCause = (change: Partial<Diagnosis["cause"]>) =>
-    score({ cause: { ...answer.cause, ...change } });
-  const scoreOutage = (durationMs: number | null, minMs: number, ongoing: boolean) =>
-    score({ outage: { durationMs, minMs, maxMs: null, ongoing } }).duration;
+  const explanation = await explainLogs(logs);
+  const { leader, outages, downtimes } = explanation;
+  const score = (change: Partial<Explanation>) =>
+    scoreExplanation({ ...explanation, ...change }, truth);
+  const gradeOutage = (minMs: number, maxMs: number | null) =>
+    score({ outages: [{ ...outages.at(-1)!, minMs, maxMs }] }).duration;
 
-  assert.equal(score({ leader: { state: "leads", member: "kv1", term: 2 } }).leader, "false");
-  assert.equal(score({ leader: { state: "unknown", member: null, term: null } }).leader, "unknown");
-  assert.equal(scoreCause({ kind: "processPaused", certainty: "likely" }).cause, "false");
-  assert.equal(scoreCause({ kind: "none" }).cause, "false");
-  assert.equal(scoreCause({ reason: "stopped" }).cause, "false");
-  assert.equal(scoreCause({ kind: "lostQuorum" }).cause, "unknown");
-  assert.equal(scoreCause({ members: ["kv1", "kv2", "kv3", "kv5"] }).culprit, "false");
-  assert.equal(scoreCause({ members: ["kv2"] }).culprit, "unknown");
-  assert.equal(score({ outage: null }).duration, "false");
-  assert.equal(scoreOutage(34_000, 34_000, true), "false");
-  assert.equal(scoreOutage(4000, 4000, false), "false");
-  assert.equal(scoreOutage(null, 60_000, false), "false");
-  assert.equal(score({ actions: [{ kind: "fixNetwork", message: "" }] }).statements, "false");
-  const invented = { ...answer.findings[0]!, kind: "memberRemoved" as const };
-  assert.equal(score({ findings: [...answer.findings, invented] }).statements, "false");
+  assert.equal(score({ leader: { ...leader, state: "leads", member: "kv1" } }).leader, "false");
+  assert.equal(score({ leader: { ...leader, state: "unknown" } }).leader, "unknown");
+  assert.equal(score({ outages: [] }).duration, "false");
+  assert.equal(gradeOutage(34_000, null), "false");
+  assert.equal(gradeOutage(4000, 4000), "false");
+  assert.equal(gradeOutage(4000, null), "unknown");
+  assert.equal(score({ downtimes: [{ ...downtimes[0]!, member: "kv1" }] }).statements, "false");
+  assert.equal(score({ downtimes: [{ ...downtimes[0]!, exit: "stopped" }] }).statements, "false");
 });

@@ -1,25 +1,37 @@
 /**
- * Tests `explain` on incidents that are labeled with their expected diagnosis. The `field/` cases
- * are hand-written, and the `everyday/` and `hashicorp/` cases were recorded on real servers.
+ * Tests `explain` on incidents that are labeled with their final leader. The `field/` cases are
+ * hand-written, and the `everyday/` cases were recorded on real servers.
  */
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import test from "node:test";
+import { brotliDecompressSync } from "node:zlib";
 
-import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
-import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import { listDiagnosisMismatches, readLabeledIncidents } from "./labeled-incidents.ts";
+import { explainLogs } from "../../integration/incidents/score.ts";
 
-for (const { name, why, expect, logs } of readLabeledIncidents(
-  new URL("samples/cases.json.br", import.meta.url),
-)) {
-  test(`explains ${name}`, async () => {
-    const read = await readHistoryFromFiles(logs);
-    assert.ok(read.ok);
-    const mismatches = listDiagnosisMismatches(
-      diagnoseLogHistory(read.value, { remedyModel: null }).answer,
-      expect,
-    );
-    assert.deepEqual(mismatches, [], `${mismatches.join("; ")}\n${why}`);
+interface LabeledIncident {
+  readonly name: string;
+  /** A description of the incident that justifies the label. */
+  readonly why: string;
+  /** Fields that are absent are not checked. A string of the form `a|b` matches either value. */
+  readonly leader: Partial<Record<"state" | "member" | "term", string | number>>;
+  readonly logs: readonly { readonly name: string; readonly text: string }[];
+}
+
+const corpus = brotliDecompressSync(
+  readFileSync(new URL("samples/cases.json.br", import.meta.url)),
+);
+
+for (const { name, why, leader: expected, logs } of JSON.parse(
+  corpus.toString(),
+) as LabeledIncident[]) {
+  test(`finds the final leader of ${name}`, async () => {
+    const { leader } = await explainLogs(logs);
+    for (const field of ["state", "member", "term"] as const) {
+      if (expected[field] === undefined) continue;
+      const accepted = String(expected[field]).split("|");
+      assert.ok(accepted.includes(String(leader[field])), `${leader.message}\n${why}`);
+    }
   });
 }

@@ -1,5 +1,5 @@
 /**
- * Tests the diagnosis of operator actions such as forced recoveries and upgrades, which the
+ * Tests `explain` on operator actions such as forced recoveries and upgrades, which the
  * generated incidents in test/integration/incidents do not cover. The logs were recorded on real
  * servers. They are stored in samples/operations.json.br, keyed by scenario and file name.
  */
@@ -9,7 +9,8 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { brotliDecompressSync } from "node:zlib";
 
-import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
+import { explainLogHistory } from "../../../traces/logs/explain.ts";
+import { estimateClockSkew } from "../../../traces/logs/history/clock-skew.ts";
 import type { Explanation } from "../../../traces/schema/explanation.ts";
 import { readHistoryFromTexts } from "./fixtures.ts";
 
@@ -22,69 +23,51 @@ const recordings = JSON.parse(
 ) as Record<string, LogFiles>;
 
 const explainFiles = async (files: LogFiles): Promise<Explanation> =>
-  diagnoseLogHistory(await readHistoryFromTexts(files), { remedyModel: null });
+  explainLogHistory(await readHistoryFromTexts(files));
 
-const diagnose = async (scenario: string) => (await explainFiles(recordings[scenario]!)).answer;
+const explainRecording = (scenario: string) => explainFiles(recordings[scenario]!);
 
-for (const [scenario, survivor] of [["etcd-forced-recovery", "n2"]] as const) {
-  test(`does not advise starting the members that a forced recovery removed (${scenario})`, async () => {
-    const { cause, actions } = await diagnose(scenario);
-    assert.deepEqual([cause.kind, cause.members], ["forcedRecovery", [survivor]]);
-    assert.deepEqual(
-      actions.map(({ kind }) => kind),
-      ["removeAndAddMember"],
-    );
-    assert.match(actions[0]!.message, /^Back up .* Do not start a server with that data/);
-  });
-}
+const listMembersDown = ({ downtimes }: Explanation): string[] =>
+  downtimes
+    .filter(({ ongoing }) => ongoing)
+    .map(({ member }) => member)
+    .sort();
 
-test("warns of a split brain if the removed members elect a separate leader", async () => {
-  const warning = /n1 won an election in the old cluster/;
-  assert.match((await diagnose("etcd-split-brain")).summary.cause, warning);
-  assert.doesNotMatch((await diagnose("etcd-forced-recovery")).summary.cause, warning);
+test("names the survivor of a forced recovery as the leader", async () => {
+  const explanation = await explainRecording("etcd-forced-recovery");
+  assert.equal(explanation.leader.member, "n2");
+  assert.deepEqual(listMembersDown(explanation), ["n1", "n3"]);
 });
 
-test("does not report that a member recovered if it exited and was later removed", async () => {
-  const { summary } = await diagnose("etcd-forced-recovery");
-  assert.match(summary.otherFindings!, /^n1 and n3 exited .*, and were later removed/);
+test("reports no leader while a majority of the members is down", async () => {
+  const explanation = await explainRecording("etcd-slow-sync-without-quorum");
+  assert.equal(explanation.leader.state, "none");
+  assert.deepEqual(listMembersDown(explanation), ["n2", "n3"]);
 });
 
-test("attributes an outage to the loss of a majority of members even if a slow disk sync occurs during it", async () => {
-  const { cause, actions } = await diagnose("etcd-slow-sync-without-quorum");
-  assert.equal(cause.kind, "memberDown");
-  assert.match(actions[0]!.message, /^Start n2 and n3 again/);
+test("quotes the fatal error of a member that cannot start", async () => {
+  const { downtimes } = await explainRecording("etcd-crash-loop");
+  const crash = downtimes.findLast(({ exit }) => exit === "crashed");
+  assert.match(crash!.evidence[0]!.message, /open \/nope: no such file/);
 });
 
-test("ranks an ongoing crash loop above an error that was resolved", async () => {
-  const { summary } = await diagnose("etcd-crash-loop");
-  assert.match(summary.cause, /open \/nope: no such file/);
-  assert.match(summary.otherFindings!, /^Resolved at 19:33:28: A port/);
-});
-
-test("gives no advice on a resolved error", async () => {
-  const { summary } = await diagnose("etcd-resolved-error");
-  assert.match(summary.cause, /^Resolved at /);
-  assert.doesNotMatch(summary.action, /ss -ltnp/);
-});
-
-test("does not advise replacing a member that has already been replaced", async () => {
-  const { cause, actions } = await diagnose("etcd-replaced-member");
-  assert.deepEqual([cause.kind, cause.members], ["memberDown", ["n3"]]);
-  assert.ok(actions.every(({ kind }) => kind !== "removeAndAddMember"));
+test("reports a member that is down after another one was replaced", async () => {
+  assert.ok(listMembersDown(await explainRecording("etcd-replaced-member")).includes("n3"));
 });
 
 test("finds no clock offset when an upgrade changes the timestamp format", async () => {
-  const { answer, clockDifferences } = await explainFiles(recordings["etcd-upgrade"]!);
-  assert.equal(answer.cause.reason, "rollingRestart");
+  const { offsets } = estimateClockSkew(await readHistoryFromTexts(recordings["etcd-upgrade"]!));
   assert.deepEqual(
-    clockDifferences.map(({ offsetMs }) => offsetMs),
+    offsets.map(({ offsetMs }) => offsetMs),
     [0, 0],
   );
 });
 
-test("reports a time range when several members restart at different times", async () => {
-  const { summary } = await diagnose("etcd-staggered-start");
-  assert.match(summary.cause, /became available again between 19:29:57 and 19:30:36/);
+test("reports when each member starts again", async () => {
+  const { downtimes } = await explainRecording("etcd-staggered-start");
+  const text = downtimes.map(({ message }) => message).join("\n");
+  assert.match(text, /started again at 19:29:57/);
+  assert.match(text, /started again at 19:30:36/);
 });
 
 const lossAndElection = (lostAt: string, electedAt: string, lastAt = electedAt): LogFiles => ({
@@ -97,16 +80,16 @@ const lossAndElection = (lostAt: string, electedAt: string, lastAt = electedAt):
 
 test("measures an outage across a year boundary when the timestamps have no year", async () => {
   const measure = async (lostAt: string, electedAt: string) =>
-    (await explainFiles(lossAndElection(lostAt, electedAt))).answer.outage;
+    (await explainFiles(lossAndElection(lostAt, electedAt))).outages[0]!;
   const ordinary = await measure("Mar 30 23:59:50", "Mar 31 00:00:10");
-  assert.ok(ordinary!.minMs >= 20_000);
-  assert.deepEqual(await measure("Dec 31 23:59:50", "Jan  1 00:00:10"), ordinary);
+  assert.ok(ordinary.minMs >= 20_000);
+  assert.equal((await measure("Dec 31 23:59:50", "Jan  1 00:00:10")).minMs, ordinary.minMs);
 });
 
 test("prints dates if the logs span several days", async () => {
   const files = lossAndElection("Mar  3 10:00:00", "Mar  3 10:00:20", "Mar  9 10:00:00");
   assert.match(
-    (await explainFiles(files)).answer.summary.status,
+    (await explainFiles(files)).outages[0]!.message,
     /\(03-03 09:59:5\d to 03-03 10:00:20\)/,
   );
 });

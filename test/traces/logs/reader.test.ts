@@ -119,7 +119,7 @@ test("gives a specific error for each kind of unsupported input", async () => {
     ["hello\nworld\n", /found no Raft log lines/],
     [
       '[2020/08/16 13:24:55.275 +00:00] [INFO] [raft.rs:894] ["became follower at term 12"] [raft_id=49]',
-      /TiKV/,
+      /found no Raft log lines/,
     ],
     [Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 0, 0]), /zstd/],
     [gzipSync(`${"\0".repeat(257)}ustar`), /archives are not supported/],
@@ -189,22 +189,6 @@ test("tolerates JSON log lines whose fields are objects that override toString",
   const { members, sources } = await readHistoryFromTexts({ "a.log": lines.join("\n") });
   assert.equal(members[0]?.raft.length, 2);
   assert.deepEqual(sources[0]?.warnings, []);
-});
-
-test("recognizes failed health checks and failed reads in capnslog lines", async () => {
-  const messages = [
-    "etcdserver/api/etcdhttp: /health error; no leader (status code 503)",
-    "etcdserver/api/etcdhttp: /health error; QGET failed context deadline exceeded",
-    "etcdserver/api/etcdhttp: serving /health false; Range failed context deadline exceeded",
-    "etcdserver: timed out sending read state",
-  ];
-  const { members } = await readHistoryFromTexts({
-    "a.log": messages.map((message) => `2020-05-19 10:00:00.100000 W | ${message}`).join("\n"),
-  });
-  assert.deepEqual(
-    members[0]?.server.map(({ event }) => event.kind),
-    messages.map(() => "requestFailed"),
-  );
 });
 
 test("attaches the warning about a duplicate log to the ignored file", async () => {

@@ -1,24 +1,26 @@
 /**
- * Compares the output of `explain` with the outcomes that were recorded when a member rejoined a
+ * Compares the analysis of logs with the outcomes that were recorded when a member rejoined a
  * real etcd cluster.
  */
 
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
-import type { ExplainedEpisode } from "../../../traces/schema/explanation.ts";
+import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
+import type { LogAnalysis } from "../../../traces/logs/history/analysis.ts";
+import { findFirstAfterTime, sliceByTime } from "../../../traces/logs/history/intervals.ts";
+import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { readRecordedClusterRuns } from "../../support/recorded-clusters.ts";
 import type { RecordedClusterRun } from "../../support/recorded-clusters.ts";
 
 /**
- * The extra error allowed in measured times. On the machine that made the recordings, a process
- * took up to 100 ms to log its first line.
+ * The error allowed in measured times. Some timestamps have a resolution of one second, and a
+ * process took up to 200 ms to log its first line on the machine that made the recordings.
  */
-const startupToleranceMs = 100;
+const toleranceMs = 1200;
 
-test("explain reports the election events that were recorded on real clusters", async () => {
+test("finds the election events that were recorded on real clusters", async () => {
   for (const { name, logs, outcome } of readRecordedClusterRuns()) {
     for (const extension of [".log", ".journal"]) {
       const files = logs.filter((log) => log.name.endsWith(extension));
@@ -34,35 +36,49 @@ async function assertMatchesOutcome(
 ): Promise<void> {
   const read = await readHistoryFromFiles(files);
   assert.ok(read.ok, name);
-  const explanation = diagnoseLogHistory(read.value, { remedyModel: null });
-  const last = explanation.episodes.filter(({ kind }) => kind === "disturbance").at(-1);
-  assert.ok(last, name);
-  assert.deepEqual(summarizeEpisode(last), summarizeOutcome(outcome), name);
-  assert.equal(explanation.complete, true, `${name}: ${explanation.missing.join(" ")}`);
-  assert.ok(
-    last.causes.every(({ evidence }) => evidence.length > 0),
-    name,
-  );
-  if (outcome.final_term !== null) {
-    assert.deepEqual(last.stable, { leader: outcome.final_leader, term: outcome.final_term }, name);
-  }
-  const errorMs = Math.abs((last.timeToStableMs ?? Infinity) - outcome.time_to_stable_s * 1000);
-  assert.ok(
-    errorMs <= (last.timeToStableUncertaintyMs ?? 0) + startupToleranceMs,
-    `${name}: ${errorMs} ms off`,
-  );
+  const analysis = analyzeLogHistory(read.value);
+  const rejoinMs = findRejoinMs(analysis);
+  assert.deepEqual(summarizeElections(analysis, rejoinMs), summarizeOutcome(outcome), name);
+  const { leader, tenures, formatNames } = analysis;
+  assert.equal(formatNames([leader.member!]), outcome.final_leader, name);
+  if (outcome.final_term !== null) assert.equal(leader.term, outcome.final_term, name);
+  const timeToStableMs = Math.max(0, tenures.at(-1)!.startMs - rejoinMs);
+  const errorMs = Math.abs(timeToStableMs - outcome.time_to_stable_s * 1000);
+  assert.ok(errorMs <= toleranceMs, `${name}: ${errorMs} ms off`);
 }
 
-const summarizeEpisode = (episode: ExplainedEpisode) => ({
-  campaigns: episode.campaigns.length,
-  elections: episode.elections.map(({ member, term }) => `${member} ${term}`),
-  stepDowns: episode.stepDowns.map(
-    ({ member, term, newTerm, cause }) =>
-      `${member} ${term} ${newTerm} ${cause?.message} from ${cause?.from}`,
-  ),
-  ignored: episode.votesIgnoredByLease,
-  falseLeads: episode.falseLeads.length,
-});
+/** The maximum time that a starting member needs to connect to a reachable peer. */
+const maxStartupMs = 1000;
+
+/** Returns the time of the restart or, if the member was still partitioned, of its first connection. */
+function findRejoinMs({ downtimes, outages, serverEvents }: LogAnalysis): number {
+  const downtime = downtimes.findLast(({ restartLine }) => restartLine !== null);
+  // A member that was not restarted deposes the leader as soon as it connects.
+  if (downtime === undefined)
+    return findFirstAfterTime(serverEvents("peerActive"), outages.at(-1)!.startMs - maxStartupMs)!
+      .timeMs;
+  const { member, endMs } = downtime;
+  const connection = sliceByTime(serverEvents("peerActive"), endMs, Infinity).find(
+    (event) => event.member.id === member,
+  )!;
+  return connection.timeMs > endMs + maxStartupMs ? connection.timeMs : endMs;
+}
+
+function summarizeElections({ electionEvents, formatNames }: LogAnalysis, fromMs: number) {
+  const events = sliceByTime(electionEvents, fromMs, Infinity);
+  return {
+    campaigns: filterElectionEventsByKind("campaign", events).length,
+    elections: filterElectionEventsByKind("elected", events).map(
+      ({ member, term }) => `${formatNames([member])} ${term}`,
+    ),
+    stepDowns: filterElectionEventsByKind("deposed", events).map(
+      ({ member, term, newTerm, by }) =>
+        `${formatNames([member])} ${term} ${newTerm} ${by?.type} from ${formatNames([by!.from])}`,
+    ),
+    ignored: filterElectionEventsByKind("ignoredInLease", events).length,
+    falseLeads: filterElectionEventsByKind("falseLead", events).length,
+  };
+}
 
 const summarizeOutcome = (outcome: RecordedClusterRun["outcome"]) => ({
   campaigns: outcome.campaigns,

@@ -7,7 +7,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
@@ -71,30 +70,18 @@ test("includes every Raft line once, in the order of its member's log", async ()
   }
 });
 
-test("the timeline and the diagnosis agree on event counts", async () => {
+test("the timeline and the analysis agree on event counts", async () => {
   const history = await loadIncidentHistory();
-  const { episodes } = diagnoseLogHistory(history, { remedyModel: null });
+  const { electionEvents } = analyzeLogHistory(history);
   const { steps } = toTimeline(history);
   const countEvents = (kind: TimelineEventKind): number =>
     steps.filter(({ events }) => events.some((event) => event.kind === kind)).length;
-  const count = (select: (episode: (typeof episodes)[number]) => readonly unknown[]): number =>
-    episodes.reduce((sum, episode) => sum + select(episode).length, 0);
-  assert.equal(
-    countEvents("elected"),
-    count(({ elections }) => elections),
-  );
-  assert.equal(
-    countEvents("deposed"),
-    count(({ stepDowns }) => stepDowns),
-  );
-  assert.equal(
-    countEvents("falseLead"),
-    count(({ falseLeads }) => falseLeads),
-  );
-  assert.equal(
-    countEvents("campaign"),
-    count(({ campaigns }) => campaigns),
-  );
+  for (const kind of ["elected", "deposed", "falseLead", "campaign"] as const)
+    assert.equal(
+      countEvents(kind),
+      electionEvents.filter((event) => event.kind === kind).length,
+      kind,
+    );
 });
 
 test("infers a leader's state from a follower's log when the leader's own log is missing", async () => {

@@ -3,9 +3,8 @@
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { diagnoseLogHistory } from "../../../traces/logs/diagnosis/explain.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
-import { renderExplanationPage } from "../../../traces/viewer/page.tsx";
+import { renderLogPage } from "../../../traces/viewer/page.tsx";
 import { readLogHistoryOrThrow } from "../../checker/validate/helpers.ts";
 
 export const sampleIncidentLogPath = join(
@@ -17,6 +16,5 @@ export const loadIncidentHistory = (): Promise<LogHistory> =>
   readLogHistoryOrThrow(sampleIncidentLogPath);
 
 export async function renderIncidentLogPage(): Promise<string> {
-  const history = await loadIncidentHistory();
-  return await renderExplanationPage(history, diagnoseLogHistory(history, { remedyModel: null }));
+  return await renderLogPage(await loadIncidentHistory());
 }

@@ -1,23 +1,8 @@
-/**
- * Parses the lines that an etcd server logs about its process, its peers, its disk and its
- * heartbeats.
- */
+/** Parses the lines that an etcd server logs about its process, its settings and its peers. */
 
-import { classifyFatalError } from "./fatal-errors.ts";
-import type {
-  FatalErrorKind,
-  MemberAlias,
-  ServerLogEvent,
-  LoggedServerSettings,
-} from "../history/history.ts";
+import type { MemberAlias, ServerLogEvent, LoggedServerSettings } from "../history/history.ts";
 import type { StructuredLogFields } from "../structured-fields.ts";
 import { parseGoDurationMs } from "../../util/duration.ts";
-
-/** Errors that clients receive while there is no responsive leader. */
-const requestFailurePattern = new RegExp(
-  "etcdserver: (?:request timed out|leader changed|no leader)|RAFT NO LEADER|" +
-    "read index response|ReadIndex response took too long",
-);
 
 /**
  * Tests for a port conflict. Such an error does not prove that the member is down: the port may be
@@ -39,78 +24,36 @@ const zapFieldsByValue = {
     "peer-id",
     "remote-member-id",
     "remote-peer",
-    "remote-peer-id-from",
     "removed-remote-peer-id",
     "added-peer-id",
     "recovered-remote-peer-id",
-    "remote-peer-server-name",
-    "from",
   ],
   error: ["error"],
-  took: ["took", "exceeded-duration", "time spent"],
-  theirs: ["remote-peer-cluster-id"],
-  ours: ["local-member-cluster-id"],
-  from: ["current-leader-member-id", "local-member-id"],
-  to: ["to", "transferee-member-id", "new-leader-member-id"],
   urls: ["added-peer-peer-urls", "remote-peer-urls", "recovered-remote-peer-urls"],
-  alarm: ["alarm"],
   ticks: ["forward-ticks"],
-  host: ["host", "remote-addr", "address"],
   version: ["local-server-version"],
+  duration: [],
   name: [],
   list: [],
   why: [],
-  prefix: ["prefix"],
 } as const satisfies Readonly<Record<string, readonly string[]>>;
 
-/** Placeholder reasons for exits that systemd reports without details. */
-export const systemdUnitFailedReasonText = "the unit failed";
-export const systemdExecFailedReasonText = "systemd cannot run the program";
+/** Creates the event of a line, or returns null if the line lacks a required value. */
+type EventFactory = (values: LineValues) => ServerLogEvent | null;
 
-/** The placeholder reason for a crash loop that kubelet reports. */
-export const kubeletCrashLoopReasonText = "the container is in a crash loop";
-
-/** The placeholder reason for a start timeout. etcd signals readiness only once it has a leader. */
-export const systemdStartTimeoutReasonText = "not ready in time";
-
-type EventFactory = (values: LineValues) => ServerLogEvent;
-
-const parseTookMs = ({ took = "" }: LineValues): number | null => parseGoDurationMs(took);
 const peerEvent =
-  (
-    kind: "peerActive" | "streamUp" | "clockDrift" | "messageDropped" | "peerRemoved",
-  ): EventFactory =>
-  ({ peer = unknownPeer }) => ({ kind, peer });
+  (kind: "peerActive" | "streamUp"): EventFactory =>
+  ({ peer }) =>
+    peer === undefined ? null : { kind, peer };
 const peerFailureEvent =
   (kind: "peerInactive" | "streamLost" | "peerUnhealthy"): EventFactory =>
-  ({ peer, error = null }) => {
-    // The following two errors are responses from the peer, so do not report the peer as
-    // unreachable.
-    if (error?.includes("permanently removed")) return failureEvent("removed")({ why: error });
-    if (error?.includes("cluster ID mismatch"))
-      return clusterIdMismatchEvent(peer === undefined ? {} : { peer });
-    return {
-      kind,
-      peer: peer ?? parseDialedHost(error ?? ""),
-      error: error === "<nil>" ? null : error,
-    };
+  ({ peer, error = "" }) => {
+    if (error.includes("permanently removed")) return { kind: "removed", member: null };
+    if (peer === undefined) return null;
+    return { kind, peer, isClosedByPeer: /EOF|connection refused|actively refused/.test(error) };
   };
-
-/** The placeholder for a peer whose ID is missing from the line. */
-const unknownPeer = "a peer";
-const parseDialedHost = (error: string): string =>
-  (/ lookup (\S+) on /.exec(error) ?? /dial tcp (\d[\d.]+):\d+: /.exec(error))?.[1] ?? unknownPeer;
-const clusterIdMismatchEvent: EventFactory = ({ peer = null, theirs = null, ours = null }) => ({
-  kind: "clusterIdMismatch",
-  peer,
-  theirs,
-  ours,
-});
-const transferEvent =
-  (kind: "transferStarted" | "transferFinished"): EventFactory =>
-  ({ from = "", to = null }) => ({ kind, from, to });
 const startEvent =
-  (mode: "new" | "restart" | "forced" | "began"): EventFactory =>
+  (mode: "new" | "restart" | "began"): EventFactory =>
   () => ({ kind: "started", mode });
 const tickAdvanceEvent =
   (skipped: boolean): EventFactory =>
@@ -129,31 +72,6 @@ const memberUrlsEvent: EventFactory = ({ peer, urls = "" }) => ({
           .split(" ")
           .map((name) => ({ id: peer, name })),
 });
-const failureEvent =
-  (errorKind: FatalErrorKind): EventFactory =>
-  ({ why = "", peer: member = null }) => ({ kind: "failure", errorKind, message: why, member });
-const alarmEvent: EventFactory = (values) =>
-  failureEvent(values.alarm === "CORRUPT" ? "corrupt" : "noSpace")(values);
-const slowApplyEvent: EventFactory = (values) => {
-  const { error = "" } = values;
-  const ms = parseTookMs(values);
-  if (classifyFatalError(error) === "noSpace")
-    return failureEvent("noSpace")({ why: values.why ?? "" });
-  const isTimedOut =
-    /^context (?:canceled|deadline exceeded)/.test(error) && (ms ?? 0) >= minClientTimeoutMs;
-  if (isTimedOut || requestFailurePattern.test(error)) return { kind: "requestFailed" };
-  return {
-    kind: "applySlow",
-    durationMs: ms,
-    isOwn: !(values.prefix ?? "").startsWith("read-only"),
-  };
-};
-
-/** A request that is canceled after at least this long is assumed to have timed out. */
-const minClientTimeoutMs = 2000;
-
-/** Returns a URL without its scheme, port and path. */
-const hostOf = (url = ""): string => url.replace(/^https?:\/\/|(?::\d+)?(?:\/.*)?$/g, "");
 
 const peerIdGroup = "(?<peer>[0-9a-f]{1,16})";
 
@@ -172,11 +90,8 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     peerFailureEvent("peerInactive"),
     "peer became inactive (message send to peer failed)",
     "peer became inactive",
-    "failed to send database snapshot",
     pattern`^(?:peer|the connection with) ${peerIdGroup} became inactive`,
     pattern`^failed to (?:dial|read|write|send|find) ${peerIdGroup} on .*? \((?<error>.*)\)$`,
-    pattern`^database snapshot \[index: \d+, to: ${peerIdGroup}\] failed to be sent out \((?<error>.*)\)`,
-    pattern`^error posting to ${peerIdGroup}: (?<error>.*)`,
   ],
   [
     peerFailureEvent("streamLost"),
@@ -197,137 +112,13 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     pattern`^health check for peer ${peerIdGroup} (?:could not connect|failed)(?:: (?<error>.*?)(?: \(prober .*)?$)?`,
     pattern`^failed to reach the peerURL\(.*?\) of member ${peerIdGroup} \((?<error>.*)\)$`,
     pattern`^cannot get the version of member ${peerIdGroup} \((?<error>.*)\)$`,
-    // Logged by etcdctl.
-    /^client: etcd cluster is unavailable or misconfigured; error #0: (?<error>.*)/,
-    pattern`^failed to check the health of member ${peerIdGroup} on \S+: (?<error>.*)`,
-    pattern`^member ${peerIdGroup} is un(?:healthy|reachable)\b`,
   ],
   [
-    ({ host, error = null }) => ({ kind: "peerUnhealthy", peer: hostOf(host), error }),
-    "failed to resolve URL Host",
-    "failed to get cluster response",
-    /^could not get cluster response from (?<host>\S+): (?<error>.*)/,
-    /^roundtripping error: error roundtripping to (?<host>\S+): (?<error>.*)/,
-    // Logged by a proxy.
-    /^failed to direct request to (?<host>\S+): (?<error>.*)/,
-    /^failed resolving host (?<host>\S+) \((?<error>.*)\)/,
-    // Logged by kube-apiserver.
-    /grpc: addrConn\.\w+ failed [^{]*\{(?:Addr: ")?(?!0\.0\.0\.0)(?<host>[^\s",]+).*Err ?: ?(?<error>.*)(?<!canceled")$/,
+    ({ peer }) => (peer === undefined ? null : { kind: "removed", member: peer }),
+    "removed member",
+    pattern`^removed member ${peerIdGroup} from cluster`,
   ],
-  [
-    ({ host }) => ({
-      kind: "peerUnhealthy",
-      peer: hostOf(host),
-      error: `lookup ${hostOf(host)}: no such host`,
-    }),
-    /^could not resolve host (?<host>\S+)/,
-  ],
-  [
-    ({ host }) => ({ kind: "peerActive", peer: hostOf(host) }),
-    "resolved URL Host",
-    /^resolving (?<host>\S+) to /,
-  ],
-  [
-    peerEvent("peerRemoved"),
-    "removed remote peer",
-    "stopped remote peer",
-    pattern`^(?:removed|stopped) peer ${peerIdGroup}`,
-  ],
-  [failureEvent("removed"), "removed member", pattern`^removed member ${peerIdGroup} from cluster`],
-  [
-    peerEvent("messageDropped"),
-    "dropped internal Raft message since sending buffer is full (overloaded network)",
-    "dropped Raft message since sending buffer is full (overloaded network)",
-    "dropped internal Raft message since sending buffer is full",
-    pattern`^dropped (?:Msg\w+|internal raft message) to ${peerIdGroup} since`,
-  ],
-  [
-    peerEvent("clockDrift"),
-    "prober found high clock drift",
-    pattern`^the clock difference against peer ${peerIdGroup} is too high`,
-  ],
-  [
-    ({ host, error = "" }) => ({
-      kind: "connectionRejected",
-      from: hostOf(host),
-      error: error.replaceAll(`\\"`, `"`),
-    }),
-    "rejected connection",
-    "rejected connection on peer endpoint",
-    /^rejected connection from "(?<host>[^"]*)" \((?:error ")?(?<error>.*?)(?:", ServerName .*|\))?$/,
-  ],
-  [
-    clusterIdMismatchEvent,
-    "request sent was ignored by remote peer due to cluster ID mismatch",
-    "request sent was ignored due to cluster ID mismatch",
-    "cluster ID mismatch",
-    "request cluster ID mismatch",
-    "ignored streaming request due to cluster ID mismatch",
-    pattern`^request (?:sent )?was ignored \(cluster ID mismatch(?:: (?:peer|remote)\[${peerIdGroup}\]=(?<theirs>\w+), local=(?<ours>\w+))?`,
-    /cluster ID mismatch \(?got (?<theirs>\w+),? want (?<ours>\w+)/,
-  ],
-  [
-    (values) => ({ kind: "heartbeatLate", lateMs: parseTookMs(values), to: values.to ?? null }),
-    "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk",
-    /^failed to send out heartbeat on time .*for (?<took>[\d.a-zµμ]+?)(?:, to (?<to>[0-9a-f]+))?\)/,
-  ],
-  [() => ({ kind: "overloaded" }), /^server is likely overloaded/],
-  [
-    (values) => ({ kind: "diskSlow", durationMs: parseTookMs(values) }),
-    "slow fdatasync",
-    /^sync duration of (?<took>\S+), expected less than/,
-  ],
-  [
-    alarmEvent,
-    "alarm raised",
-    pattern`^(?<why>alarm (?<alarm>NOSPACE|CORRUPT) raised by peer ${peerIdGroup})`,
-  ],
-  [
-    (values) => failureEvent("removed")({ peer: unknownPeer, ...values }),
-    "rejected stream from remote peer because it was removed",
-    "rejected Raft message from removed member",
-    pattern`^(?<why>rejected the stream from peer ${peerIdGroup} since it was removed)`,
-    pattern`^(?<why>reject message from removed member ${peerIdGroup})`,
-  ],
-  [
-    ({ peer, why = "" }) => failureEvent("unknownPeer")({ peer: peer ?? "", why }),
-    "failed to find remote peer in cluster",
-    pattern`^(?<why>failed to find member ${peerIdGroup} in cluster)`,
-  ],
-  [
-    ({ why = "" }) => failureEvent("replaced")({ why }),
-    "ignored streaming request; ID mismatch",
-    "rejected Raft message to mismatch member",
-    /^(?<why>(?:streaming request ignored \(ID mismatch |rejected message to mismatch member ).*)/,
-  ],
-  // Do not attribute this error to the peer, because the line does not show which of the two hashes
-  // is correct.
-  [
-    ({ why = "" }) => failureEvent("hashMismatch")({ why }),
-    "found different hash values from remote peer",
-  ],
-  [failureEvent("noSpace"), /result "error:(?<why>[^"]*database space exceeded)/],
-  [
-    () => ({ kind: "requestFailed" }),
-    requestFailurePattern,
-    "serving /health false; no leader",
-    "serving /health false; QGET fails",
-    "serving /health false; Range fails",
-    "timed out sending read state",
-    "failed to get read index from Raft",
-    /^\/health error; (?:no leader|QGET)|^serving \/health false; Range|^timed out sending read state/,
-  ],
-  [
-    (values) => ({ kind: "applySlow", durationMs: parseTookMs(values), isOwn: false }),
-    "request stats",
-  ],
-  [
-    slowApplyEvent,
-    "apply request took too long",
-    /^(?:etcdserver: )?(?<prefix>read-only )?.*"error:(?<error>[^"]*)" took too long \((?<took>[^()]+)\)/,
-    /^(?:etcdserver: )?(?<prefix>read-only )?.*took too long \((?<took>[^()]{1,40})\) to execute/,
-    /^apply entries took too long \[(?<took>\S+) for /,
-  ],
+  [() => ({ kind: "removed", member: null }), /^the member has been permanently removed/],
   [
     ({ version = "" }) => ({ kind: "version", version }),
     "starting etcd server",
@@ -346,16 +137,22 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     /^initial cluster = (?<list>.*)/,
   ],
   [
-    (values) => ({ kind: "setting", settings: { heartbeatMs: parseTookMs(values) } }),
-    /^heartbeat = (?<took>\S+)/,
+    ({ duration = "" }) => ({
+      kind: "setting",
+      settings: { heartbeatMs: parseGoDurationMs(duration) },
+    }),
+    /^heartbeat = (?<duration>\S+)/,
   ],
   [
-    (values) => ({ kind: "setting", settings: { electionMs: parseTookMs(values) } }),
-    /^election = (?<took>\S+)/,
+    ({ duration = "" }) => ({
+      kind: "setting",
+      settings: { electionMs: parseGoDurationMs(duration) },
+    }),
+    /^election = (?<duration>\S+)/,
   ],
   [startEvent("new"), "starting local member", /^starting member /],
   [startEvent("restart"), "restarting local member", /^restarting member /],
-  [startEvent("forced"), "forcing restart member", /^forcing restart of member /],
+  [startEvent("restart"), "forcing restart member", /^forcing restart of member /],
   [
     tickAdvanceEvent(false),
     "initialized peer connections; fast-forwarding election ticks",
@@ -364,62 +161,11 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
   ],
   [tickAdvanceEvent(true), "skipping initial election tick advance"],
   [
-    transferEvent("transferStarted"),
-    "leadership transfer starting",
-    /^(?<from>\w+) starts leadership transfer from \w+ to (?<to>\w+)/,
-  ],
-  [
-    transferEvent("transferFinished"),
-    "leadership transfer finished",
-    /^(?<from>\w+) finished leadership transfer from \w+ to (?<to>\w+)/,
-  ],
-  // These lines imply a leader: a member serves clients only after its first proposal has been
-  // committed.
-  [
-    () => ({ kind: "healthy" }),
-    "ready to serve client requests",
-    /^cluster is (?:healthy|degraded)$/,
-    /^\/health OK|^serving (?:insecure )?client requests on |^serving client traffic /,
-  ],
-  [
     startEvent("began"),
     "configuring peer listeners",
-    /^recognized (?:and used )?environment variable ETCD_NAME|^Starting (?:k3s|rke2) v\d/,
-  ],
-  [
-    () => ({ kind: "transferFailed" }),
-    "leadership transfer failed",
-    /failed to transfer leadership/,
+    /^recognized (?:and used )?environment variable ETCD_NAME/,
   ],
   [() => ({ kind: "rebooted" }), /^-- (?:Reboot|Boot [0-9a-f]{32}) --$/],
-  [
-    () => ({ kind: "outOfMemory" }),
-    /^(?:Out of memory: |Memory cgroup out of memory: )?Killed process \d+ \((?:etcd|k3s)/,
-  ],
-  [
-    ({ why = "" }) => ({ kind: "panic", errorKind: "exited", message: why }),
-    /^\S*(?:etcd|k3s|rke2)\S*\.service: [Mm]ain process exited, (?<why>code=\w+, status=(?!0|15\b)\S+)/,
-    /^Process: \d+ ExecStart=\S*(?:etcd|k3s|rke2).* \((?<why>code=\w+, status=(?!0|15\b)[^\s)]+)/,
-  ],
-  [
-    () => ({ kind: "panic", errorKind: "stopped", message: systemdExecFailedReasonText }),
-    /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed at step EXEC/,
-  ],
-  [
-    () => ({ kind: "panic", errorKind: "exited", message: systemdUnitFailedReasonText }),
-    /^Unit \S*(?:etcd|k3s|rke2)\S*\.service entered failed state|^\S*(?:etcd|k3s|rke2)\S*\.service failed\.$/,
-    /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed with result/,
-    /^Job for \S*etcd\S*\.service failed because the control/,
-  ],
-  [
-    () => ({ kind: "panic", errorKind: "stopped", message: kubeletCrashLoopReasonText }),
-    /"StartContainer\\*" for \\*"etcd\\*" with CrashLoopBackOff/,
-  ],
-  [
-    () => ({ kind: "panic", errorKind: "stopped", message: systemdStartTimeoutReasonText }),
-    /^\S*(?:etcd|k3s|rke2)\S*\.service:? [Ss]tart operation timed out/,
-    /^Job for \S*(?:etcd|k3s|rke2)\S*\.service failed because a timeout/,
-  ],
   [
     () => ({ kind: "stopping" }),
     "received signal; shutting down",
@@ -429,7 +175,6 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
   [
     ({ why = "" }) => ({
       kind: "panic",
-      errorKind: classifyFatalError(why) ?? "crash",
       message: why,
     }),
     /^(?:panic|fatal error): (?<why>.*)/,
@@ -454,17 +199,14 @@ for (const [event, ...matchers] of eventTable) {
  * in `eventTable` matches.
  */
 const serverLinePrefilter = new RegExp(
-  "became|is unavailable|addrConn|CrashLoop|read index|removed member|^Starting |added member|initial cluster|TCP streaming|health check|clock difference|ignored|heartbeat|overloaded|sync duration|is unhealthy|Killed process|process exited|ExecStart=|roundtripping|operation timed out|failed because|\\.service (?:entered )?failed|\\.service: Failed|is un(?:healthy|reachable)|cluster is |database snapshot|^-- (?:Re)?[Bb]oot|error posting|could not (?:get|resolve) |removed peer|stopped peer|is stopped|" +
-    "took too long|etcdserver: |RAFT NO|[vV]ersion|starting |forcing restart|name = |published|election|fast-forwarding|" +
-    "leadership|/health |read state|client (?:requests|traffic)|environment variable ETCD_NAME|signal|panic|fatal|^alarm |^failed to |resolving |dropped|rejected (?:connection|the stream)|mismatch|" +
+  "became|TCP streaming|health check|is unhealthy|failed to |[vV]ersion|removed|added member|initial cluster|" +
+    "heartbeat = |election|name = |published|starting |forcing restart|ETCD_NAME|fast-forwarding|" +
+    "^-- (?:Re)?[Bb]oot|signal|is stopped|panic|fatal|" +
     String.raw`^[A-Za-z][\w.-]*: [0-9a-f]{12,16}$`,
 );
 
 /** Tests cheaply whether a line may contain a server event. False positives are possible. */
-export const mayContainEtcdServerEvent = (line: string): boolean =>
-  serverLinePrefilter.test(line) ||
-  line.includes("failed to ") ||
-  classifyFatalError(line) !== null;
+export const mayContainEtcdServerEvent = (line: string): boolean => serverLinePrefilter.test(line);
 
 /**
  * Parses the events in a message. A startup message can contain several events.
@@ -477,41 +219,29 @@ export function parseEtcdServerEvents(
   fields: StructuredLogFields | null,
   isFatal = false,
 ): readonly ServerLogEvent[] {
-  if (isFatal && !isPortTaken(text))
-    return [{ kind: "panic", errorKind: classifyFatalError(text) ?? "stopped", message: text }];
+  if (isFatal && !isPortTaken(text)) return [{ kind: "panic", message: text }];
   const structuredEvent = fields === null ? null : parseStructuredEvent(text, fields);
-  const event = structuredEvent ?? (mayContainEtcdServerEvent(text) ? parseTextEvent(text) : null);
-  const isLeading =
-    leaderOnlyPattern.test(text) ||
-    /^Msg(?:App|Heartbeat)$/.test(stringOrNull(fields?.["message-type"]) ?? "");
+  const event = structuredEvent ?? parseTextEvent(text);
   return [
     ...(event === null ? [] : [event]),
-    ...(isLeading ? [{ kind: "leading" } as const] : []),
     ...(fields === null ? [] : parseStartupEvents(text, fields)),
   ];
 }
 
-/** Matches lines that only a leader logs. */
-const leaderOnlyPattern =
-  /^(?:dropped Msg(?:App|Heartbeat) to |(?:start to send|sending|sent) (?:database|merged) snapshot)/;
-
 function parseTextEvent(text: string): ServerLogEvent | null {
-  if (serverLinePrefilter.test(text)) {
-    // Some logs contain only the message of each zap line, without its structured fields.
-    const factory = factoriesByMessage.get(text);
-    if (factory !== undefined && factory !== alarmEvent) return factory({});
-    for (const [matcher, event] of factoriesByPattern) {
-      const match = matcher.exec(text);
-      if (match !== null) return event(match.groups ?? {});
-    }
-    // Users who paste logs often list each member's name and ID above them, in lines such as `mn-0:
-    // 4bc7141c11bf71da`.
-    const [, name, hex] = /^([A-Za-z][\w.-]*): ([0-9a-f]{12,16})$/.exec(text.trim()) ?? [];
-    if (name !== undefined && hex !== undefined)
-      return { kind: "memberMap", names: [{ name, id: hex }] };
+  if (!mayContainEtcdServerEvent(text)) return null;
+  // Some logs contain only the message of each zap line, without its structured fields.
+  const factory = factoriesByMessage.get(text);
+  if (factory !== undefined) return factory({});
+  for (const [matcher, event] of factoriesByPattern) {
+    const match = matcher.exec(text);
+    if (match !== null) return event(match.groups ?? {});
   }
-  const errorKind = classifyFatalError(text);
-  return errorKind === null ? null : { kind: "failure", errorKind, message: text, member: null };
+  // Users who paste logs often list each member's name and ID above them, in lines such as `mn-0:
+  // 4bc7141c11bf71da`.
+  const [, name, hex] = /^([A-Za-z][\w.-]*): ([0-9a-f]{12,16})$/.exec(text.trim()) ?? [];
+  if (name === undefined || hex === undefined) return null;
+  return { kind: "memberMap", names: [{ name, id: hex }] };
 }
 
 function parseStructuredEvent(message: string, fields: StructuredLogFields): ServerLogEvent | null {
@@ -519,30 +249,15 @@ function parseStructuredEvent(message: string, fields: StructuredLogFields): Ser
   const why = error === null || message.includes(error) ? message : `${message}: ${error}`;
   const event = factoriesByMessage.get(message);
   if (event !== undefined) return event(extractValues(fields, why));
-  const { level } = fields;
-  if (isPortTaken(why))
-    return { kind: "failure", errorKind: "stopped", message: why, member: null };
-  const isCrash = level === "panic" || message.startsWith("panic: ");
-  if (isCrash || level === "fatal") {
-    return {
-      kind: "panic",
-      errorKind: classifyFatalError(why) ?? (isCrash ? "crash" : "stopped"),
-      message: why,
-    };
-  }
-  const errorKind = level === "warn" || level === "error" ? classifyFatalError(why) : null;
-  if (errorKind !== null) return { kind: "failure", errorKind, message: why, member: null };
-  // Logged by the etcd client in k3s or etcdctl.
-  if (message === "retrying of unary invoker failed" && /dial tcp \d/.test(why))
-    return { kind: "peerUnhealthy", peer: parseDialedHost(why), error };
-  const hasFailed = requestFailurePattern.test(`${why} ${stringOrNull(fields["output"]) ?? ""}`);
-  return hasFailed ? { kind: "requestFailed" } : null;
+  if (why.includes("member has been permanently removed")) return { kind: "removed", member: null };
+  const isFatal = fields["level"] === "panic" || fields["level"] === "fatal";
+  return isFatal && !isPortTaken(why) ? { kind: "panic", message: why } : null;
 }
 
 const stringOrNull = (value: unknown): string | null => (typeof value === "string" ? value : null);
 
 /** Tests whether text is a member ID in Raft's hexadecimal format. */
-export const isHexMemberId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
+const isHexMemberId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
 
 /**
  * Maps each zap field to the value that it provides. If several fields provide the same value, the
@@ -643,11 +358,8 @@ export function parseLocalMemberId(
 }
 
 const localMemberIdPatterns: readonly RegExp[] = [
-  /^streaming request ignored \(ID mismatch got [0-9a-f]+ want (?<local>[0-9a-f]{1,16})\)/,
   /^(?:re)?starting member (?<local>[0-9a-f]{1,16}) in cluster/,
   /^(?<local>[0-9a-f]{1,16}) (?:as single-node|initial\w+ peer connection)/,
-  /^(?<local>[0-9a-f]{1,16}) starts leadership transfer/,
-  /failed to find local node (?<local>[0-9a-f]{1,16})/,
 ];
 
 /** Converts a JSON field to text. `String` would throw on an object with a "toString" key. */

@@ -1,26 +1,23 @@
-/**
- * Derives member faults, leader tenures and outages from a history. The cause detectors in
- * `diagnosis/` take this analysis as their input.
- */
+/** Derives the downtimes of members, leader tenures and outages from a history. */
 
 import { formatList } from "../../util/format.ts";
 import type { HistoryEvent } from "./causal-order.ts";
-import type { MemberFaultPeriod } from "./fault-period.ts";
 import type { LogHistory } from "./history.ts";
 import { findFirstAfterTime, sliceByTime } from "./intervals.ts";
 import { findFinalLeader, findLeaderOutages, findLeaderTenures } from "./leadership.ts";
 import type { FinalLeaderStatus, LeaderOutage, LeaderTenure } from "./leadership.ts";
-import { findMemberFaultPeriods } from "./member-timelines.ts";
+import { findMemberDowntimes } from "./lifecycle.ts";
+import type { MemberDowntime } from "./lifecycle.ts";
 import { collectLogObservations } from "./observations.ts";
 import type { LogObservations } from "./observations.ts";
 import { formatLocalDate, formatTimeOfDay } from "./timestamps.ts";
 
 /**
- * The observations from the logs, together with the faults, leaders and outages inferred from them.
+ * The observations from the logs, together with the downtimes, leaders and outages inferred from them.
  */
 export interface LogAnalysis extends LogObservations {
-  /** The fault periods of all members, sorted by start time. */
-  readonly faults: readonly MemberFaultPeriod[];
+  /** The downtimes of all members, sorted by start time. */
+  readonly downtimes: readonly MemberDowntime[];
   readonly tenures: readonly LeaderTenure[];
   readonly outages: readonly LeaderOutage[];
   readonly leader: FinalLeaderStatus;
@@ -28,20 +25,20 @@ export interface LogAnalysis extends LogObservations {
   readonly formatNames: (ids: readonly string[]) => string;
 }
 
-/** Infers the member faults, leader tenures, outages and final leader of a history. */
+/** Infers the downtimes, leader tenures, outages and final leader of a history. */
 export function analyzeLogHistory(history: LogHistory): LogAnalysis {
   const observations = collectLogObservations(history);
-  const faults = findMemberFaultPeriods(observations);
-  const tenures = findLeaderTenures(observations, faults);
+  const downtimes = findMemberDowntimes(observations);
+  const tenures = findLeaderTenures(observations, downtimes);
   const names = new Map(
     [...history.absent, ...history.members].map(({ id, name }) => [id, name ?? id]),
   );
   return {
     ...observations,
-    faults,
+    downtimes,
     tenures,
-    outages: findLeaderOutages(observations, faults, tenures),
-    leader: findFinalLeader(observations, faults, tenures),
+    outages: findLeaderOutages(observations, downtimes, tenures),
+    leader: findFinalLeader(observations, downtimes, tenures),
     formatNames: (ids) => formatList(ids.map((id) => sanitizeToSingleLine(names.get(id) ?? id))),
   };
 }

@@ -75,7 +75,7 @@ export interface ProcessLifetime {
    */
   readonly begins: boolean;
   /** How the process ended, or null if the log does not show it. */
-  readonly end: "signal" | "panic" | "reboot" | "memory" | null;
+  readonly end: "signal" | "panic" | "reboot" | null;
 }
 
 export interface SourceLocation {
@@ -130,10 +130,7 @@ export interface LogTimestamp {
 export type TimestampCompleteness =
   "instant" | "local" | "localWithoutYear" | "timeOfDay" | "uptime";
 
-/**
- * An event that is logged outside the Raft library, such as a lost connection, a slow disk or a
- * process exit.
- */
+/** An event that is logged outside the Raft library, such as a lost connection or a process exit. */
 export type ServerLogEvent =
   | { readonly kind: "version"; readonly version: string }
   | { readonly kind: "name"; readonly name: string }
@@ -142,102 +139,27 @@ export type ServerLogEvent =
    * The process started. The mode is "began" if the line does not show whether the member has
    * existing data.
    */
-  | { readonly kind: "started"; readonly mode: "new" | "restart" | "forced" | "began" }
+  | { readonly kind: "started"; readonly mode: "new" | "restart" | "began" }
   | { readonly kind: "tickAdvance"; readonly ticks: number | null; readonly skipped: boolean }
+  | { readonly kind: "peerActive" | "streamUp"; readonly peer: string }
+  /**
+   * A connection to a peer failed. `isClosedByPeer` is true if the peer's host closed or refused it,
+   * as the kernel does once a process has exited. A broken link causes timeouts instead.
+   */
   | {
-      readonly kind: "peerActive" | "peerRemoved" | "streamUp" | "clockDrift";
+      readonly kind: "peerInactive" | "streamLost" | "peerUnhealthy";
       readonly peer: string;
-    }
-  /** A connection to a peer failed. `error` is the message from Go's network library. */
-  | { readonly kind: "peerInactive"; readonly peer: string; readonly error: string | null }
-  | { readonly kind: "streamLost"; readonly peer: string; readonly error: string | null }
-  | { readonly kind: "peerUnhealthy"; readonly peer: string; readonly error: string | null }
-  /** A hashicorp/raft leader has received no response from a follower for `silenceMs`. */
-  | { readonly kind: "heartbeatUnanswered"; readonly peer: string; readonly silenceMs: number }
-  /** A message was dropped because the send buffer for the peer was full. */
-  | { readonly kind: "messageDropped"; readonly peer: string }
-  /** An incoming connection was rejected. `from` is the remote address. */
-  | { readonly kind: "connectionRejected"; readonly from: string; readonly error: string }
-  | { readonly kind: "diskSlow"; readonly durationMs: number | null }
-  /**
-   * A request was slow. `isOwn` is true if the time was spent on this member, and false if the
-   * request, such as a read, may have been waiting for the leader.
-   */
-  | { readonly kind: "applySlow"; readonly durationMs: number | null; readonly isOwn: boolean }
-  | { readonly kind: "heartbeatLate"; readonly lateMs: number | null; readonly to: string | null }
-  | { readonly kind: "overloaded" }
-  /** The line implies that the member was the leader. */
-  | { readonly kind: "leading" }
-  /** The line shows only that the member was running. */
-  | { readonly kind: "running" }
-  /** Any other error, quoted from the log. */
-  | { readonly kind: "unclassifiedError"; readonly message: string }
-  /** A client request failed with an error that is typical of a missing leader. */
-  | { readonly kind: "requestFailed" }
-  /**
-   * A peer has a different cluster ID. `theirs` and `ours` are the two IDs, or null if the line
-   * omits them.
-   */
-  | {
-      readonly kind: "clusterIdMismatch";
-      readonly peer: string | null;
-      readonly theirs: string | null;
-      readonly ours: string | null;
+      readonly isClosedByPeer: boolean;
     }
   /** Maps IDs to names, IDs to peer URLs, or peer URLs to names. */
   | { readonly kind: "memberMap"; readonly names: readonly MemberAlias[] }
-  | { readonly kind: "transferStarted"; readonly from: string; readonly to: string | null }
-  | { readonly kind: "transferFinished"; readonly from: string; readonly to: string | null }
-  | { readonly kind: "transferFailed" }
-  /** The member has a leader and can serve quorum reads. */
-  | { readonly kind: "healthy" }
+  /** A member was removed from the cluster. `member` is null for the member that logged the line. */
+  | { readonly kind: "removed"; readonly member: string | null }
   | { readonly kind: "stopping" }
-  /** A Consul, Nomad or Vault server is waiting for peers or for its unseal keys. */
-  | { readonly kind: "notBootstrapped" | "sealed" | "unsealed" }
   /** The journal marks a reboot of the host. */
   | { readonly kind: "rebooted" }
-  /** The kernel's OOM killer terminated the process. */
-  | { readonly kind: "outOfMemory" }
-  /**
-   * An error of a known kind. `member` is the affected member, or null if that is the member that
-   * logged the line.
-   */
-  | {
-      readonly kind: "failure";
-      readonly errorKind: FatalErrorKind;
-      readonly message: string;
-      readonly member: string | null;
-    }
-  /** An error that terminates the process. */
-  | { readonly kind: "panic"; readonly errorKind: FatalErrorKind; readonly message: string };
-
-/**
- * The class of a fatal error. The less obvious ones are:
- *
- * - `logLost`: the member has lost its data directory or entries that it had acknowledged.
- * - `replaced`: peers know the member's address under another ID.
- * - `unknownPeer`: a request came from a server that is not a member.
- * - `changeRefused`: a membership change was rejected because members are down.
- * - `stopped` and `crash`: the process ended for an external reason (`stopped`), such as a port
- *   that is in use, or for an internal one (`crash`).
- * - `exited`: a supervisor reported an exit without a reason.
- */
-export type FatalErrorKind =
-  | "corrupt"
-  | "exited"
-  | "hashMismatch"
-  | "diskFull"
-  | "loopbackAddress"
-  | "peersUnavailable"
-  | "logLost"
-  | "removed"
-  | "replaced"
-  | "unknownPeer"
-  | "changeRefused"
-  | "initialCluster"
-  | "noSpace"
-  | "stopped"
-  | "crash";
+  /** An error that terminates the process, as it was logged. */
+  | { readonly kind: "panic"; readonly message: string };
 
 export interface MemberAlias {
   readonly id: string;
@@ -257,13 +179,9 @@ export interface FileParseReport {
   /** The first few Raft lines that match no template. `unknownCount` is their total number. */
   readonly unknown: readonly UnparsedLine[];
   readonly unknownCount: number;
-  /** The number of lines that were truncated to the width of a terminal. */
-  readonly truncatedLines: number;
   /** True if reading stopped early, or old lines were dropped to bound memory. */
   readonly isPartial: boolean;
-  /** The number of lines in each format, such as "JSON" or "text". */
-  readonly formats: Readonly<Record<string, number>>;
-  /** Warnings about gaps in the log, and about truncated, binary, unordered or wrapped lines. */
+  /** Warnings about gaps in the log, and about overlong, binary or unordered lines. */
   readonly warnings: readonly string[];
 }
 

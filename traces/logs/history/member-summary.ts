@@ -3,9 +3,6 @@
  */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
-import { classifyNetworkError } from "../network-errors.ts";
-import type { LoggedNetworkError } from "../network-errors.ts";
-import type { ProductProfile } from "../products.ts";
 import { isRaftHistoryEvent } from "./causal-order.ts";
 import type { HistoryEvent, RaftHistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
 import type { MemberHistory } from "./history.ts";
@@ -36,7 +33,6 @@ export interface MemberLeaderlessInterval extends TimeInterval {
   readonly first: HistoryEvent;
   /** True if the interval began with a process start, not with the loss of a leader. */
   readonly isStart: boolean;
-  readonly termBefore: number;
   /** The lines that show the member's election timer expiring. */
   readonly campaigns: HistoryEvent[];
   endMs: number;
@@ -61,42 +57,17 @@ export interface LoggedLeaderClaim {
   readonly kind: "elected" | "followed" | "initial";
 }
 
-/** A line in which a member reports that it cannot reach a peer. */
-export interface UnreachablePeerReport {
-  readonly reporter: string;
-  readonly peer: string;
-  readonly event: ServerHistoryEvent;
-  readonly timeMs: number;
-  readonly error: LoggedNetworkError | null;
-  /**
-   * The time at which the reporter last heard from the peer before this line, or -Infinity if there
-   * was no earlier contact.
-   */
-  lastContactMs: number;
-  /**
-   * The time at which the reporter next heard from the peer, or Infinity if there was no later
-   * contact.
-   */
-  recoveredMs: number;
-}
-
 /** The information extracted from one member's log. */
 export interface MemberLogSummary {
   readonly member: MemberHistory;
-  /** The member's lines, excluding inferred ones. Each proves that the member was running. */
+  /** The member's lines. Each proves that the member was running. */
   readonly events: readonly HistoryEvent[];
   readonly electionEvents: readonly LoggedElectionEvent[];
   readonly leaderless: readonly MemberLeaderlessInterval[];
   readonly claims: readonly LoggedLeaderClaim[];
-  readonly reports: readonly UnreachablePeerReport[];
   /** For each peer, the lines that show that the member heard from that peer. */
   readonly contacts: ReadonlyMap<string, readonly HistoryEvent[]>;
   readonly isVoter: boolean;
-  /**
-   * True if the member runs hashicorp/raft and is a follower at the end of its log. That library
-   * logs nothing when a follower finds a leader, so the member may have one.
-   */
-  readonly isSilentFollower: boolean;
 }
 
 export interface ClusterFactsForMemberSummary {
@@ -104,9 +75,7 @@ export interface ClusterFactsForMemberSummary {
   readonly wonTerms: ReadonlySet<string>;
   /** An output map, to which the summarizer adds the interpretation of each Raft line. */
   readonly interpretations: RaftLineInterpretations;
-  readonly profile: ProductProfile;
   readonly electionMs: number;
-  readonly lastMs: number;
 }
 
 /**
@@ -114,16 +83,6 @@ export interface ClusterFactsForMemberSummary {
  * timeouts, assume that it found a leader and that the line is missing.
  */
 const maxSilentTimeouts = 30;
-/**
- * A hashicorp/raft follower logs nothing when it finds a leader. Assume that it has one if it has
- * not campaigned for this many election timeouts.
- */
-export const maxSilentFollowerTimeouts = 4;
-/**
- * The equivalent of `maxSilentFollowerTimeouts` for a Vault server that has just started. It is
- * higher because Vault triples its timeouts until it first hears from a leader.
- */
-const maxSilentVaultStartTimeouts = 7;
 
 /** Builds a summary by reading one member's events in order. */
 export class MemberLogSummarizer implements MemberLogSummary {
@@ -132,7 +91,6 @@ export class MemberLogSummarizer implements MemberLogSummary {
   readonly electionEvents: LoggedElectionEvent[] = [];
   readonly leaderless: MemberLeaderlessInterval[] = [];
   readonly claims: LoggedLeaderClaim[] = [];
-  readonly reports: UnreachablePeerReport[] = [];
   readonly contacts = new Map<string, HistoryEvent[]>();
   isVoter = true;
 
@@ -142,7 +100,6 @@ export class MemberLogSummarizer implements MemberLogSummary {
   #state: PartialMemberState = {};
   #process = -1;
   #startTerm = -1;
-  #isWaitingForPeers = false;
   #lastRaftEvent: HistoryEvent | null = null;
 
   constructor(member: MemberHistory, context: ClusterFactsForMemberSummary) {
@@ -158,9 +115,7 @@ export class MemberLogSummarizer implements MemberLogSummary {
       if (isRaftHistoryEvent(event)) this.#readRaftLine(event);
       else this.#readServerLine(event as ServerHistoryEvent);
     }
-    this.#closeIfSilent(
-      this.isSilentFollower ? this.#context.lastMs : (this.events.at(-1)?.timeMs ?? 0),
-    );
+    this.#closeIfSilent(this.events.at(-1)?.timeMs ?? 0);
 
     return this;
   }
@@ -170,13 +125,8 @@ export class MemberLogSummarizer implements MemberLogSummary {
     return last !== undefined && isIntervalOngoing(last) ? last : null;
   }
 
-  get isSilentFollower(): boolean {
-    return this.#context.profile.library === "hashicorp" && this.#state.role === "follower";
-  }
-
   #beginProcess(event: HistoryEvent): void {
     const wasRunning = this.#process === -1 && !this.member.processes[event.line.process]?.begins;
-    if (this.isSilentFollower) this.#closeIfSilent(this.events.at(-1)?.timeMs ?? -Infinity);
     this.#process = event.line.process;
     this.#lastRaftEvent = null;
     if (wasRunning) {
@@ -199,8 +149,7 @@ export class MemberLogSummarizer implements MemberLogSummary {
       this.#hearFrom(String(parsed.fields.from), event);
     if (leaderOnlyLineKinds.has(parsed.kind)) this.#actAsLeader(event);
     if (parsed.kind === "startingElection") this.isVoter = true;
-    if (parsed.kind === "startingElection" || this.isSilentFollower)
-      this.#closeIfSilent(event.timeMs);
+    if (parsed.kind === "startingElection") this.#closeIfSilent(event.timeMs);
 
     const stateBefore = this.#state;
     const interpretation = interpretRaftLine({
@@ -240,27 +189,8 @@ export class MemberLogSummarizer implements MemberLogSummary {
 
   #readServerLine(event: ServerHistoryEvent): void {
     const logged = event.line.event;
-    switch (logged.kind) {
-      case "peerActive":
-      case "streamUp":
-        return this.#hearFrom(logged.peer, event);
-      case "peerInactive":
-      case "streamLost":
-      case "peerUnhealthy":
-        return this.#report(logged.peer, event, logged.error);
-      case "heartbeatUnanswered":
-        return this.#report(logged.peer, event, null);
-      case "messageDropped":
-        return this.#report(logged.peer, event, "the sending buffer is full");
-      case "heartbeatLate":
-      case "leading":
-        return this.#actAsLeader(event);
-      case "notBootstrapped":
-        this.isVoter = false;
-        this.#isWaitingForPeers = true;
-        return;
-      default:
-    }
+    if (logged.kind === "peerActive" || logged.kind === "streamUp")
+      this.#hearFrom(logged.peer, event);
   }
 
   #record(electionEvent: ElectionEvent, event: HistoryEvent): void {
@@ -291,7 +221,6 @@ export class MemberLogSummarizer implements MemberLogSummary {
       startMs: event.timeMs,
       endMs: Infinity,
       isStart,
-      termBefore: this.#state.term ?? 0,
       lostLeader: leader ?? this.#state.lead ?? null,
       next: null,
       endedSilently: false,
@@ -302,9 +231,6 @@ export class MemberLogSummarizer implements MemberLogSummary {
   #follow(claim: LoggedLeaderClaim, previous: string | null): void {
     const { leader, event } = claim;
     if ((this.#state.lead ?? leader) !== leader) this.#loseLeader(event, previous);
-    // In hashicorp/raft, only the leader logs the promotion of a non-voter, so assume that a server
-    // that follows a leader has become a voter.
-    if (this.#context.profile.library === "hashicorp") this.isVoter = true;
     const interval = this.#openInterval;
     if (interval !== null) {
       interval.lostLeader ??= previous;
@@ -328,15 +254,9 @@ export class MemberLogSummarizer implements MemberLogSummary {
 
   #closeIfSilent(nowMs: number): void {
     const interval = this.#openInterval;
-    // A hashicorp/raft server does not log its own promotion, so a server that appears to be a
-    // non-voter may still campaign.
-    const mayCampaign = this.isVoter || (this.isSilentFollower && !this.#isWaitingForPeers);
-    if (interval === null || !mayCampaign) return;
+    if (interval === null || !this.isVoter) return;
     const lastMs = this.#lastRaftEvent?.timeMs ?? interval.startMs;
-    const isVaultStart = interval.isStart && this.#context.profile.name === "Vault";
-    const followerTimeouts = isVaultStart ? maxSilentVaultStartTimeouts : maxSilentFollowerTimeouts;
-    const timeouts = this.isSilentFollower ? followerTimeouts : maxSilentTimeouts;
-    if (nowMs - lastMs <= timeouts * this.#context.electionMs) return;
+    if (nowMs - lastMs <= maxSilentTimeouts * this.#context.electionMs) return;
     interval.endMs = lastMs;
     interval.endedSilently = true;
   }
@@ -345,19 +265,6 @@ export class MemberLogSummarizer implements MemberLogSummary {
     const contacts = this.contacts.get(peer) ?? [];
     contacts.push(event);
     this.contacts.set(peer, contacts);
-  }
-
-  #report(peer: string, event: ServerHistoryEvent, text: string | null): void {
-    const error = text === null ? null : classifyNetworkError(text);
-    this.reports.push({
-      reporter: this.member.id,
-      peer,
-      event,
-      timeMs: event.timeMs,
-      error,
-      lastContactMs: -Infinity,
-      recoveredMs: Infinity,
-    });
   }
 }
 

@@ -1,16 +1,14 @@
 /**
- * Collects and indexes the facts that the logs state directly. Timelines, outages and causes are
+ * Collects and indexes the facts that the logs state directly. Downtimes, leaders and outages are
  * inferred from these observations.
  */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import { groupToMap } from "../../util/group.ts";
-import { productProfiles } from "../products.ts";
-import type { ProductProfile } from "../products.ts";
 import { computeCausalOrder } from "./causal-order.ts";
 import type { CausallyOrderedEvents, HistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
 import type { LogHistory, MemberHistory, RaftLogLine, ServerLogEvent } from "./history.ts";
-import { compareByStartTime, findFirstAfterTime, findLastUpToTime } from "./intervals.ts";
+import { compareByStartTime } from "./intervals.ts";
 import { MemberLogSummarizer } from "./member-summary.ts";
 import type {
   LoggedLeaderClaim,
@@ -18,14 +16,12 @@ import type {
   RaftLineInterpretations,
   LoggedElectionEvent,
   MemberLogSummary,
-  UnreachablePeerReport,
 } from "./member-summary.ts";
 import type { ElectionEvent } from "./raft-events.ts";
 
 export interface LogObservations {
   readonly history: LogHistory;
-  readonly profile: ProductProfile;
-  /** The election timeout in milliseconds, or the product's default if no log states it. */
+  /** The election timeout in milliseconds, or etcd's default if no log states it. */
   readonly electionMs: number;
   readonly order: CausallyOrderedEvents;
   /** The time of the last line in any log, in milliseconds. */
@@ -34,13 +30,12 @@ export interface LogObservations {
   readonly summaries: ReadonlyMap<string, MemberLogSummary>;
   readonly interpretations: RaftLineInterpretations;
   /**
-   * The election events of all members, sorted by time. The three lists below also cover all
+   * The election events of all members, sorted by time. The two lists below also cover all
    * members and are sorted by time.
    */
   readonly electionEvents: readonly LoggedElectionEvent[];
   readonly leaderless: readonly MemberLeaderlessInterval[];
   readonly claims: readonly LoggedLeaderClaim[];
-  readonly reports: readonly UnreachablePeerReport[];
   readonly serverEvents: <Kind extends ServerLogEvent["kind"]>(
     kind: Kind,
   ) => readonly ServerHistoryEvent<Kind>[];
@@ -52,6 +47,8 @@ export interface LogObservations {
 type RaftEventOfKind<Kind> = HistoryEvent & {
   readonly line: RaftLogLine & { readonly parsed: { readonly kind: Kind } };
 };
+
+const defaultElectionMs = 1000;
 
 /** Orders the lines of all members, summarizes each member's log, and indexes the results. */
 export function collectLogObservations(history: LogHistory): LogObservations {
@@ -65,25 +62,20 @@ export function collectLogObservations(history: LogHistory): LogObservations {
     raftEvents("becameLeader").map(({ member, line }) => `${line.parsed.fields.term} ${member.id}`),
   );
   const interpretations: RaftLineInterpretations = new Map();
-  const profile = productProfiles.etcd;
   const electionMs =
     history.members.map(({ settings }) => settings.electionMs).find((ms) => ms !== null) ??
-    profile.defaultElectionMs;
+    defaultElectionMs;
   const lastMs = order.all.at(-1)?.timeMs ?? 0;
   const summaries = history.members.map((member) =>
     new MemberLogSummarizer(member, {
       wonTerms,
       interpretations,
-      profile,
       electionMs,
-      lastMs,
     }).summarize(order.byMember.get(member.id) ?? []),
   );
 
-  for (const summary of summaries) setReportContactTimes(summary, summaries, profile);
   return {
     history,
-    profile,
     order,
     interpretations,
     serverEvents,
@@ -98,36 +90,7 @@ export function collectLogObservations(history: LogHistory): LogObservations {
     claims: summaries
       .flatMap(({ claims }) => claims)
       .sort((a, b) => a.event.timeMs - b.event.timeMs),
-    reports: summaries.flatMap(({ reports }) => reports).sort((a, b) => a.timeMs - b.timeMs),
   };
-}
-
-/**
- * Sets `lastContactMs` and `recoveredMs` on each of a member's {@link UnreachablePeerReport}s.
- * These are the times of the member's last contact with the peer before the report and of its first
- * contact after the report.
- */
-function setReportContactTimes(
-  { member, reports, contacts }: MemberLogSummary,
-  summaries: readonly MemberLogSummary[],
-  profile: ProductProfile,
-): void {
-  for (const [peer, peerReports] of groupToMap(reports, (report) => report.peer)) {
-    // In hashicorp/raft, only the leader logs that a connection works, so also use the contacts in
-    // the peer's log.
-    const reverse =
-      profile.library === "hashicorp"
-        ? summaries.find((summary) => summary.member.id === peer)?.contacts.get(member.id)
-        : [];
-    const all = [
-      ...(contacts.get(peer) ?? []),
-      ...(reverse ?? []).filter(({ line }) => line.source === "server"),
-    ].sort((a, b) => a.timeMs - b.timeMs);
-    for (const report of peerReports) {
-      report.lastContactMs = findLastUpToTime(all, report.timeMs)?.timeMs ?? -Infinity;
-      report.recoveredMs = findFirstAfterTime(all, report.timeMs)?.timeMs ?? Infinity;
-    }
-  }
 }
 
 /**

@@ -5,7 +5,6 @@
 
 import { parseRaftLine } from "../etcd/raft-lines.ts";
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
-import { parseUnclassifiedEtcdError } from "../etcd/unclassified-errors.ts";
 import type { ServerLogEvent } from "../history/history.ts";
 import { mayContainEtcdServerEvent, parseEtcdServerEvents } from "../etcd/server-lines.ts";
 import type { StructuredLogFields } from "../structured-fields.ts";
@@ -30,12 +29,6 @@ export interface ExtractedLogMessage {
 /** Tests whether a message was parsed. An unparsed message is a Raft line in an unknown format. */
 export const isRecognizedLogMessage = ({ parsed, events }: ExtractedLogMessage): boolean =>
   parsed !== null || events.length > 0;
-/**
- * Tests whether a message was parsed as something other than an unclassified error. An unclassified
- * error does not count because it may be only the first part of a wrapped line.
- */
-export const isFullyRecognizedLogMessage = (message: ExtractedLogMessage): boolean =>
-  isRecognizedLogMessage(message) && message.events[0]?.kind !== "unclassifiedError";
 
 /** The maximum depth to which nested JSON values and JSON-encoded strings are searched. */
 const maxDepth = 12;
@@ -142,11 +135,7 @@ function searchPlainText(
     return true;
   };
   if (raft?.parsed != null) return addRaftMessage();
-  return (
-    searchServerEvents(text, wrappers, fields, results) ||
-    addRaftMessage() ||
-    searchUnclassifiedError(text, wrappers, fields, results)
-  );
+  return searchServerEvents(text, wrappers, fields, results) || addRaftMessage();
 }
 
 /** Searches the text for a message that reports etcd server events. */
@@ -160,7 +149,6 @@ function searchServerEvents(
   if (fields === null && !isFatal && !mayContainEtcdServerEvent(text)) return false;
   // A structured message has no prefix, except in zap's tab-separated console format.
   const hasNoPrefix = fields !== null && !text.includes("\t");
-  let fallback: ExtractedLogMessage | null = null;
   for (const offset of hasNoPrefix ? [findCapnslogPrefixEnd(text) ?? 0] : listStartOffsets(text)) {
     const body = text.slice(offset, offset + maxMessageLength).trimEnd();
     const events = parseEtcdServerEvents(body, fields, isFatal);
@@ -173,38 +161,11 @@ function searchServerEvents(
       events,
       suffix: "",
     };
-    if (isKeywordMatch(message)) fallback ??= message;
-    else {
-      results.push(message);
-      return true;
-    }
+    results.push(message);
+    return true;
   }
-  if (fallback === null) return false;
-  results.push(fallback);
-  return true;
+  return false;
 }
-
-function searchUnclassifiedError(
-  text: string,
-  wrappers: LogMessageWrappers,
-  fields: StructuredLogFields | null,
-  results: ExtractedLogMessage[],
-): boolean {
-  const unclassifiedError = parseUnclassifiedEtcdError(text, fields);
-  if (unclassifiedError === null) return false;
-  const { offset, message } = unclassifiedError;
-  const events = [{ kind: "unclassifiedError", message }] as const;
-  const content = { text: text.slice(offset), parsed: null, events, suffix: "" };
-  results.push({ ...content, wrappers: [...wrappers, text.slice(0, offset)] });
-  return true;
-}
-
-/**
- * Tests whether a message was recognized as an error only by its keywords. Such a match is used
- * only as a fallback, because parsing from another offset may give a more precise event.
- */
-const isKeywordMatch = ({ text, events: [event] }: ExtractedLogMessage): boolean =>
-  event?.kind === "failure" && event.member === null && event.message === text;
 
 /** Only this many characters of a server message are parsed, to bound the cost of long lines. */
 const maxMessageLength = 4000;
@@ -240,19 +201,15 @@ function findRaftMessage(text: string): RaftMessageMatch | null {
 /** Matches text that follows a Raft message, such as a table border, a quote or extra fields. */
 const suffixStart = /\s+[\w.-]+=\S|\s*\\?\||\s*["'`<>;]|\\[nrt]/;
 
-/** Tests whether a generic event, such as a full disk or a panic, was logged by another program. */
+/** Tests whether a generic event, such as a panic, was logged by another program. */
 const isFromOtherProgram = (text: string, [event]: readonly ServerLogEvent[]): boolean =>
   event !== undefined &&
-  ["failure", "panic", "stopping"].includes(event.kind) &&
+  ["panic", "stopping"].includes(event.kind) &&
   otherProgramPattern.test(text) &&
   !etcdSourcePattern.test(text);
 
-/**
- * Matches text that identifies etcd as the source of a line: the name of its systemd unit or
- * container, or the prefix that its old logger prints.
- */
-const etcdSourcePattern =
-  /(?:etcd|k3s|rke2)\S*\.service\b|"etcd\\*" with CrashLoop|\d [\d:]{8} etcd\w*: /;
+/** Matches the prefix that the old logger of etcd prints. */
+const etcdSourcePattern = /\d [\d:]{8} etcd\w*: /;
 
 /** Matches the journal prefix of a process other than etcd, or the klog prefix of Kubernetes. */
 const otherProgramPattern = new RegExp(

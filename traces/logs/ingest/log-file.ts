@@ -7,14 +7,7 @@ import { maxBy } from "es-toolkit";
 
 import { formatCountWithNoun } from "../../util/format.ts";
 import { loggingMemberIdOf } from "../etcd/raft-lines.ts";
-import {
-  kubeletCrashLoopReasonText,
-  systemdExecFailedReasonText,
-  parseLocalMemberId,
-  systemdStartTimeoutReasonText,
-  systemdUnitFailedReasonText,
-} from "../etcd/server-lines.ts";
-import { etcdZapCallerPattern } from "../etcd/unclassified-errors.ts";
+import { parseLocalMemberId } from "../etcd/server-lines.ts";
 import type { SourceLocation, UnparsedLine } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import type { LineSink } from "./lines.ts";
@@ -41,14 +34,10 @@ interface ParserState {
   readonly file: string;
   readonly records: LogRecord[];
   readonly unknown: UnparsedLine[];
-  readonly foreignLineCounts: Map<string, number>;
-  readonly formats: { JSON: number; text: number };
-  readonly count: Record<
-    "lines" | "raft" | "server" | "noise" | "unknown" | "truncated" | "etcd" | "dropped",
-    number
-  >;
+  readonly count: Record<"lines" | "raft" | "server" | "noise" | "unknown" | "dropped", number>;
   /** The member named by the latest section heading (such as `==> etcd-1.log <==`), or null. */
   heading: string | null;
+  isEtcdLog: boolean;
 }
 
 export interface LogFileParser extends LineSink {
@@ -63,17 +52,14 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
     file,
     records: [],
     unknown: [],
-    foreignLineCounts: new Map(),
     heading: null,
-    formats: { JSON: 0, text: 0 },
+    isEtcdLog: false,
     count: {
       lines: 0,
       raft: 0,
       server: 0,
       noise: 0,
       unknown: 0,
-      truncated: 0,
-      etcd: 0,
       dropped: 0,
     },
   };
@@ -106,7 +92,7 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
       decodingWarnings = warnings;
     },
     getResult: () => {
-      const { count, records, unknown, formats, foreignLineCounts } = state;
+      const { count, records, unknown, isEtcdLog } = state;
       const { lines, raft, server, noise, unknown: unknownCount } = count;
       const warnings = [...decodingWarnings, ...listWarnings(count, joiner.joinedCount())];
       const report = {
@@ -117,16 +103,13 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
         noise,
         unknown,
         unknownCount,
-        formats,
         warnings,
-        truncatedLines: count.truncated,
         isPartial: count.dropped > 0,
       };
       return {
         records,
         report,
-        etcdLineCount: count.etcd,
-        foreignLineCounts,
+        isEtcdLog,
       };
     },
   };
@@ -163,12 +146,9 @@ function processLine(
   messages: readonly ExtractedLogMessage[],
 ): void {
   const { count, unknown } = state;
-  if (count.etcd < maxEtcdLineCount && (isEtcdLine(text) || messages.some(isEtcdMessage)))
-    count.etcd += 1;
-  if (!messages.some(isRecognizedLogMessage) && isTruncatedLine(text)) count.truncated += 1;
+  state.isEtcdLog ||= messages.some(isEtcdMessage);
   if (messages.length === 0) processIrrelevantLine(state, text);
   for (const message of messages) {
-    state.formats[message.wrappers.some((part) => typeof part !== "string") ? "JSON" : "text"] += 1;
     if (isRecognizedLogMessage(message)) {
       const isFromLibrary = message.parsed !== null;
       count[isFromLibrary ? "raft" : "server"] += 1;
@@ -182,51 +162,22 @@ function processLine(
   }
 }
 
-/** Tests whether a message can only come from etcd, not from a client or another program. */
-const isEtcdMessage = ({ parsed, events }: ExtractedLogMessage): boolean =>
-  parsed !== null ||
-  events.some((event) =>
-    "errorKind" in event
-      ? etcdFailureKinds.has(event.errorKind) ||
-        supervisorReasons.has(event.message) ||
-        etcdErrorPattern.test(event.message)
-      : etcdEventKinds.has(event.kind) ||
-        ("peer" in event && /^[0-9a-f]{12,16}$/.test(event.peer ?? "")),
-  );
-const etcdEventKinds: ReadonlySet<string> = new Set([
-  "unclassifiedError",
-  "diskSlow",
-  "heartbeatLate",
-  "clusterIdMismatch",
-]);
-const supervisorReasons: ReadonlySet<string> = new Set([
-  systemdStartTimeoutReasonText,
-  systemdUnitFailedReasonText,
-  systemdExecFailedReasonText,
-  kubeletCrashLoopReasonText,
-]);
-/** Matches errors that are specific to etcd, bbolt or an etcd client. */
-const etcdErrorPattern = new RegExp(
-  String.raw`^(?:freepages|page \d+|invalid (?:freelist )?page|etcd stopped)|bbolt\.|\.snap\.db|etcdserver: |etcd --help|` +
-    "data directory: |NOSPACE",
-);
-const etcdFailureKinds: ReadonlySet<string> = new Set([
-  "logLost",
-  "removed",
-  "initialCluster",
-  "changeRefused",
+/** The events that the lines of other programs and of the journal can also produce. */
+const genericEventKinds: ReadonlySet<string> = new Set([
+  "memberMap",
+  "stopping",
+  "rebooted",
+  "panic",
 ]);
 
-/** The maximum number of etcd-specific lines to count, which is enough to identify an etcd log. */
-const maxEtcdLineCount = 100;
+/** Tests whether a message can only come from etcd. */
+const isEtcdMessage = ({ parsed, events }: ExtractedLogMessage): boolean =>
+  parsed !== null || events.some(({ kind }) => !genericEventKinds.has(kind));
 
 function processIrrelevantLine(state: ParserState, text: string): void {
   state.count.noise += 1;
   if (text.length > maxIrrelevantLineLength) return;
   state.heading = parseHeading(text) ?? state.heading;
-  const name = detectUnsupportedProgram(text);
-  if (name !== null)
-    state.foreignLineCounts.set(name, (state.foreignLineCounts.get(name) ?? 0) + 1);
 }
 
 const maxIrrelevantLineLength = 4000;
@@ -247,28 +198,6 @@ const headingPatterns: readonly RegExp[] = [
   /^(?:\/\/|#+|=+|-{2,}) ?([\w.:/-]{2,100})[ =:-]*$/,
   /^([\w./-]+\.(?:log|txt|journal)):?$/,
 ];
-
-/** Matches text that is specific to etcd's loggers or to its systemd unit. */
-const etcdLinePattern = new RegExp(
-  String.raw`[CEWNIDT] \\?\| (?:etcdserver|rafthttp|raft|wal|mvcc|embed|etcdmain|snap|auth|pkg)[/\w]*: |` +
-    String.raw`\betcd2?\[\d+\]: |^\w{3} [ \d]\d [\d:]{8} \S+ etcd2?: |(?:^|/vendor/)(?:go\.etcd\.io|github\.com/coreos/etcd)/|` +
-    String.raw`^etcd-version: \d|^"?(?:etcdserver|etcdmain|rafthttp|mvcc|embed|wal|walpb)(?:/\w+)?: |` +
-    String.raw`\] \[kvstore\w*\.go:\d+\] |^\s*Process: \d+ ExecStart=\S*/etcd2?\b|` +
-    String.raw`\d{4}/\d\d/\d\d? [\d:]{8} (?:etcd(?:server|main|http)?|rafthttp|raft|wal|snap): |` +
-    "etcd cluster is unavailable or misconfigured|addrConn.*:(?:2379|4001)\\b|dropped internal Raft message since|failed to purge (?:snap|wal) file |" +
-    String.raw`"caller\\*"\s*:\s*\\*"${etcdZapCallerPattern}`,
-);
-const isEtcdLine = (text: string): boolean =>
-  etcdLinePattern.test(text) && !etcd04Pattern.test(text);
-
-/** Matches a line of etcd 0.4, which is unsupported because it used a different Raft library. */
-const etcd04Pattern = /\[etcd\] \w{3} +\d+ [\d:.]+ [A-Z]+ +\| /;
-
-/** Tests for an etcd line that systemctl or less truncated to the width of the terminal. */
-const isTruncatedLine = (text: string): boolean =>
-  !text.endsWith("}") &&
-  (text.endsWith("…") || /\{"[^{}]*(?:\.\.\.|>)$/.test(text)) &&
-  isEtcdLine(text);
 
 /**
  * The lines that etcd logs at startup, in order. A line's index in this list is its stage (see
@@ -317,46 +246,12 @@ function createRecords(
 function listWarnings(count: ParserState["count"], joined: number): readonly string[] {
   const warnings: string[] = [];
   if (joined > 0) warnings.push(`joined ${formatCountWithNoun(joined, "wrapped line")}`);
-  if (count.truncated > 0)
-    warnings.push(
-      `${formatCountWithNoun(count.truncated, "line")} ${count.truncated === 1 ? "was" : "were"} truncated to the terminal width; export the log with "journalctl -u etcd --no-pager"`,
-    );
   if (count.dropped > 0)
     warnings.push(
       `dropped ${formatCountWithNoun(count.dropped, "older line")} to stay within the memory limit; pass a shorter section of the log`,
     );
   return warnings;
 }
-
-interface UnsupportedProgram {
-  readonly pattern: RegExp;
-  readonly name: string;
-}
-
-const unsupportedPrograms: readonly UnsupportedProgram[] = [
-  { pattern: etcd04Pattern, name: "etcd 0.4" },
-  { pattern: /\[raft\.rs:\d+\]|\[raft_id=\d+\]/, name: "raft-rs (TiKV)" },
-];
-
-/** Returns the name of the unsupported Raft implementation that wrote a line, or null. */
-function detectUnsupportedProgram(line: string): string | null {
-  if (!line.includes("raft") && !line.includes("[etcd] ")) return null;
-  return unsupportedPrograms.find(({ pattern }) => pattern.test(line))?.name ?? null;
-}
-
-/** Lifecycle events, which the sampler never drops because they are rare. */
-const unsampledEventKinds: ReadonlySet<string> = new Set([
-  "version",
-  "name",
-  "setting",
-  "started",
-  "tickAdvance",
-  "memberMap",
-  "stopping",
-  "transferStarted",
-  "transferFinished",
-  "transferFailed",
-]);
 
 /** The number of lines kept at each end of a run of repeated lines. */
 const linesPerRunEnd = 40;
@@ -367,7 +262,6 @@ const linesPerRunEnd = 40;
 const maxRuns = 200;
 
 interface BufferedLine {
-  readonly message: ExtractedLogMessage;
   readonly order: number;
   readonly toRecords: () => readonly LogRecord[];
 }
@@ -379,8 +273,8 @@ interface Sampler {
 }
 
 /**
- * Creates a sampler that bounds memory use. It keeps the lines at both ends of a run of repeated
- * lines. Of the lines in between, it keeps only the one that reports the longest duration.
+ * Creates a sampler that bounds memory use. Of a run of repeated lines about connections to a
+ * peer, it keeps only those at both ends.
  */
 function createSampler(keep: (record: LogRecord) => void): Sampler {
   const runs = new Map<string, BufferedLine[]>();
@@ -403,34 +297,15 @@ function createSampler(keep: (record: LogRecord) => void): Sampler {
       if (runs.size >= maxRuns) end();
       const run = runs.get(kind) ?? [];
       if (run.length === 0) runs.set(kind, run);
-      run.push({ message, order, toRecords });
+      run.push({ order, toRecords });
       order += 1;
-      if (run.length === 3 * linesPerRunEnd)
-        run.splice(
-          linesPerRunEnd,
-          linesPerRunEnd,
-          findSlowestLine(run.slice(linesPerRunEnd, 2 * linesPerRunEnd)),
-        );
+      if (run.length === 3 * linesPerRunEnd) run.splice(linesPerRunEnd, linesPerRunEnd);
     }
   };
   return { add, end };
 }
 
 /** Returns the key by which the sampler groups a line, or null if the line must always be kept. */
-function samplingKeyOf({ parsed, events: [event] }: ExtractedLogMessage): string | null {
-  if (parsed !== null || event === undefined || unsampledEventKinds.has(event.kind)) return null;
-  return "peer" in event ? `${event.kind} ${event.peer}` : event.kind;
-}
-
-/**
- * Returns the line that reports the longest duration. That line is kept in place of the omitted
- * lines.
- */
-function findSlowestLine(run: readonly BufferedLine[]): BufferedLine {
-  const tookMs = ({ message }: BufferedLine): number => {
-    const [event] = message.events;
-    if (event?.kind === "heartbeatLate") return event.lateMs ?? 0;
-    return event !== undefined && "durationMs" in event ? (event.durationMs ?? 0) : 0;
-  };
-  return maxBy(run, tookMs)!;
+function samplingKeyOf({ events: [event] }: ExtractedLogMessage): string | null {
+  return event !== undefined && "peer" in event ? `${event.kind} ${event.peer}` : null;
 }

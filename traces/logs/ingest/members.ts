@@ -26,7 +26,7 @@ interface AttributedRecords {
  * or the file if neither is known. If no line contains a member's ID, its name is used as the ID.
  */
 export function groupLogRecordsByMember(
-  logs: readonly Pick<ParsedLogFile, "records" | "etcdLineCount">[],
+  logs: readonly Pick<ParsedLogFile, "records" | "isEtcdLog">[],
 ): AttributedRecords {
   const memberLogs = new Map<string, MemberLogRecords>();
   const unattributed: LogRecord[] = [];
@@ -40,12 +40,12 @@ export function groupLogRecordsByMember(
     for (const location of [file, ...listLocationKeys(record)])
       membersByLocation.set(location, (membersByLocation.get(location) ?? new Set()).add(id));
   };
-  const streams = logs.flatMap(({ records, etcdLineCount }) => {
+  const streams = logs.flatMap(({ records, isEtcdLog }) => {
     const byOrigin = groupToMap(
       dropTruncatedFirstRecord(records),
       ({ origin, pid }) => `${origin} ${pid}`,
     );
-    return [...byOrigin.values()].map((stream) => ({ stream, isEtcdLog: etcdLineCount > 0 }));
+    return [...byOrigin.values()].map((stream) => ({ stream, isEtcdLog }));
   });
   for (const { stream } of streams) {
     const owners = inferWriters(stream);

@@ -2,7 +2,7 @@
 
 import {
   findCapnslogPrefixEnd,
-  isFullyRecognizedLogMessage,
+  isRecognizedLogMessage,
   extractLogMessages,
   scanToClosingBrace,
 } from "./extract-message.ts";
@@ -73,7 +73,7 @@ export function createMultilineJoiner(emit: LineHandler): MultilineJoiner {
     if (braces === null) {
       const isStandalone =
         findCapnslogPrefixEnd(line) !== null ||
-        extractLogMessages(line).some(isFullyRecognizedLogMessage);
+        extractLogMessages(line).some(isRecognizedLogMessage);
       const isClosed = !endsInQuotedValue(
         fragments.map(({ text }) => text).join("") + line,
         2 * maxWrapWidth,
@@ -104,7 +104,7 @@ function joinFragments(fragments: readonly PhysicalLine[]): {
   for (const separator of ["", " "]) {
     const text = [first, ...more.map(stripEmailQuote)].join(separator);
     const messages = extractLogMessages(text);
-    if (messages.some(isFullyRecognizedLogMessage)) return { text, messages };
+    if (messages.some(isRecognizedLogMessage)) return { text, messages };
   }
   return null;
 }
@@ -132,7 +132,7 @@ function scanUnclosedObject(line: string): JsonBraceScanState | null {
  */
 const mayBeWrapped = (line: string, messages: readonly ExtractedLogMessage[]): boolean =>
   line.length < maxWrapWidth &&
-  !messages.some(isFullyRecognizedLogMessage) &&
+  !messages.some(isRecognizedLogMessage) &&
   (messages.length > 0 ||
     /(?:\braft(?:\.node)?:|\b[0-9a-f]{12,16})$/.test(line) ||
     findCapnslogPrefixEnd(line) !== null);

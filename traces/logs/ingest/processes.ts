@@ -248,7 +248,6 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
     if (event?.kind === "panic") process.end = "panic";
     if (event?.kind === "stopping") process.end = "signal";
     if (event?.kind === "rebooted") process.end = "reboot";
-    if (event?.kind === "outOfMemory") process.end = "memory";
     // The common fields are repeated in both object literals, because objects that are created with
     // spread syntax use more memory.
     if (parsed !== null)
@@ -307,11 +306,7 @@ function findProcessStarts(records: readonly LogRecord[]): ReadonlySet<number> {
 
 /** Tests whether a starting server can log this line before its first startup stage. */
 const isBeforeStages = ({ event, stage }: LogRecord): boolean =>
-  stage === null &&
-  event !== null &&
-  (event.kind === "failure"
-    ? event.errorKind === "stopped"
-    : ["name", "setting", "memberMap"].includes(event.kind));
+  stage === null && event !== null && ["name", "setting", "memberMap"].includes(event.kind);
 
 const preambleMs = 300;
 
@@ -322,11 +317,7 @@ function includePreamble(records: readonly LogRecord[], start: number): number {
   const startMs = records[start]?.timestamp?.ms ?? Infinity;
   const isPreamble = ({ event, timestamp, stage }: LogRecord): boolean => {
     if (event?.kind === "started") return event.mode === "began" && stage === null;
-    return (
-      (event?.kind === "unclassifiedError" || event?.kind === "setting") &&
-      timestamp !== null &&
-      startMs - timestamp.ms < preambleMs
-    );
+    return event?.kind === "setting" && timestamp !== null && startMs - timestamp.ms < preambleMs;
   };
   let first = start;
   while (first > 0 && isPreamble(records[first - 1]!)) first -= 1;

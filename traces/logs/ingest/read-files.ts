@@ -15,22 +15,12 @@ export type { LogReadOptions };
 /** A file or directory path, or named log content given as a string or a stream. */
 export type LogSource = string | { readonly name: string; readonly text: string } | StreamedLogFile;
 
-export interface LogFileReadOptions extends LogReadOptions {
-  /** Called after each chunk with the bytes read so far and the total size. */
-  readonly onRead?: (bytes: number, totalBytes: number) => void;
-}
-
 /** Reads a history from files, directories, strings or streams. The path "-" is standard input. */
 export async function readHistoryFromFiles(
   sources: readonly LogSource[],
-  options: LogFileReadOptions = {},
+  options: LogReadOptions = {},
 ): Promise<Result<LogHistory>> {
   const files: StreamedLogFile[] = [];
-  const size = { read: 0, total: 0 };
-  const onChunk = (bytes: number): void => {
-    size.read += bytes;
-    options.onRead?.(size.read, size.total);
-  };
   for (const source of sources) {
     if (typeof source !== "string") {
       files.push("text" in source ? { name: source.name, chunks: [source.text] } : source);
@@ -42,8 +32,7 @@ export async function readHistoryFromFiles(
     }
     try {
       for (const path of listFilesRecursively(source)) {
-        size.total += statSync(path).size;
-        files.push({ name: path, chunks: streamFile(path, onChunk) });
+        files.push({ name: path, chunks: streamFile(path) });
       }
     } catch (error) {
       return err(
@@ -82,14 +71,6 @@ function resolveFileLink(link: string): string | null {
 }
 
 /** Streams a file. It is opened lazily, because a directory can contain thousands of files. */
-async function* streamFile(
-  path: string,
-  onChunk: (bytes: number) => void,
-): AsyncGenerator<Uint8Array> {
-  for await (const chunk of createReadStream(path, {
-    highWaterMark: 1 << 16,
-  }) as AsyncIterable<Uint8Array>) {
-    onChunk(chunk.length);
-    yield chunk;
-  }
+async function* streamFile(path: string): AsyncGenerator<Uint8Array> {
+  yield* createReadStream(path) as AsyncIterable<Uint8Array>;
 }

@@ -2,11 +2,9 @@
 
 import { sumBy } from "es-toolkit";
 
-import { formatCountWithNoun } from "../../util/format.ts";
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import { formatValueForError } from "../../schema/read.ts";
-import { isHexMemberId } from "../etcd/server-lines.ts";
 import type {
   FileParseReport,
   LogHistory,
@@ -70,12 +68,9 @@ export async function readHistoryFromStreams(
     }
   }
   const logs = parsers.map((parser) => parser.getResult());
-  const etcdLogs = logs.filter(
-    ({ report, etcdLineCount }) => report.raft + report.server > 0 || etcdLineCount > 0,
-  );
+  const etcdLogs = logs.filter(({ report }) => report.raft + report.server > 0);
   const history = buildHistory(selectRaftGroup(rollOverNewYear(etcdLogs)), readErrors, options);
-  if (history.members.length > 0 || logs.some(({ etcdLineCount }) => etcdLineCount > 0))
-    return { ok: true, value: history };
+  if (history.members.length > 0) return { ok: true, value: history };
   return err(describeUnsupportedInput(logs, readErrors));
 }
 
@@ -112,14 +107,6 @@ function describeUnsupportedInput(
   if (logs.length === 0 && readError === undefined) return `no files found. ${expected}`;
   const location = logs.length === 1 ? logs[0]!.report.file : `${logs.length} files`;
 
-  const programs = new Map<string, number>();
-  for (const [name, count] of logs.flatMap((log) => [...log.foreignLineCounts]))
-    programs.set(name, (programs.get(name) ?? 0) + count);
-  const [program] = sortByCount(programs);
-  if (program !== undefined) {
-    const [name, count] = program;
-    return `${location}: found ${formatCountWithNoun(count, "line")} from ${name}, which is not supported. ${expected}`;
-  }
   if (readError !== undefined) return `${readError[0]}: cannot be read (${readError[1]}).`;
   if (logs.every(({ report }) => report.lines === 0)) {
     const [problem = "the input is empty"] = logs.flatMap(({ report }) => report.warnings);
@@ -294,9 +281,7 @@ function listMentionedIds({ id, raft, server }: MemberHistory): ReadonlySet<stri
       if (typeof peer === "string" && peer !== "0") mentioned.add(peer);
     }
   }
-  for (const { event } of server)
-    if ("peer" in event && event.peer !== null && isHexMemberId(event.peer))
-      mentioned.add(event.peer);
+  for (const { event } of server) if ("peer" in event) mentioned.add(event.peer);
   return mentioned;
 }
 
