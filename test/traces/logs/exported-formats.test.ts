@@ -1,4 +1,4 @@
-/** Tests the parsing of logs that were exported, wrapped or localized by other tools. */
+/** Tests the parsing of logs that were exported or localized by other tools. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -76,28 +76,15 @@ const textByFormat: Readonly<Record<string, string>> = {
       ],
     },
   }),
-  "a CSV export from a cloud console": `timestamp,message\n${zap.map((line) => `1714989602600,"${line.replaceAll('"', '""')}"`).join("\n")}`,
   "a Splunk export": zap
     .map((_raw) => JSON.stringify({ preview: false, result: { host: "m1", _raw } }))
     .join("\n"),
-  "Fluent Bit's stdout output": zap
-    .map((line) => `[0] kube.x: [1714989602.6, {"log"=>${quote(line)}, "stream"=>"stderr"}]`)
-    .join("\n"),
-  "pretty-printed JSON": objects.map((object) => JSON.stringify(object, null, 2)).join("\n"),
-  "a JSON array": JSON.stringify(objects, null, 4),
-  "HTML table cells": zap.map((line) => `<td>${line.replaceAll('"', "&quot;")}</td>`).join("\n"),
-  "typographic quotes": zap.map((line) => line.replaceAll(/"([^"]*)"/g, "“$1”")).join("\n"),
   "a Markdown table": zap.map((line, i) => `| ${i + 1} | m1 | ${line} |`).join("\n"),
-  "Ansible's stdout_lines": `"stdout_lines": [\n${zap.map((line) => `        ${quote(line)},`).join("\n")}\n]`,
   "RFC 5424 syslog": zap
     .map((line) => `<14>1 2024-05-06T10:00:02Z m1 etcd 4711 - - ${line}`)
     .join("\n"),
   "JSON with an unknown message key": objects
     .map(({ msg, ts, ...rest }) => JSON.stringify({ ...rest, body_txt: msg, "@timestamp": ts }))
-    .join("\n"),
-  "lines wrapped by a terminal": zap.map((line) => line.replaceAll(/(.{72})/g, "$1\n")).join("\n"),
-  "lines quoted and wrapped in an email": capnslog
-    .map((line) => `> ${line.replace(/(.{20,74}) /, "$1\n> ")}`)
     .join("\n"),
   logfmt: objects
     .map((object) =>

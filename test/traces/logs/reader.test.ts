@@ -17,23 +17,6 @@ import {
   tryReadHistoryFromTexts,
 } from "./fixtures.ts";
 
-test("parses the vote messages that etcd 3.0 logs", async () => {
-  const lines = [
-    `${sampleMemberId} [logterm: 3, index: 9, vote: 0] voted for 2 [logterm: 3, index: 9] at term 4`,
-    `${sampleMemberId} [logterm: 3, index: 9, vote: 0] rejected vote from 2 [logterm: 2, index: 9] at term 4`,
-    `${sampleMemberId} [logterm: 3, index: 9, vote: 0] ignored vote from 2 [logterm: 2, index: 9] at term 4: lease is not expired (remaining ticks: 3)`,
-    `${sampleMemberId} [q:2] has received 1 votes and 1 vote rejections`,
-    `${sampleMemberId} received vote from 2 at term 4`,
-    `${sampleMemberId} [logterm: 3, index: 9] sent vote request to 2 at term 4`,
-  ];
-  const { members } = await readHistoryFromTexts({ "a.log": lines.join("\n") });
-  assert.deepEqual(
-    members[0]?.raft.map(({ parsed: { kind } }) => kind),
-    ["castVote", "rejectedVote", "leaseNotExpired", "tally", "receivedVote", "sentVoteRequest"],
-  );
-  assert.equal(members[0]?.version, "2.x-3.0");
-});
-
 test("extracts a member's metadata from its startup lines", async () => {
   const start = (pid: number, term: number): string =>
     [
@@ -77,15 +60,12 @@ test("extracts a member's metadata from its startup lines", async () => {
 test("recovers Raft lines from damaged or compressed files", async () => {
   const line = (text: string): string =>
     formatZapLine('"2026-03-13T05:51:09.1Z"', '"logger":"raft",', text);
-  const complete = line(becameFollowerLine);
-  const wrapped = `${complete.slice(0, 60)}\n${complete.slice(60)}`;
   const concatenated = `${line(becameFollowerLine)}${line(electedLeaderLine)}`;
   const headless = `ft","caller":"x","msg":"${electedLeaderLine}"}`;
-  const { members, sources } = await readHistoryFromTexts({
-    "a.log": [wrapped, concatenated, headless].join("\n"),
+  const { members } = await readHistoryFromTexts({
+    "a.log": [concatenated, headless].join("\n"),
   });
-  assert.equal(members[0]?.raft.length, 4);
-  assert.match(sources[0]?.warnings.join() ?? "", /1 wrapped/);
+  assert.equal(members[0]?.raft.length, 3);
   const compressed = await readHistoryFromTexts({
     "a.log.gz": gzipSync(`${becameFollowerLine}\n${electedLeaderLine}\n`),
   });

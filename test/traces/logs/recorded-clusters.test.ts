@@ -60,8 +60,10 @@ function findRejoinMs({ downtimes, outages, serverEvents }: LogAnalysis): number
   const { member, endMs } = downtime;
   const connection = sliceByTime(serverEvents("peerActive"), endMs, Infinity).find(
     (event) => event.member.id === member,
-  )!;
-  return connection.timeMs > endMs + maxStartupMs ? connection.timeMs : endMs;
+  );
+  return connection !== undefined && connection.timeMs > endMs + maxStartupMs
+    ? connection.timeMs
+    : endMs;
 }
 
 function summarizeElections({ electionEvents, formatNames }: LogAnalysis, fromMs: number) {

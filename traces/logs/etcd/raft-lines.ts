@@ -313,7 +313,7 @@ type ParsedFieldsOf<Template> =
 export type ParsedRaftLine = {
   readonly [Kind in keyof Templates]: {
     readonly kind: Kind;
-    /** The versions that print this line. The list is empty for versions before 3.1. */
+    /** The versions that print this line. */
     readonly wordings: readonly LogWordingVersion[];
     readonly level: LogLevel;
     readonly source: FormattedRaftLine["source"];
@@ -392,17 +392,14 @@ export function matchRaftLineTemplates(
 }
 
 /**
- * Parses a Raft log line of etcd 2.0 to 3.6, from which the logger's prefix has been removed.
+ * Parses a Raft log line of etcd 3.1 to 3.6, from which the logger's prefix has been removed.
  * Returns null for other text.
  */
 export function parseRaftLine(text: string): ParsedRaftLine | null {
   if (!raftLinePrefilter.test(text)) return null;
-  const match =
-    matchRaftLineTemplates(text)[0] ?? matchRaftLineTemplates(text, parseOnlyEntries)[0];
-  if (match !== undefined) return match;
-  const rewrite = legacyRewrites.find(([pattern]) => pattern.test(text));
-  const [parsed] = rewrite === undefined ? [] : matchRaftLineTemplates(text.replace(...rewrite));
-  return parsed === undefined ? null : { ...parsed, wordings: [] };
+  return (
+    matchRaftLineTemplates(text)[0] ?? matchRaftLineTemplates(text, parseOnlyEntries)[0] ?? null
+  );
 }
 
 /**
@@ -413,22 +410,6 @@ const raftLinePrefilter = new RegExp(
   String.raw`^(?:[0-9a-f]{1,16} |raft\.node: |newRaft |found c|replace t|truncate t|tocommit|` +
     "initiating a|ignore s|propose c|A tick |log \\[c)",
 );
-
-/**
- * Rewrite rules from the wording before etcd 3.1 to that of 3.1. Older lines do not name the
- * message type, because PreVote did not exist. Early 2.x releases also print "q:" for "quorum:".
- */
-const legacyRewrites: readonly (readonly [RegExp, string])[] = [
-  [/^([0-9a-f]+ \[[^\]]*\]) sent vote request to /, "$1 sent MsgVote request to "],
-  [/^([0-9a-f]+) received vote from /, "$1 received MsgVoteResp from "],
-  [/^([0-9a-f]+) received vote rejection from /, "$1 received MsgVoteResp rejection from "],
-  [
-    /^([0-9a-f]+) \[(?:quorum|q):(\d+)\] has received (\d+) votes and /,
-    "$1 [quorum:$2] has received $3 MsgVoteResp votes and ",
-  ],
-  [/^([0-9a-f]+ \[[^\]]*\]) voted for /, "$1 cast MsgVote for "],
-  [/^([0-9a-f]+ \[[^\]]*\]) (rejected|ignored) vote from /, "$1 $2 MsgVote from "],
-];
 
 /** Tests whether a candidate's Raft log is less up to date than the voter's (Raft §5.4.1). */
 export const isCandidateLogStale = (

@@ -179,8 +179,6 @@ export interface FileParseReport {
   /** The first few Raft lines that match no template. `unknownCount` is their total number. */
   readonly unknown: readonly UnparsedLine[];
   readonly unknownCount: number;
-  /** True if reading stopped early, or old lines were dropped to bound memory. */
-  readonly isPartial: boolean;
   /** Warnings about gaps in the log, and about overlong, binary or unordered lines. */
   readonly warnings: readonly string[];
 }

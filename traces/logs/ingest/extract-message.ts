@@ -1,6 +1,6 @@
 /**
  * Extracts the server's message from a log line. The message may be inside nested JSON objects, or
- * follow a prefix added by a logger, a log shipper, a terminal or an email client.
+ * follow a prefix added by a logger, the journal or a log shipper.
  */
 
 import { parseRaftLine } from "../etcd/raft-lines.ts";
@@ -218,7 +218,7 @@ const otherProgramPattern = new RegExp(
 );
 
 /** Returns the offset after capnslog's level and package prefix, or null if there is none. */
-export function findCapnslogPrefixEnd(text: string): number | null {
+function findCapnslogPrefixEnd(text: string): number | null {
   const match = text.includes("|") ? /(?:^|\s)[CEWNIDT] \\?\| (?:[\w./-]+: )?/.exec(text) : null;
   return match === null ? null : match.index + match[0].length;
 }
@@ -243,8 +243,8 @@ function listStartOffsets(text: string): readonly number[] {
     .map(({ index, 0: marker }) => from + index + marker.length);
 }
 
-/** Matches the start of a JSON object: an opening brace and a quote, which may be escaped. */
-const jsonObjectStart = /\{\s*(?:\\*"|&quot;|&#34;|“)/g;
+/** Matches the start of a JSON object: an opening brace and a quote. */
+const jsonObjectStart = /\{\s*"/g;
 
 /** Returns the position of the next JSON object, or -1. */
 function findJsonObjectStart(text: string, from: number): number {
@@ -263,31 +263,11 @@ interface ParsedJsonObject {
  * Parses the JSON object that starts at `offset`. Returns null if it is incomplete or malformed.
  */
 function parseJsonObjectAt(text: string, offset: number): ParsedJsonObject | null {
-  const escapedQuote = /^\{\s*(\\+"|""|&quot;|&#34;|“)/.exec(text.slice(offset, offset + 40))?.[1];
-  if (escapedQuote !== undefined) {
-    const value = parseJsonObjectAt(unescapeQuotes(text.slice(offset), escapedQuote), 0)?.value;
-    return value === undefined ? null : { value, end: text.length };
-  }
   const trailingObject = text.endsWith("}") ? parseJsonObject(text.slice(offset)) : null;
   if (trailingObject !== null) return { value: trailingObject, end: text.length };
-  const end = scanToClosingBrace({ depth: 0, isQuoted: false, isEscaped: false }, text, offset);
+  const end = findJsonObjectEnd(text, offset);
   const value = end === -1 ? null : parseJsonObject(text.slice(offset, end));
   return value === null ? null : { value, end };
-}
-
-/** Removes one level of quote escaping. */
-function unescapeQuotes(text: string, escapedQuote: string): string {
-  switch (escapedQuote) {
-    case '""':
-      return text.replaceAll('""', '"');
-    case "“":
-      return text.replaceAll(/[“”]/g, '"');
-    case "&quot;":
-    case "&#34;":
-      return text.replaceAll(/&quot;|&#34;/g, '"').replaceAll("&amp;", "&");
-    default:
-      return text.replaceAll(/\\(.)/g, "$1");
-  }
 }
 
 function parseJsonObject(text: string): StructuredLogFields | null {
@@ -298,25 +278,18 @@ function parseJsonObject(text: string): StructuredLogFields | null {
   }
 }
 
-/** The state of a scan for the end of a JSON object, which may span several lines. */
-export interface JsonBraceScanState {
-  depth: number;
-  isQuoted: boolean;
-  isEscaped: boolean;
-}
-
-/** Returns the position after the closing brace, or -1 if the object continues. */
-export function scanToClosingBrace(state: JsonBraceScanState, text: string, from: number): number {
+/** Returns the offset after the brace that closes the object at `from`, or -1. */
+function findJsonObjectEnd(text: string, from: number): number {
+  let depth = 0;
+  let isQuoted = false;
   for (let offset = from; offset < text.length; offset += 1) {
-    const code = text.charCodeAt(offset);
-    if (state.isEscaped) state.isEscaped = false;
-    else if (code === 0x5c) state.isEscaped = state.isQuoted;
-    else if (code === 0x22) state.isQuoted = !state.isQuoted;
-    else if (state.isQuoted) continue;
-    else if (code === 0x7b) state.depth += 1;
-    else if (code === 0x7d) {
-      state.depth -= 1;
-      if (state.depth === 0) return offset + 1;
+    const character = text[offset];
+    if (character === '"') isQuoted = !isQuoted;
+    else if (isQuoted) offset += character === "\\" ? 1 : 0;
+    else if (character === "{") depth += 1;
+    else if (character === "}") {
+      depth -= 1;
+      if (depth === 0) return offset + 1;
     }
   }
   return -1;

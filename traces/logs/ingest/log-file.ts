@@ -11,9 +11,8 @@ import { parseLocalMemberId } from "../etcd/server-lines.ts";
 import type { SourceLocation, UnparsedLine } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import type { LineSink } from "./lines.ts";
-import { isRecognizedLogMessage } from "./extract-message.ts";
+import { extractLogMessages, isRecognizedLogMessage } from "./extract-message.ts";
 import type { ExtractedLogMessage } from "./extract-message.ts";
-import { createMultilineJoiner } from "./multiline.ts";
 import { inferMemberNameFromPath, parseLogLineMetadata } from "./origin.ts";
 
 /** The number of log records that may still be stored. All files share one budget. */
@@ -78,23 +77,23 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
     budget.remaining -= 1;
     state.records.push(record);
   });
-  const joiner = createMultilineJoiner((text, line, messages) =>
-    processLine(state, sampler, text, { file, line }, messages),
-  );
   return {
     writeLine: (line, number) => {
       state.count.lines = number;
-      joiner.writeLine(line, number);
+      processLine(state, sampler, line, { file, line: number });
     },
     end: (warnings) => {
-      joiner.end();
       sampler.end();
       decodingWarnings = warnings;
     },
     getResult: () => {
       const { count, records, unknown, isEtcdLog } = state;
       const { lines, raft, server, noise, unknown: unknownCount } = count;
-      const warnings = [...decodingWarnings, ...listWarnings(count, joiner.joinedCount())];
+      const warnings = [...decodingWarnings];
+      if (count.dropped > 0)
+        warnings.push(
+          `dropped ${formatCountWithNoun(count.dropped, "older line")} to stay within the memory limit; pass a shorter section of the log`,
+        );
       const report = {
         file,
         lines,
@@ -104,7 +103,6 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
         unknown,
         unknownCount,
         warnings,
-        isPartial: count.dropped > 0,
       };
       return {
         records,
@@ -143,8 +141,8 @@ function processLine(
   sampler: Sampler,
   text: string,
   location: SourceLocation,
-  messages: readonly ExtractedLogMessage[],
 ): void {
+  const messages = extractLogMessages(text);
   const { count, unknown } = state;
   state.isEtcdLog ||= messages.some(isEtcdMessage);
   if (messages.length === 0) processIrrelevantLine(state, text);
@@ -241,16 +239,6 @@ function createRecords(
   };
   if (parsed !== null) return [record];
   return events.map((event, i) => ({ ...record, event, stage: i === 0 ? record.stage : null }));
-}
-
-function listWarnings(count: ParserState["count"], joined: number): readonly string[] {
-  const warnings: string[] = [];
-  if (joined > 0) warnings.push(`joined ${formatCountWithNoun(joined, "wrapped line")}`);
-  if (count.dropped > 0)
-    warnings.push(
-      `dropped ${formatCountWithNoun(count.dropped, "older line")} to stay within the memory limit; pass a shorter section of the log`,
-    );
-  return warnings;
 }
 
 /** The number of lines kept at each end of a run of repeated lines. */

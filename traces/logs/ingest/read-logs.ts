@@ -169,7 +169,6 @@ function buildHistory(
       return {
         ...report,
         warnings: fileWarnings,
-        isPartial: report.isPartial || reason !== undefined,
       };
     }),
   };

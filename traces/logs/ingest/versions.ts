@@ -25,7 +25,6 @@ export function detectEtcdVersion(records: readonly LogRecord[]): DetectedVersio
 
 /** Infers a version range from the wording of the lines. */
 function inferVersionRange(records: readonly LogRecord[]): string | null {
-  if (records.some(({ parsed }) => parsed?.wordings.length === 0)) return "2.x-3.0";
   const fromCaller = records.find((record) => record.family !== null)?.family;
   if (fromCaller != null) return fromCaller;
   const has = (test: (record: LogRecord) => boolean): boolean => records.some(test);
@@ -123,7 +122,7 @@ export function selectVariantForEtcdVersion(
   { preVote, tickAdvance }: Pick<LoggedServerSettings, "preVote" | "tickAdvance">,
 ): string | null {
   const minor = toComparableVersion(version?.split("-")[0] ?? null);
-  if (minor === null) return version === "2.x-3.0" ? "etcd-3.1.4" : null;
+  if (minor === null) return null;
   if (minor < 303) {
     // Since 3.1.13 and 3.2.18, a restarted server advances its election timer only after its peers
     // have connected.
