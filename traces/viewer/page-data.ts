@@ -29,8 +29,6 @@ export type ExecutionPageData =
 
 /** Optional context for a page that is part of a larger report. */
 export interface ReportPageOptions {
-  readonly title?: string;
-  readonly description?: string;
   readonly links?: readonly PageLink[];
   /** The path of the trace's JSON file. The page includes it in the suggested replay command. */
   readonly jsonPath?: string;
@@ -136,10 +134,9 @@ function buildTraceHeader(trace: Trace, options?: ReportPageOptions): PageHeader
   // the summary.
   if (trace.history !== undefined && trace.kind === "counterexample")
     finding = `The execution violates ${property}: ${detail}.`;
-  const texts = options?.description === undefined ? [finding] : [options.description, finding];
   return {
-    title: options?.title ?? formatTraceTitle(trace),
-    paragraphs: texts,
+    title: formatTraceTitle(trace),
+    paragraphs: [finding],
     links: options?.links ?? [],
     subtitle: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeTraceConfiguration(trace).network}. Length: ${length}.`,
   };
