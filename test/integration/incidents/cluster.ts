@@ -4,11 +4,11 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { request } from "node:http";
 import type { IncomingMessage } from "node:http";
-import { homedir, tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { text as readText } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -16,6 +16,7 @@ import { createNamespaceNetwork } from "../../drill/netns.ts";
 import type { NamespaceNetwork } from "../../drill/netns.ts";
 import { createSelfCleaningDirectory, spawnServerWithWatchdog } from "../../drill/processes.ts";
 import type { ServerProcess } from "../../drill/processes.ts";
+import { findInstalledEtcd } from "../../support/programs.ts";
 import type { RecordedLogFile } from "./recording.ts";
 import type { FaultInjectionSchedule } from "./schedule.ts";
 
@@ -95,19 +96,12 @@ export async function pollUntilReady<Value>(
   throw new UnreliableRecordingError(`timed out waiting until ${goal}${lastError}`);
 }
 
-function findProgram({ version }: FaultInjectionSchedule): string {
-  const root = process.env["QUORATE_SERVERS"] ?? join(homedir(), ".cache", "quorate", "servers");
-  const path = resolve(root, `etcd-${version}`, "bin", "etcd");
-  if (!existsSync(path)) throw new Error(`${path}: not found; run .ci/install-servers`);
-  return path;
-}
-
 /** Creates the network and the data directories. It does not start any server. */
 export async function createRealServerCluster(
   schedule: FaultInjectionSchedule,
 ): Promise<RealServerCluster> {
   const { size, faults } = schedule;
-  const program = findProgram(schedule);
+  const program = findInstalledEtcd(schedule.version);
   const length = size + faults.filter(({ kind }) => kind === "addMember").length;
   const names = Array.from({ length }, (_, i) => `kv${i + 1}`);
   const network = await createNamespaceNetwork(names);
