@@ -20,8 +20,8 @@ import { build } from "esbuild";
 import type { Metafile } from "esbuild";
 
 import { hashSourceFiles } from "../checker/sweep/store.ts";
-import { schemasByFormat } from "../traces/schema/read.ts";
-import { writeViewerBundles } from "../traces/viewer/page.tsx";
+import { schemasByFormat } from "../traces/format/read.ts";
+import { writeViewerBundles } from "../traces/render/html/page.tsx";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = join(root, "dist");

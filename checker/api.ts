@@ -9,7 +9,7 @@
 
 import type { FaultBudgets } from "../model/cluster/config.ts";
 import { builtInScenarios as namedScenarios } from "../model/cluster/scenarios.ts";
-import type { Explanation } from "../traces/schema/explanation.ts";
+import type { Explanation } from "../traces/format/explanation.ts";
 import type {
   SearchStatistics,
   RecoveryTimeOdds,
@@ -18,19 +18,19 @@ import type {
   LogValidationReport,
   VariantFile,
   CheckConfigurationSummary,
-} from "../traces/schema/documents.ts";
-import type { InitialStateOptions, ModelOptions } from "../traces/schema/options.ts";
+} from "../traces/format/documents.ts";
+import type { InitialStateOptions, ModelOptions } from "../traces/format/options.ts";
 import {
   oddsOptionSchemas,
   searchLimitOptionSchemas,
   modelOptionSchemas,
   nameOrDocumentSchema,
-} from "../traces/schema/options.ts";
-import { parseQuorateDocument } from "../traces/schema/read.ts";
+} from "../traces/format/options.ts";
+import { parseQuorateDocument } from "../traces/format/read.ts";
 import type { LogHistory, MemberAlias } from "../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../traces/logs/ingest/read-files.ts";
 import type { LogSource } from "../traces/logs/ingest/read-files.ts";
-import type { ModelClusterState } from "../traces/trace/record.ts";
+import type { ModelClusterState } from "../traces/format/record.ts";
 import { planCheck, runCheck } from "./check/run-check.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "./check/replay.ts";
 import { computeRecoveryTimeOdds, resolveOddsModel } from "./check/odds.ts";
@@ -60,24 +60,24 @@ import type { StateView, UserProperty } from "./properties/user-property.ts";
 import { unwrapOrThrowUsageError, UsageError } from "./usage-error.ts";
 
 export type { FaultBudgets, SearchConfig } from "../model/cluster/config.ts";
-export type { Explanation } from "../traces/schema/explanation.ts";
+export type { Explanation } from "../traces/format/explanation.ts";
 export type {
   CheckConfigurationSummary,
   SearchStatistics,
   RecoveryTimeOdds,
   PropertyResult,
   ScenarioFile,
-} from "../traces/schema/documents.ts";
+} from "../traces/format/documents.ts";
 export type {
   Trace,
   TraceStep,
   LogValidationReport,
   VariantFile,
   Verdict,
-} from "../traces/schema/documents.ts";
+} from "../traces/format/documents.ts";
 export type { LogHistory, MemberAlias } from "../traces/logs/history/history.ts";
 export type { LogSource } from "../traces/logs/ingest/read-files.ts";
-export type { InitialStateOptions, ModelOptions } from "../traces/schema/options.ts";
+export type { InitialStateOptions, ModelOptions } from "../traces/format/options.ts";
 export type { SearchProgress } from "./explore/explore.ts";
 export type {
   EnvironmentView,

@@ -21,7 +21,7 @@ import { addListCommand } from "./commands/list-options.ts";
 import { addOddsCommand } from "./commands/odds-options.ts";
 import { addSweepCommand, addSweepWorkerCommand } from "./commands/sweep-options.ts";
 import { addValidateLogsCommand } from "./commands/validate-options.ts";
-import { describeSystemError } from "../traces/schema/write.ts";
+import { describeSystemError } from "../traces/format/write.ts";
 import { escapeControlCharacters } from "./report/terminal.ts";
 import { UsageError } from "./usage-error.ts";
 

@@ -11,12 +11,12 @@ import type { ModelMemberTransition } from "../../model/cluster/member-transitio
 import type { Member } from "../../model/cluster/member.ts";
 import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
-import type { Trace } from "../../traces/schema/documents.ts";
+import type { Trace } from "../../traces/format/documents.ts";
 import type {
   RecordableClusterModel,
   ModelClusterState,
   ClusterStepWithOutputs,
-} from "../../traces/trace/record.ts";
+} from "../../traces/format/record.ts";
 import { canonicalizeState, computeSuccessors, applyRelabeling } from "../explore/successors.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 

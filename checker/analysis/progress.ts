@@ -23,7 +23,7 @@ import {
 } from "../properties/invariants.ts";
 import { worstCaseMetrics } from "../properties/properties.ts";
 import type { LivenessPropertyName, WorstCaseMetric } from "../properties/properties.ts";
-import type { Verdict } from "../../traces/schema/documents.ts";
+import type { Verdict } from "../../traces/format/documents.ts";
 
 /** The result of exploring the state space of a Raft cluster. */
 export type ClusterSearchResult = SearchResult<Member, ClusterEnvironment>;

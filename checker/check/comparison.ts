@@ -12,7 +12,7 @@ import type {
   SearchStatistics,
   RecoveryTimeOdds,
   CheckReport,
-} from "../../traces/schema/documents.ts";
+} from "../../traces/format/documents.ts";
 import {
   findProgressProperty,
   safetyProperties,

@@ -4,7 +4,7 @@
  */
 
 import { zeroFaultBudgets } from "../../model/cluster/config.ts";
-import type { PropertyResult } from "../../traces/schema/documents.ts";
+import type { PropertyResult } from "../../traces/format/documents.ts";
 import { verifyAbsentMemberCannotDisrupt } from "../proofs/absent-member.ts";
 import { withZeroCounts } from "../explore/counters.ts";
 import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";

@@ -10,7 +10,7 @@ import type {
   CheckAssumptions,
   PropertyResult,
   SearchStatistics,
-} from "../../traces/schema/documents.ts";
+} from "../../traces/format/documents.ts";
 import { termByTermAssumptions } from "../proofs/assumptions.ts";
 import { checkAsyncSafety } from "../proofs/async-safety.ts";
 import type { AsyncSafetyOutcome, AsyncSafetyRequest } from "../proofs/async-safety.ts";

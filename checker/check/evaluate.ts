@@ -12,8 +12,8 @@ import type {
   PropertyResult,
   Trace,
   Verdict,
-} from "../../traces/schema/documents.ts";
-import { recordTrace } from "../../traces/trace/record.ts";
+} from "../../traces/format/documents.ts";
+import { recordTrace } from "../../traces/format/record.ts";
 import { searchTruncatingBoundNames } from "../analysis/progress.ts";
 import type { ClusterSearchResult, SearchTruncatingBoundName } from "../analysis/progress.ts";
 import { withZeroCounts } from "../explore/counters.ts";

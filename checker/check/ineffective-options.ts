@@ -13,7 +13,7 @@ import {
 import { knowsLeader, isLinkUp } from "../../model/cluster/member.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import { voterQuorumSize } from "../../model/raft/membership.ts";
-import type { ModelOptions } from "../../traces/schema/options.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
 import { UsageError } from "../usage-error.ts";
 import { toFlagName } from "./flags.ts";
 import type { RequestedProperties } from "../properties/properties.ts";

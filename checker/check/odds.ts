@@ -10,9 +10,9 @@ import {
 } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { lastIndex } from "../../model/raft/log.ts";
-import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
-import { budgetFieldSchemas } from "../../traces/schema/model-schema.ts";
-import type { ModelOptions } from "../../traces/schema/options.ts";
+import type { RecoveryTimeOdds } from "../../traces/format/documents.ts";
+import { budgetFieldSchemas } from "../../traces/format/model-schema.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
 import {
   probabilityTolerance,
   computeLastElectionDistribution,

@@ -3,7 +3,7 @@
 import { Ajv2020 } from "ajv/dist/2020.js";
 import type { ValidateFunction } from "ajv/dist/2020.js";
 
-import { describeSchemaError } from "../../traces/schema/read.ts";
+import { describeSchemaError } from "../../traces/format/read.ts";
 import { UsageError } from "../usage-error.ts";
 
 /**

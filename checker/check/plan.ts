@@ -19,7 +19,7 @@ import type { ReductionName } from "../../model/reductions/registry.ts";
 import { reductionRegistry, selectReductions } from "../../model/reductions/registry.ts";
 import type { ClusterInvariant, InvariantCategory } from "../properties/invariants.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
-import type { ModelOptions } from "../../traces/schema/options.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { toFlagName } from "./flags.ts";
 import { UsageError } from "../usage-error.ts";

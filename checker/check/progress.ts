@@ -5,8 +5,8 @@
 
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
-import type { PropertyResult, Trace, Verdict } from "../../traces/schema/documents.ts";
-import { recordTrace } from "../../traces/trace/record.ts";
+import type { PropertyResult, Trace, Verdict } from "../../traces/format/documents.ts";
+import { recordTrace } from "../../traces/format/record.ts";
 import type { GraphPath } from "../analysis/paths.ts";
 import type {
   ClusterSearchResult,

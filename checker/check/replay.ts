@@ -6,11 +6,11 @@
 import { clusterStateKey } from "../../model/cluster/cluster.ts";
 import { edgeLabelFlags, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
-import type { Trace } from "../../traces/schema/documents.ts";
+import type { Trace } from "../../traces/format/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
-import { replayTraceSteps } from "../../traces/trace/replay.ts";
-import type { ModelClusterState } from "../../traces/trace/record.ts";
-import type { TraceReplayResult } from "../../traces/trace/replay.ts";
+import { replayTraceSteps } from "../../traces/format/replay.ts";
+import type { ModelClusterState } from "../../traces/format/record.ts";
+import type { TraceReplayResult } from "../../traces/format/replay.ts";
 import {
   countExtraTickIfMidRound,
   allMemberLivenessGoals,

@@ -6,10 +6,10 @@
 
 import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
-import type { VariantFile } from "../../traces/schema/documents.ts";
-import { budgetFieldSchemas } from "../../traces/schema/model-schema.ts";
-import { modelOptionSchemas } from "../../traces/schema/options.ts";
-import type { ModelOptions } from "../../traces/schema/options.ts";
+import type { VariantFile } from "../../traces/format/documents.ts";
+import { budgetFieldSchemas } from "../../traces/format/model-schema.ts";
+import { modelOptionSchemas } from "../../traces/format/options.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
 import { selectDefaultPropertyNames } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
 import { rejectIneffectiveOptions, rejectUndecidableProperties } from "./ineffective-options.ts";

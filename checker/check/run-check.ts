@@ -5,8 +5,8 @@
  * checked by the exact search, an explicit-state search of the scenario (evaluate.ts).
  */
 
-import type { Trace } from "../../traces/schema/documents.ts";
-import type { ModelOptions } from "../../traces/schema/options.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
 import { buildCheckConfigurationSummary } from "../report/assumptions.ts";
 import { UsageError } from "../usage-error.ts";
 import { evaluateWithAbsentMemberProof } from "./evaluate-absent-member.ts";

@@ -9,8 +9,8 @@ import { getHeapStatistics } from "node:v8";
 import { resourceLimits } from "node:worker_threads";
 import type { ResourceLimits } from "node:worker_threads";
 
-import type { Trace, Verdict } from "../../traces/schema/documents.ts";
-import { formatTraceFileName, writeQuorateDocument } from "../../traces/schema/write.ts";
+import type { Trace, Verdict } from "../../traces/format/documents.ts";
+import { formatTraceFileName, writeQuorateDocument } from "../../traces/format/write.ts";
 import type { SearchLimits, SearchProgress } from "../explore/explore.ts";
 import {
   allocateTimeShare,

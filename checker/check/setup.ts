@@ -29,8 +29,8 @@ import type {
 } from "../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
-import type { ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
-import type { InitialStateOptions, ModelOptions } from "../../traces/schema/options.ts";
+import type { ScenarioFile, VariantFile } from "../../traces/format/documents.ts";
+import type { InitialStateOptions, ModelOptions } from "../../traces/format/options.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { UsageError } from "../usage-error.ts";

@@ -29,14 +29,14 @@ import type {
   ScenarioFileMember,
   ScenarioFile,
   VariantFile,
-} from "../../traces/schema/documents.ts";
+} from "../../traces/format/documents.ts";
 import {
   findInitialClusterStateError,
   parseQuorateDocument,
   formatValueForError,
-} from "../../traces/schema/read.ts";
+} from "../../traces/format/read.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
-import { describeSystemError } from "../../traces/schema/write.ts";
+import { describeSystemError } from "../../traces/format/write.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import {

@@ -3,8 +3,8 @@
 import { availableParallelism } from "node:os";
 import { sumBy } from "es-toolkit";
 
-import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
-import type { ModelOptions } from "../../traces/schema/options.ts";
+import type { CheckReport, PropertyResult } from "../../traces/format/documents.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
 import { planCheck, runCheck } from "../check/run-check.ts";
 import type { PlannedCheck } from "../check/run-check.ts";
 import type { SearchRunner } from "../check/evaluate.ts";

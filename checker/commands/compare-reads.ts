@@ -9,8 +9,8 @@ import type {
   CheckReport,
   PropertyResult,
   CheckConfigurationSummary,
-} from "../../traces/schema/documents.ts";
-import type { ModelOptions } from "../../traces/schema/options.ts";
+} from "../../traces/format/documents.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
 import { pickModelOptions, resolveModelOptions } from "../check/resolve.ts";
 import { createTraceWriter, runInterruptibleSearch } from "../check/search-context.ts";

@@ -9,9 +9,9 @@ import type {
   VariantComparisonRow,
   Verdict,
   WorstCaseValue,
-} from "../../traces/schema/documents.ts";
-import type { ModelOptions } from "../../traces/schema/options.ts";
-import type { SweepJobResult } from "../../traces/schema/sweep.ts";
+} from "../../traces/format/documents.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
+import type { SweepJobResult } from "../../traces/format/sweep.ts";
 import { hasInconclusiveCell, addSafetyVerdictToRow } from "../check/comparison.ts";
 import { assertDistinctModuleNames } from "../variants/load.ts";
 import { runInterruptibleSearch } from "../check/search-context.ts";

@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 
-import type { CitedLogLine, Explanation, LogStatement } from "../../traces/schema/explanation.ts";
+import type { CitedLogLine, Explanation, LogStatement } from "../../traces/format/explanation.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 import { collectRepeatedOption, createFormatOption } from "./options.ts";
@@ -56,7 +56,7 @@ export async function runExplainCommand(
       out(JSON.stringify(explanation, null, 1));
       break;
     case "html": {
-      const { renderLogPage } = await import("../../traces/viewer/page.tsx");
+      const { renderLogPage } = await import("../../traces/render/html/page.tsx");
       out((await renderLogPage(history)).trimEnd());
       break;
     }

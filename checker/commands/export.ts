@@ -3,9 +3,9 @@
  * which verifies a trace against the model.
  */
 
-import type { Trace } from "../../traces/schema/documents.ts";
+import type { Trace } from "../../traces/format/documents.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
-import { parseQuorateDocument } from "../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../traces/format/read.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../check/replay.ts";
 import { importUserProperties, readTextFile } from "../check/user-files.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";

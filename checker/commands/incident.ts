@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 
 import { wrapText } from "../../traces/util/format.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
-import type { VerdictCellData } from "../../traces/viewer/incident-report.tsx";
+import type { VerdictCellData } from "../../traces/render/html/incident-report.tsx";
 import { runInterruptibleSearch } from "../check/search-context.ts";
 import { isRunningFromSource } from "../sweep/worker-entry.ts";
 import { reproduceAndCheckRejoinIncident } from "../incident/analyze.ts";
@@ -52,7 +52,7 @@ export async function runIncidentCaseStudyCommand(
   const summary = summarizeIncidentCaseStudy(analysis);
   out(formatSummary(summary));
 
-  const { writeIncidentCaseStudyReport } = await import("../../traces/viewer/page.tsx");
+  const { writeIncidentCaseStudyReport } = await import("../../traces/render/html/page.tsx");
   const report = {
     ...summary,
     history,

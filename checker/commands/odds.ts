@@ -5,8 +5,8 @@ import {
   zeroFaultBudgets,
   overrideSearchConfig,
 } from "../../model/cluster/config.ts";
-import type { RecoveryTimeOdds } from "../../traces/schema/documents.ts";
-import type { ModelOptions } from "../../traces/schema/options.ts";
+import type { RecoveryTimeOdds } from "../../traces/format/documents.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
 import { probabilityTolerance } from "../analysis/markov/distribution.ts";
 import {
   syncNetworkOverrides,

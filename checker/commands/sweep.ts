@@ -2,8 +2,8 @@
 
 import { partition, sumBy, uniq } from "es-toolkit";
 
-import type { PropertyResult } from "../../traces/schema/documents.ts";
-import type { SweepReport, SweepJobResult, SweepCell } from "../../traces/schema/sweep.ts";
+import type { PropertyResult } from "../../traces/format/documents.ts";
+import type { SweepReport, SweepJobResult, SweepCell } from "../../traces/format/sweep.ts";
 import { createProgressReporter } from "../check/search-context.ts";
 import { hasInconclusiveCell } from "../check/comparison.ts";
 import { areOddsExact } from "../check/odds.ts";

@@ -1,6 +1,6 @@
 /**
  * `quorate validate`: checks whether logs conform to a variant. With `--out`, it also splits the
- * logs into episodes (periods of elections, see validate/episodes.ts) and searches for a trace that
+ * logs into episodes (periods of elections, see histories/episodes.ts) and searches for a trace that
  * reproduces each episode.
  */
 
@@ -8,28 +8,28 @@ import { existsSync, readdirSync } from "node:fs";
 
 import { etcdVariants } from "../../model/cluster/variants.ts";
 import { estimateTimers, findLoggedTimers } from "../../traces/logs/history/timers.ts";
-import { maxClusterSize } from "../../traces/schema/model-schema.ts";
-import type { EpisodeMatchSummary, LogValidationReport } from "../../traces/schema/documents.ts";
+import { maxClusterSize } from "../../traces/format/model-schema.ts";
+import type { EpisodeMatchSummary, LogValidationReport } from "../../traces/format/documents.ts";
 import {
   serializeQuorateDocument,
   writeQuorateDocument,
   writeFileAtomic,
-} from "../../traces/schema/write.ts";
+} from "../../traces/format/write.ts";
 import type { LogHistory } from "../../traces/logs/history/history.ts";
 import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
 import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
-import { inferElectionTick, validateHistory, rankLikelyVariants } from "../validate/validate.ts";
+import { inferElectionTick, validateHistory, rankLikelyVariants } from "../histories/validate.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
-import { listLinesOutsideEpisodes, splitIntoEpisodes } from "../validate/episodes.ts";
-import type { LogEpisode } from "../validate/episodes.ts";
+import { listLinesOutsideEpisodes, splitIntoEpisodes } from "../histories/episodes.ts";
+import type { LogEpisode } from "../histories/episodes.ts";
 import {
   formatReportNote,
   formatEpisodeReproduction,
   formatValidationReport,
-} from "../validate/report.ts";
-import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../validate/reproduce.ts";
-import type { TimerSettings } from "../validate/reproduce.ts";
+} from "../histories/report.ts";
+import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../histories/reproduce.ts";
+import type { TimerSettings } from "../histories/reproduce.ts";
 import { assertNotVariantModule } from "../variants/load.ts";
 
 export interface ValidateLogsCommandOptions {
@@ -133,7 +133,7 @@ async function writeMatchingTraces(
     );
     return [];
   }
-  const { renderTracePage } = await import("../../traces/viewer/page.tsx");
+  const { renderTracePage } = await import("../../traces/render/html/page.tsx");
   const variant = resolveVariant(options.variant);
   const timers = resolveTimers(history, options);
   const limits = { maxStates: options.maxStates ?? defaultMaxStatesPerEpisode, isTimeUp };

@@ -5,7 +5,7 @@
 
 import { basename } from "node:path";
 
-import type { RecoveryTimeOdds, CheckReport, Trace } from "../../traces/schema/documents.ts";
+import type { RecoveryTimeOdds, CheckReport, Trace } from "../../traces/format/documents.ts";
 import type { LogHistory } from "../../traces/logs/history/history.ts";
 import { evaluateWithAbsentMemberProof } from "../check/evaluate-absent-member.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
@@ -16,10 +16,10 @@ import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { resolveProperties } from "../check/user-files.ts";
 import { createModelAnalysisJob } from "../sweep/jobs.ts";
 import { createJobThread } from "../sweep/threads.ts";
-import { splitIntoEpisodes } from "../validate/episodes.ts";
-import type { LogEpisode } from "../validate/episodes.ts";
-import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../validate/reproduce.ts";
-import type { EpisodeReproduction } from "../validate/reproduce.ts";
+import { splitIntoEpisodes } from "../histories/episodes.ts";
+import type { LogEpisode } from "../histories/episodes.ts";
+import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../histories/reproduce.ts";
+import type { EpisodeReproduction } from "../histories/reproduce.ts";
 
 export interface CheckResultWithTraces extends Pick<CheckReport, "results" | "explorations"> {
   readonly setup: ModelSetup;

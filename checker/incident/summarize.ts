@@ -5,22 +5,22 @@
 
 import { sumBy } from "es-toolkit";
 
-import type { PropertyResult, Trace } from "../../traces/schema/documents.ts";
+import type { PropertyResult, Trace } from "../../traces/format/documents.ts";
 import { formatTimeOfDay } from "../../traces/logs/history/timestamps.ts";
-import { getNumericLogField, getStringLogField } from "../validate/expected-lines.ts";
-import type { LogLineToReproduce } from "../validate/expected-lines.ts";
+import { getNumericLogField, getStringLogField } from "../histories/expected-lines.ts";
+import type { LogLineToReproduce } from "../histories/expected-lines.ts";
 import type {
   IncidentReport,
   IncidentReportTrace,
   VerdictCellData,
   VerdictTableData,
-} from "../../traces/viewer/incident-report.tsx";
+} from "../../traces/render/html/incident-report.tsx";
 import { rejoinIncidentOutageSeconds } from "../check/odds.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { formatCommandHint } from "../command-hint.ts";
-import { listEpisodeLines, findMemberRestartedInEpisode } from "../validate/episodes.ts";
-import type { LogEpisode } from "../validate/episodes.ts";
-import type { EpisodeReproduction } from "../validate/reproduce.ts";
+import { listEpisodeLines, findMemberRestartedInEpisode } from "../histories/episodes.ts";
+import type { LogEpisode } from "../histories/episodes.ts";
+import type { EpisodeReproduction } from "../histories/reproduce.ts";
 import type {
   CheckResultWithRecoveryOdds,
   CheckResultWithTraces,

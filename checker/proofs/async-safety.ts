@@ -8,7 +8,7 @@ import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-import type { Trace } from "../../traces/schema/documents.ts";
+import type { Trace } from "../../traces/format/documents.ts";
 import type { SearchContext } from "../explore/search-context.ts";
 import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";

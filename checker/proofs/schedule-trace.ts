@@ -6,9 +6,9 @@
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import { messageKey } from "../../model/cluster/member.ts";
 import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
-import type { Trace } from "../../traces/schema/documents.ts";
-import { recordTrace } from "../../traces/trace/record.ts";
-import type { RecordableClusterModel, ClusterStepWithOutputs } from "../../traces/trace/record.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import { recordTrace } from "../../traces/format/record.ts";
+import type { RecordableClusterModel, ClusterStepWithOutputs } from "../../traces/format/record.ts";
 import {
   substituteMemberNames,
   createUnreducedStateMachine,

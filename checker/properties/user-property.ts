@@ -17,8 +17,8 @@ import {
   toTraceMemberState,
   createNameLookupByNodeNumber,
   toTraceMessage,
-} from "../../traces/trace/record.ts";
-import type { TraceMemberState, TraceMessage } from "../../traces/schema/model-schema.ts";
+} from "../../traces/format/record.ts";
+import type { TraceMemberState, TraceMessage } from "../../traces/format/model-schema.ts";
 import type { StateVisibleToProperties } from "../explore/system.ts";
 import { UsageError } from "../usage-error.ts";
 import type { ClusterInvariant } from "./invariants.ts";

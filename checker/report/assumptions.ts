@@ -11,7 +11,7 @@ import type {
   CheckAssumptions,
   CheckConfigurationSummary,
   SearchStatistics,
-} from "../../traces/schema/documents.ts";
+} from "../../traces/format/documents.ts";
 import { searchTruncatingBoundNames } from "../analysis/progress.ts";
 import { findUnusableBudgets } from "../check/ineffective-options.ts";
 import type { RequestedProperties } from "../properties/properties.ts";

@@ -12,11 +12,11 @@ import type {
   SearchStatistics,
   PropertyResult,
   Trace,
-} from "../../traces/schema/documents.ts";
+} from "../../traces/format/documents.ts";
 import { terminalColors } from "./terminal.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { formatAssumptions } from "./assumptions.ts";
-import { formatCounterexample } from "./counterexample.ts";
+import { formatCounterexample } from "../../traces/render/counterexample.ts";
 import {
   hasExpectedVerdict,
   summarizeVerdicts,

@@ -1,6 +1,6 @@
 /** Compares verdicts with `--expect`, and derives the exit code. */
 
-import type { PropertyResult, Verdict } from "../../traces/schema/documents.ts";
+import type { PropertyResult, Verdict } from "../../traces/format/documents.ts";
 import { findInvariant } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
 

@@ -1,6 +1,6 @@
 /** Formats the report of `quorate check` as GitHub Actions annotations. */
 
-import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
+import type { CheckReport, PropertyResult } from "../../traces/format/documents.ts";
 import { formatCheckConfigurationSummary } from "./assumptions.ts";
 import { hasExpectedVerdict, summarizeVerdicts, isInconclusiveVerdict } from "./expectations.ts";
 

@@ -1,6 +1,6 @@
 /** Formats a report as JUnit XML, with one test case per property. */
 
-import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
+import type { CheckReport, PropertyResult } from "../../traces/format/documents.ts";
 import { formatCheckConfigurationSummary } from "./assumptions.ts";
 import { hasExpectedVerdict } from "./expectations.ts";
 

@@ -1,6 +1,6 @@
 /** Formats tables for terminals and as CSV, and builds the tables of `quorate compare`. */
 
-import type { VariantComparisonRow, WorstCaseValue } from "../../traces/schema/documents.ts";
+import type { VariantComparisonRow, WorstCaseValue } from "../../traces/format/documents.ts";
 import { describeNetworkModel, describeTimerSettings } from "../check/describe-network.ts";
 import { describeBoundsAndFaults } from "./assumptions.ts";
 import { terminalColors } from "./terminal.ts";

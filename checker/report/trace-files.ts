@@ -2,12 +2,12 @@
 
 import { join } from "node:path";
 
-import type { Trace } from "../../traces/schema/documents.ts";
+import type { Trace } from "../../traces/format/documents.ts";
 import {
   serializeQuorateDocument,
   formatTraceFileName,
   writeFileAtomic,
-} from "../../traces/schema/write.ts";
+} from "../../traces/format/write.ts";
 import { UsageError } from "../usage-error.ts";
 
 /**
@@ -34,7 +34,7 @@ export class TraceFileSaver {
   /** Saves a trace as an HTML report. Returns the file name, or null if it was not saved. */
   async saveHtml(trace: Trace): Promise<string | null> {
     if (this.directory === null || this.#error !== null) return null;
-    const { renderTracePage } = await import("../../traces/viewer/page.tsx");
+    const { renderTracePage } = await import("../../traces/render/html/page.tsx");
     const name = formatTraceFileName(trace);
     const html = await renderTracePage(trace, { jsonPath: join(this.directory, name) });
     return this.#save(name.replace(/\.trace\.json$/, ".html"), html);

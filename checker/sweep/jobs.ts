@@ -5,8 +5,8 @@
 
 import { dirname, isAbsolute, join } from "node:path";
 
-import type { ModelOptions } from "../../traces/schema/options.ts";
-import { oddsOptionSchemas } from "../../traces/schema/options.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
+import { oddsOptionSchemas } from "../../traces/format/options.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type {
   SweepParameters,
@@ -15,9 +15,9 @@ import type {
   SweepParameterValue,
   SweepJobResult,
   SweepPlan,
-} from "../../traces/schema/sweep.ts";
-import { parseQuorateDocument } from "../../traces/schema/read.ts";
-import { sanitizeFileName } from "../../traces/schema/write.ts";
+} from "../../traces/format/sweep.ts";
+import { parseQuorateDocument } from "../../traces/format/read.ts";
+import { sanitizeFileName } from "../../traces/format/write.ts";
 import { planCheck, runCheck } from "../check/run-check.ts";
 import type { PlannedCheck } from "../check/run-check.ts";
 import { computeRecoveryTimeOdds, resolveOddsModel } from "../check/odds.ts";

@@ -10,7 +10,7 @@ import { hostname } from "node:os";
 
 import type * as BullMQ from "bullmq";
 
-import type { SweepJobResult } from "../../traces/schema/sweep.ts";
+import type { SweepJobResult } from "../../traces/format/sweep.ts";
 import { UsageError } from "../usage-error.ts";
 import type { ModelAnalysisJob } from "./jobs.ts";
 import { isCacheableJobResult, parseJobResult } from "./store.ts";

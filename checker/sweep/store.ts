@@ -8,9 +8,9 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import type { SweepJobResult } from "../../traces/schema/sweep.ts";
-import { parseQuorateDocument } from "../../traces/schema/read.ts";
-import { writeFileAtomic } from "../../traces/schema/write.ts";
+import type { SweepJobResult } from "../../traces/format/sweep.ts";
+import { parseQuorateDocument } from "../../traces/format/read.ts";
+import { writeFileAtomic } from "../../traces/format/write.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 
 interface ResultCache {

@@ -2,7 +2,7 @@
 
 import { Worker } from "node:worker_threads";
 
-import type { SweepJobResult } from "../../traces/schema/sweep.ts";
+import type { SweepJobResult } from "../../traces/format/sweep.ts";
 import { resolveWorkerUrl } from "./worker-entry.ts";
 import { computeWorkerResourceLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../explore/search-context.ts";

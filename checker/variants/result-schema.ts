@@ -23,8 +23,8 @@ import type {
   ReadIndexQueue,
 } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-import { formatRaftEventAsLogLine, raftLineTemplates } from "../../traces/logs/etcd/raft-lines.ts";
-import { describeSchemaError } from "../../traces/schema/read.ts";
+import { formatRaftEventAsLogLine, raftLineTemplates } from "../../traces/format/raft-lines.ts";
+import { describeSchemaError } from "../../traces/format/read.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 
 /**

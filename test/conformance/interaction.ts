@@ -31,7 +31,7 @@ import {
 import { createNode } from "../../model/raft/restart.ts";
 import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
 import { stepNode } from "../../model/raft/step.ts";
-import { formatRaftEventAsLogLine } from "../../traces/logs/etcd/raft-lines.ts";
+import { formatRaftEventAsLogLine } from "../../traces/format/raft-lines.ts";
 
 /** Output lines, keyed by member or by command. */
 type OutputLines = Map<string, string[]>;

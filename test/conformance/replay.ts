@@ -29,7 +29,7 @@ import type { Message } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { createSnapshotStatusMessage, stepNode } from "../../model/raft/step.ts";
-import { formatRaftEventAsLogLine } from "../../traces/logs/etcd/raft-lines.ts";
+import { formatRaftEventAsLogLine } from "../../traces/format/raft-lines.ts";
 import { findJsonDifference } from "../../traces/util/json-diff.ts";
 import { isRecordedNodeAction, readRecordedTraces } from "./recording.ts";
 import type {

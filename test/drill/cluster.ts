@@ -13,7 +13,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { ParsedRaftLine } from "../../traces/logs/etcd/raft-lines.ts";
+import type { ParsedRaftLine } from "../../traces/format/raft-lines.ts";
 import { extractLogMessages } from "../../traces/logs/ingest/extract-message.ts";
 import { parseLogLineMetadata } from "../../traces/logs/ingest/origin.ts";
 import { createSelfCleaningDirectory, spawnServerWithWatchdog } from "./processes.ts";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { ParsedRaftLine } from "../../traces/logs/etcd/raft-lines.ts";
+import type { ParsedRaftLine } from "../../traces/format/raft-lines.ts";
 import { EtcdCluster, memberNames } from "./cluster.ts";
 import type { EtcdServerSettings, MemberName, ObservedLine } from "./cluster.ts";
 import { createNamespaceNetwork } from "./netns.ts";

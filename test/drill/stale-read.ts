@@ -7,7 +7,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { loggingMemberIdOf } from "../../traces/logs/etcd/raft-lines.ts";
+import { loggingMemberIdOf } from "../../traces/format/raft-lines.ts";
 import { EtcdCluster, memberNames, peerSocketName } from "./cluster.ts";
 import type { EtcdServerSettings, MemberName, ObservedLine } from "./cluster.ts";
 import { startPeerProxy } from "./proxy.ts";

@@ -9,8 +9,8 @@ import { readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
-import { ensureDirectory, writeFileAtomic } from "../../traces/schema/write.ts";
-import { parseQuorateDocument } from "../../traces/schema/read.ts";
+import { ensureDirectory, writeFileAtomic } from "../../traces/format/write.ts";
+import { parseQuorateDocument } from "../../traces/format/read.ts";
 import { repositoryRoot } from "../support/figures.ts";
 import { runQuorate } from "../checker/commands/in-process.ts";
 import {
@@ -19,7 +19,7 @@ import {
   spawnTypeScriptSnippet,
   pollUntil,
 } from "../checker/sweep/processes.ts";
-import { toyLassoTrace } from "../traces/toy-traces.ts";
+import { toyLassoTrace } from "../traces/format/toy-traces.ts";
 import { isSlowSuite, slowTest } from "../support/suite.ts";
 import { createTempDirectory } from "../support/temp-directory.ts";
 
@@ -197,7 +197,7 @@ slowTest("SIGKILL leaves only valid files", async (context) => {
 test("an atomic write is never torn by SIGKILL", async (context) => {
   const out = createTempDirectory(context);
   const text = JSON.stringify(toyLassoTrace);
-  const script = `import { writeFileAtomic } from "./traces/schema/write.ts"; import { readFileSync } from "node:fs";
+  const script = `import { writeFileAtomic } from "./traces/format/write.ts"; import { readFileSync } from "node:fs";
     const text = readFileSync(0, "utf8"); console.log("on");
     for (;;) writeFileAtomic(${JSON.stringify(out)}, "a.json", text);`;
   for (const delayRounds of isSlowSuite ? [0, 1, 2, 3, 4] : [1, 4]) {

@@ -10,7 +10,7 @@ import test from "node:test";
 import { formatGithubAnnotations } from "../../checker/report/github.ts";
 import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
-import { findJsonDepthOrProtoKeyError } from "../../traces/schema/parse-json.ts";
+import { findJsonDepthOrProtoKeyError } from "../../traces/format/parse-json.ts";
 import { explainLogHistory } from "../../traces/logs/explain.ts";
 import {
   becameFollowerLine,

@@ -7,10 +7,10 @@ import { createUnreducedStateMachine } from "../../checker/analysis/concretize.t
 import { buildModelSetup } from "../../checker/check/setup.ts";
 import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import { generateRandomWalk } from "../support/random-walks.ts";
-import { formatTraceAsLogLines } from "../../traces/timeline/text-export.ts";
-import { serializeQuorateDocument } from "../../traces/schema/write.ts";
-import { recordTrace } from "../../traces/trace/record.ts";
-import { toyLassoTrace } from "../traces/toy-traces.ts";
+import { formatTraceAsLogLines } from "../../traces/render/text-export.ts";
+import { serializeQuorateDocument } from "../../traces/format/write.ts";
+import { recordTrace } from "../../traces/format/record.ts";
+import { toyLassoTrace } from "../traces/format/toy-traces.ts";
 
 const resolvePath = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 

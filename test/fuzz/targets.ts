@@ -23,7 +23,7 @@ import { readSweepPlan } from "../../checker/sweep/jobs.ts";
 import { formatPropertyResult, formatSavedTracePaths } from "../../checker/report/check.ts";
 import { formatGithubAnnotations } from "../../checker/report/github.ts";
 import { formatJunitReport } from "../../checker/report/junit.ts";
-import type { CheckReport } from "../../traces/schema/documents.ts";
+import type { CheckReport } from "../../traces/format/documents.ts";
 import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";
 import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
 import * as seeds from "./seeds.ts";

@@ -30,7 +30,7 @@ import { appendEntryRuns, expandEntryTerms } from "../../model/raft/log.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { stepNode } from "../../model/raft/step.ts";
 import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "../../model/cluster/variants.ts";
-import { formatRaftEventAsLogLine } from "../../traces/logs/etcd/raft-lines.ts";
+import { formatRaftEventAsLogLine } from "../../traces/format/raft-lines.ts";
 
 /**
  * Runs a script, and returns it with the expected output of each block replaced by the actual

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { etcdVariants } from "../../model/cluster/variants.ts";
-import type { VariantComparison } from "../../traces/schema/documents.ts";
-import { parseQuorateDocument } from "../../traces/schema/read.ts";
+import type { VariantComparison } from "../../traces/format/documents.ts";
+import { parseQuorateDocument } from "../../traces/format/read.ts";
 import { runQuorate } from "../checker/commands/in-process.ts";
 import { writeGoldenReductionSavings } from "../model/reductions/reduction-savings.ts";
 

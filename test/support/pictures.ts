@@ -8,7 +8,7 @@ import { join } from "node:path";
 
 import { repositoryRoot } from "./figures.ts";
 import { closeBrowser, openHtmlInBrowser } from "../integration/viewer/browser.ts";
-import { generateIncidentCaseStudyFiles } from "../traces/viewer/report.ts";
+import { generateIncidentCaseStudyFiles } from "../traces/render/report.ts";
 
 const report = generateIncidentCaseStudyFiles();
 const pictures = [

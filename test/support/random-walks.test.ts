@@ -5,7 +5,7 @@ import { createUnreducedStateMachine } from "../../checker/analysis/concretize.t
 import { buildModelSetup } from "../../checker/check/setup.ts";
 import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
-import type { ClusterStepWithOutputs } from "../../traces/trace/record.ts";
+import type { ClusterStepWithOutputs } from "../../traces/format/record.ts";
 import { listRandomWalkActions } from "../checker/explore/search-helpers.ts";
 import { createSeededRandom } from "./random-walks.ts";
 

@@ -3,7 +3,7 @@
 import { sumBy } from "es-toolkit";
 
 import type { ClusterAction } from "../../model/cluster/actions.ts";
-import type { RecordableClusterModel, ClusterStepWithOutputs } from "../../traces/trace/record.ts";
+import type { RecordableClusterModel, ClusterStepWithOutputs } from "../../traces/format/record.ts";
 
 type ActionKind = ClusterAction["kind"];
 

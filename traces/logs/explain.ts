@@ -8,7 +8,7 @@ import type {
   ExplainedOutage,
   Explanation,
   LeadershipPeriod,
-} from "../schema/explanation.ts";
+} from "../format/explanation.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "../util/format.ts";
 import {
   analyzeLogHistory,

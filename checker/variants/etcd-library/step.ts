@@ -15,7 +15,7 @@ import {
   formatRaftEventAsLogLine,
   parseRaftLine,
   raftLineTemplates,
-} from "../../../traces/logs/etcd/raft-lines.ts";
+} from "../../../traces/format/raft-lines.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import {
   listDistinctNumbersInFields,

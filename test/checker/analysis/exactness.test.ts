@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { areOddsExact, computeRecoveryTimeOdds } from "../../../checker/check/odds.ts";
 import { buildModelSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ScenarioFile } from "../../../traces/schema/documents.ts";
+import type { ScenarioFile } from "../../../traces/format/documents.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import {

@@ -33,7 +33,7 @@ import {
   enumerateTimeoutDraws,
 } from "./eager-timeout-cluster.ts";
 import type { DrawTimeout, UpfrontTimeoutCluster } from "./eager-timeout-cluster.ts";
-import type { RecoveryTimeOdds } from "../../../traces/schema/documents.ts";
+import type { RecoveryTimeOdds } from "../../../traces/format/documents.ts";
 import { fastTest, isSlowSuite, slowTest } from "../../support/suite.ts";
 
 function createRejoinCluster(

@@ -30,8 +30,8 @@ import { createTransitionSystemForSetup } from "../../../checker/variants/transi
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { crashMember } from "../../../model/cluster/member-transition.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
-import type { RecoveryTimeOdds } from "../../../traces/schema/documents.ts";
-import { parseQuorateDocument } from "../../../traces/schema/read.ts";
+import type { RecoveryTimeOdds } from "../../../traces/format/documents.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 
 function computeOddsFor(

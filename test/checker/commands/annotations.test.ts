@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { formatGithubAnnotations } from "../../../checker/report/github.ts";
 import { defaultSearchConfig } from "../../../model/cluster/config.ts";
-import type { CheckReport, PropertyResult } from "../../../traces/schema/documents.ts";
+import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
 
 const result = (overrides: Partial<PropertyResult>): PropertyResult => ({
   variant: "mine",

@@ -9,9 +9,9 @@ import { join } from "node:path";
 import test from "node:test";
 
 import { check, parseTrace, replay } from "../../../checker/api.ts";
-import { formatCounterexample } from "../../../checker/report/counterexample.ts";
+import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
-import { parseQuorateDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { slowTest } from "../../support/suite.ts";
 import { runQuorate } from "./in-process.ts";
 

@@ -5,8 +5,8 @@ import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
-import type { CheckReport } from "../../../traces/schema/documents.ts";
-import { parseQuorateDocument } from "../../../traces/schema/read.ts";
+import type { CheckReport } from "../../../traces/format/documents.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { runQuorate } from "./in-process.ts";
 import { spawnQuorate } from "../sweep/processes.ts";
 import { slowTest } from "../../support/suite.ts";

@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { formatTableAssumptions } from "../../../checker/report/assumptions.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
-import { parseQuorateDocument } from "../../../traces/schema/read.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { runQuorate } from "./in-process.ts";
 
 const compare = (args: string) =>

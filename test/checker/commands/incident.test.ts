@@ -11,11 +11,11 @@ import test from "node:test";
 
 import { replay } from "../../../checker/api.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
-import type { Trace } from "../../../traces/schema/documents.ts";
-import { parseQuorateDocument } from "../../../traces/schema/read.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { repositoryRoot } from "../../support/figures.ts";
-import { readLogHistoryOrThrow } from "../validate/helpers.ts";
-import { assertTraceMatchesLogs } from "../validate/matching.ts";
+import { readLogHistoryOrThrow } from "../histories/helpers.ts";
+import { assertTraceMatchesLogs } from "../histories/matching.ts";
 import { runQuorate } from "./in-process.ts";
 
 const examples = join(repositoryRoot, "traces/examples");

@@ -9,7 +9,7 @@ import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/expl
 import type { StateObserver, TransitionSystem } from "../../../checker/explore/system.ts";
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import type { RecordableClusterModel } from "../../../traces/trace/record.ts";
+import type { RecordableClusterModel } from "../../../traces/format/record.ts";
 
 /**
  * Explores a system. By default, the search is exhaustive, has no limits, uses a clock that never

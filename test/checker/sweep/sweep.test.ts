@@ -15,8 +15,8 @@ import {
 } from "../../../checker/sweep/jobs.ts";
 import { validateJobOutcome } from "../../../checker/sweep/queue.ts";
 import { openResultCache } from "../../../checker/sweep/store.ts";
-import type { SweepReport, SweepPlan } from "../../../traces/schema/sweep.ts";
-import { parseQuorateDocument } from "../../../traces/schema/read.ts";
+import type { SweepReport, SweepPlan } from "../../../traces/format/sweep.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { repositoryRoot } from "../../support/figures.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import type { VariantComparison } from "../../../traces/schema/documents.ts";
+import type { VariantComparison } from "../../../traces/format/documents.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
 

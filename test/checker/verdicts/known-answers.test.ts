@@ -13,8 +13,8 @@ import { createTransitionSystemForSetup } from "../../../checker/variants/transi
 import { createUnreducedStateMachine } from "../../../checker/analysis/concretize.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
-import { recordTrace } from "../../../traces/trace/record.ts";
-import type { ModelClusterState, ClusterStepWithOutputs } from "../../../traces/trace/record.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
+import type { ModelClusterState, ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import {
   computeMaxSamplingError,
   computeKsDistance,

@@ -22,7 +22,7 @@ import type {
 import { toCliArguments } from "../../../checker/check/flags.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
-import type { CheckReport } from "../../../traces/schema/documents.ts";
+import type { CheckReport } from "../../../traces/format/documents.ts";
 import {
   arbitraryModelConfig,
   arbitraryConfigWithReads,

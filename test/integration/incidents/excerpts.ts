@@ -5,7 +5,7 @@
 
 import { explainLogHistory } from "../../../traces/logs/explain.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import type { Explanation } from "../../../traces/schema/explanation.ts";
+import type { Explanation } from "../../../traces/format/explanation.ts";
 import type { TransformedIncidentLogs } from "./collections.ts";
 import { listMeasuredOutages } from "./recording.ts";
 import type { WallClockInterval, IncidentRecording, IncidentGroundTruth } from "./recording.ts";

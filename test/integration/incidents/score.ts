@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 
 import { explainLogHistory } from "../../../traces/logs/explain.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import type { ExplainedDowntime, Explanation } from "../../../traces/schema/explanation.ts";
+import type { ExplainedDowntime, Explanation } from "../../../traces/format/explanation.ts";
 import { listMeasuredOutages } from "./recording.ts";
 import type { IncidentGroundTruth, RecordedLogFile } from "./recording.ts";
 import type { ScheduledFault } from "./schedule.ts";

@@ -8,9 +8,9 @@ import type { Page } from "playwright-core";
 
 import { check } from "../../../checker/api.ts";
 import type { ScenarioFile } from "../../../checker/api.ts";
-import { renderTracePage } from "../../../traces/viewer/page.tsx";
+import { renderTracePage } from "../../../traces/render/html/page.tsx";
 import { closeBrowser, openHtmlInBrowser } from "./browser.ts";
-import { generateIncidentCaseStudyFiles } from "../../traces/viewer/report.ts";
+import { generateIncidentCaseStudyFiles } from "../../traces/render/report.ts";
 
 const report = once(async () => generateIncidentCaseStudyFiles());
 

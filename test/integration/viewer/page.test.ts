@@ -8,15 +8,15 @@ import { after, describe, test } from "node:test";
 import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
 
-import { renderTracePage } from "../../../traces/viewer/page.tsx";
+import { renderTracePage } from "../../../traces/render/html/page.tsx";
 import { closeBrowser, openHtmlInBrowser, waitForText, readSelectedStep } from "./browser.ts";
 import type { BrowserPageOptions, MonitoredBrowserPage } from "./browser.ts";
 import {
   injectMarkupIntoTrace,
   scriptInjectionPayload,
-} from "../../traces/viewer/inject-markup.ts";
-import { renderIncidentLogPage } from "../../traces/viewer/incident.ts";
-import { findCounterexample, repeatTraceSteps } from "../../traces/viewer/traces.ts";
+} from "../../traces/render/inject-markup.ts";
+import { renderIncidentLogPage } from "../../traces/render/incident.ts";
+import { findCounterexample, repeatTraceSteps } from "../../traces/render/traces.ts";
 
 const stepDownTrace = findCounterexample("etcd-3.1.4", "StepDowns:1");
 const livelockTrace = findCounterexample("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");

@@ -45,7 +45,7 @@ import {
   createMemberPermuter,
 } from "../../../model/reductions/symmetry.ts";
 import type { ObservableMemberState } from "../../../model/cluster/member.ts";
-import { replayTraceSteps } from "../../../traces/trace/replay.ts";
+import { replayTraceSteps } from "../../../traces/format/replay.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";

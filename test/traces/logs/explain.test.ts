@@ -16,9 +16,9 @@ import type { ExplainCommandOptions } from "../../../checker/commands/explain.ts
 import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
 import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { estimateTimers } from "../../../traces/logs/history/timers.ts";
-import type { Explanation } from "../../../traces/schema/explanation.ts";
-import { parseQuorateDocument } from "../../../traces/schema/read.ts";
-import { readLogHistoryOrThrow } from "../../checker/validate/helpers.ts";
+import type { Explanation } from "../../../traces/format/explanation.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { readLogHistoryOrThrow } from "../../checker/histories/helpers.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "samples/incident.txt");
 

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { Explanation } from "../../../traces/schema/explanation.ts";
+import type { Explanation } from "../../../traces/format/explanation.ts";
 import {
   findFalseAnswerToExcerpt,
   generateLogExcerpts,

@@ -11,7 +11,7 @@ import { brotliDecompressSync } from "node:zlib";
 
 import { explainLogHistory } from "../../../traces/logs/explain.ts";
 import { estimateClockSkew } from "../../../traces/logs/history/clock-skew.ts";
-import type { Explanation } from "../../../traces/schema/explanation.ts";
+import type { Explanation } from "../../../traces/format/explanation.ts";
 import { readHistoryFromTexts } from "./fixtures.ts";
 
 type LogFiles = Record<string, string>;

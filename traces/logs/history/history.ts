@@ -3,7 +3,7 @@
  * validate`.
  */
 
-import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
+import type { ParsedRaftLine } from "../../format/raft-lines.ts";
 
 /**
  * The parsed logs. Lines of different members are not ordered relative to each other;

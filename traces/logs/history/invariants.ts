@@ -1,6 +1,6 @@
 /** Checks Raft's invariants directly on log lines, without running the model. */
 
-import { isCandidateLogStale } from "../etcd/raft-lines.ts";
+import { isCandidateLogStale } from "../../format/raft-lines.ts";
 import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
 
 /** A log line that proves a violation. */

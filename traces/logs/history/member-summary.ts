@@ -2,15 +2,19 @@
  * Extracts election events, leaderless periods and peer contacts from one member's server log.
  */
 
-import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
+import type { ParsedRaftLine } from "../../format/raft-lines.ts";
 import { isRaftHistoryEvent } from "./causal-order.ts";
 import type { HistoryEvent, RaftHistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
 import type { MemberHistory } from "./history.ts";
 import { isIntervalOngoing } from "./intervals.ts";
 import type { TimeInterval } from "./intervals.ts";
 import { leaderOnlyLineKinds } from "./message-edges.ts";
-import { inferStateBeforeLine, interpretRaftLine } from "./raft-events.ts";
-import type { ElectionEvent, RaftLineInterpretation, PartialMemberState } from "./raft-events.ts";
+import { inferStateBeforeLine, interpretRaftLine } from "../../format/election-events.ts";
+import type {
+  ElectionEvent,
+  RaftLineInterpretation,
+  PartialMemberState,
+} from "../../format/election-events.ts";
 
 /** An election event with the line that shows it. Members are identified by ID. */
 export type LoggedElectionEvent = ElectionEvent & {

@@ -3,7 +3,7 @@
  * inferred from these observations.
  */
 
-import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
+import type { ParsedRaftLine } from "../../format/raft-lines.ts";
 import { groupToMap } from "../../util/group.ts";
 import { computeCausalOrder } from "./causal-order.ts";
 import type { CausallyOrderedEvents, HistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
@@ -17,7 +17,7 @@ import type {
   LoggedElectionEvent,
   MemberLogSummary,
 } from "./member-summary.ts";
-import type { ElectionEvent } from "./raft-events.ts";
+import type { ElectionEvent } from "../../format/election-events.ts";
 
 export interface LogObservations {
   readonly history: LogHistory;

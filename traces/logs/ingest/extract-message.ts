@@ -3,11 +3,11 @@
  * follow a prefix added by a logger, the journal or a log shipper.
  */
 
-import { parseRaftLine } from "../etcd/raft-lines.ts";
-import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
+import { parseRaftLine } from "../../format/raft-lines.ts";
+import type { ParsedRaftLine } from "../../format/raft-lines.ts";
 import type { ServerLogEvent } from "../history/history.ts";
-import { mayContainEtcdServerEvent, parseEtcdServerEvents } from "../etcd/server-lines.ts";
-import type { StructuredLogFields } from "../structured-fields.ts";
+import { mayContainEtcdServerEvent, parseEtcdServerEvents } from "./server-lines.ts";
+import type { StructuredLogFields } from "./structured-fields.ts";
 
 /** The text prefixes and structured objects that enclose a log message, outermost first. */
 export type LogMessageWrappers = readonly (string | StructuredLogFields)[];

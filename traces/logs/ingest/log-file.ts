@@ -6,10 +6,10 @@
 import { maxBy } from "es-toolkit";
 
 import { formatCountWithNoun } from "../../util/format.ts";
-import { loggingMemberIdOf } from "../etcd/raft-lines.ts";
-import { parseLocalMemberId } from "../etcd/server-lines.ts";
+import { loggingMemberIdOf } from "../../format/raft-lines.ts";
+import { parseLocalMemberId } from "./server-lines.ts";
 import type { SourceLocation, UnparsedLine } from "../history/history.ts";
-import type { LogRecord, ParsedLogFile } from "../record.ts";
+import type { LogRecord, ParsedLogFile } from "./record.ts";
 import type { LineSink } from "./lines.ts";
 import { extractLogMessages, isRecognizedLogMessage } from "./extract-message.ts";
 import type { ExtractedLogMessage } from "./extract-message.ts";

@@ -3,7 +3,7 @@
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import type { MemberAlias } from "../history/history.ts";
-import type { LogRecord, ParsedLogFile } from "../record.ts";
+import type { LogRecord, ParsedLogFile } from "./record.ts";
 import { inferMemberNameFromPath } from "./origin.ts";
 import { groupToMap } from "../../util/group.ts";
 

@@ -12,7 +12,7 @@ import type {
   LogTimestamp,
   TimestampCompleteness,
 } from "../history/history.ts";
-import type { LogRecord } from "../record.ts";
+import type { LogRecord } from "./record.ts";
 import type { MemberLogRecords } from "./members.ts";
 
 interface MergedMemberLog {

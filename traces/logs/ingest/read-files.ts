@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
-import { describeSystemError } from "../../schema/write.ts";
+import { describeSystemError } from "../../format/write.ts";
 import type { LogHistory } from "../history/history.ts";
 import { readHistoryFromStreams } from "./read-logs.ts";
 import type { LogReadOptions, StreamedLogFile } from "./read-logs.ts";

@@ -4,7 +4,7 @@ import { sumBy } from "es-toolkit";
 
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
-import { formatValueForError } from "../../schema/read.ts";
+import { formatValueForError } from "../../format/read.ts";
 import type {
   FileParseReport,
   LogHistory,
@@ -12,7 +12,7 @@ import type {
   MemberHistory,
   MemberWithoutLog,
 } from "../history/history.ts";
-import type { LogRecord, ParsedLogFile } from "../record.ts";
+import type { LogRecord, ParsedLogFile } from "./record.ts";
 import { readLines } from "./lines.ts";
 import type { FileChunks } from "./lines.ts";
 import { createLogFileParser } from "./log-file.ts";

@@ -3,7 +3,7 @@
  */
 
 import type { CommonLogLineFields, LogTimestamp, MemberHistory } from "../history/history.ts";
-import type { ParsedLogFile } from "../record.ts";
+import type { ParsedLogFile } from "./record.ts";
 
 /**
  * The length of a year. It has 366 days, because timestamps without a year are parsed as dates in a

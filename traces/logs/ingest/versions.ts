@@ -1,7 +1,7 @@
 /** Detects a member's etcd version and settings from its log, and maps them to a model variant. */
 
 import type { LoggedServerSettings, MemberHistory } from "../history/history.ts";
-import type { LogRecord } from "../record.ts";
+import type { LogRecord } from "./record.ts";
 
 interface DetectedVersion {
   readonly version: string | null;

@@ -1,0 +1,28 @@
+/** Test helpers that load logs and validate them without going through the CLI. */
+
+import { variantsAndMutants } from "../../../checker/check/setup.ts";
+import type { RaftVariant } from "../../../model/cluster/variants.ts";
+import type { LogValidationReport } from "../../../traces/format/documents.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
+import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
+import { validateHistory } from "../../../checker/histories/validate.ts";
+import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
+
+export function getVariantByName(name: string): RaftVariant {
+  const found = variantsAndMutants.find((variant) => variant.name === name);
+  if (found === undefined) throw new Error(`unknown variant ${name}`);
+  return found;
+}
+
+export async function readLogHistoryOrThrow(...paths: readonly LogSource[]): Promise<LogHistory> {
+  const read = await readHistoryFromFiles(paths);
+  if (!read.ok) throw new Error(read.error);
+  return read.value;
+}
+
+export const validateAgainstVariant = (
+  history: LogHistory,
+  variant: string,
+  electionTick: number,
+): Omit<LogValidationReport, "otherConformingVariants"> =>
+  validateHistory(history, { variant: getVariantByName(variant), electionTick }, () => false);

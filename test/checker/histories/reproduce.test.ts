@@ -1,0 +1,147 @@
+/**
+ * Tests the search for an execution of the model that reproduces the logs of real etcd servers. The
+ * members in the recorded logs are named mn-0, mn-1 and sn-2.
+ */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { splitIntoEpisodes } from "../../../checker/histories/episodes.ts";
+import { reproduceEpisode } from "../../../checker/histories/reproduce.ts";
+import type { EpisodeReproduction } from "../../../checker/histories/reproduce.ts";
+import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
+import { runQuorate } from "../commands/in-process.ts";
+import { readLogHistoryOrThrow, getVariantByName } from "./helpers.ts";
+import { assertTraceMatchesLogs } from "./matching.ts";
+
+const recording = (name: string): string =>
+  fileURLToPath(new URL(`rejoins/${name}`, import.meta.url));
+
+function reproduce(
+  history: LogHistory,
+  { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
+): EpisodeReproduction {
+  const limits = { maxStates, isTimeUp: () => false };
+  const result = reproduceEpisode(
+    splitIntoEpisodes(history)[episode]!,
+    getVariantByName(variant),
+    { tickMs, electionTick },
+    limits,
+  );
+  assertTraceMatchesLogs(result.trace, history);
+  return result;
+}
+
+const shiftTimestamps = (
+  history: LogHistory,
+  shiftMs: (member: string, line: RaftLogLine) => number,
+): LogHistory => ({
+  ...history,
+  members: history.members.map((member) => ({
+    ...member,
+    raft: member.raft.map((line) => ({
+      ...line,
+      timestamp: { ...line.timestamp!, ms: line.timestamp!.ms + shiftMs(member.name, line) },
+    })),
+  })),
+});
+
+test("reproduces a 13-second recovery after a member rejoins, without assuming any faults", async () => {
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+  assert.equal(splitIntoEpisodes(history).length, 4);
+  const { match, trace } = reproduce(history, { episode: 3 });
+  assert.deepEqual([match.restarted, match.matchedLines, match.stopReason], ["sn-2", 148, null]);
+  assert.equal(Math.round(match.durationMs / 1000), 13);
+  const electedAt = trace.steps.findLastIndex(({ log }) => log.join().includes("became leader"));
+  assert.equal(match.durationMs, trace.history!.stepTimesMs[electedAt]);
+  assert.deepEqual([trace.network.delay, trace.scenarioSettings.targets], ["sync", []]);
+});
+
+for (const [name, variant, expected] of [
+  ["leader-partitioned", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
+  ["partitioned-16s-late-heal", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
+  ["etcd-3.1.16", "etcd-3.1.4+late-tick-advance", { delay: "sync", order: "any", partitions: 0 }],
+] as const) {
+  test(`infers the network and faults of the recording ${name}`, async () => {
+    const { match, trace } = reproduce(await readLogHistoryOrThrow(recording(name)), { variant });
+    assert.equal(match.stopReason, null);
+    const { delay, order } = trace.network;
+    assert.deepEqual(
+      { delay, order, partitions: trace.scenarioSettings.budgets.partitions },
+      expected,
+    );
+  });
+}
+
+test("infers a constant clock offset", async () => {
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+  const { match, trace } = reproduce(
+    shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
+  );
+  assert.equal(match.stopReason, null);
+  const clocks = trace.history!.clockStartMs;
+  assert.ok(Math.abs(clocks["mn-0"]! - clocks["sn-2"]! - 7000) < 50);
+});
+
+test("finds no match if the heartbeat interval contradicts the timestamps", async () => {
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+  const maxStates = 1000;
+  assert.equal(reproduce(history, { maxStates }).match.stopReason, null);
+  assert.notEqual(reproduce(history, { maxStates, tickMs: 100 }).match.stopReason, null);
+  assert.notEqual(reproduce(history, { maxStates, tickMs: 600 }).match.stopReason, null);
+});
+
+test("reproduces an election when one member's log is missing", async () => {
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+  const absent = history.members
+    .filter(({ name }) => name === "mn-1")
+    .map(({ name, id }) => ({ name, id }));
+  const members = history.members.filter(({ name }) => name !== "mn-1");
+  const { match } = reproduce({ ...history, members, absent });
+  assert.deepEqual([match.stopReason, match.membersWithoutLog], [null, ["mn-1"]]);
+});
+
+test("validate reports the longest matching prefix and the first unmatched line, and exits with 3", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  // In this recording, the operating system delivered a vote request from the killed process after
+  // the member had restarted. The search cannot reproduce that, so it matches only a prefix.
+  const { code, out } = await runQuorate(
+    "validate",
+    recording("killed-without-reboot"),
+    "--out",
+    directory,
+    "--max-states",
+    "500",
+  );
+  assert.equal(code, 3);
+  assert.match(
+    out,
+    /matches 10 of 31 election lines\n +Unmatched +mn-0, .*mn-0\.log:80\n.*rejected MsgVote/,
+  );
+  assert.deepEqual(readdirSync(directory).sort(), [
+    "episode-1.prefix.html",
+    "episode-1.prefix.trace.json",
+  ]);
+});
+
+test("rejects --max-states without --out", async () => {
+  assert.equal(
+    (await runQuorate("validate", recording("leader-partitioned"), "--max-states", "5")).code,
+    2,
+  );
+});
+
+test("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
+  const history = await readLogHistoryOrThrow(recording("prevote-leader-partitioned"));
+  const { match } = reproduce(history, {
+    variant: "etcd-3.4+prevote",
+    tickMs: 100,
+    electionTick: 10,
+  });
+  assert.deepEqual([match.matchedLines, match.stopReason], [43, null]);
+});

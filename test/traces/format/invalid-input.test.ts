@@ -1,0 +1,139 @@
+/** Tests how parseQuorateDocument handles malformed and malicious JSON input. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import fc from "fast-check";
+
+import type { Result } from "../../../traces/util/result.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { serializeQuorateDocument } from "../../../traces/format/write.ts";
+import { toyLassoTrace } from "./toy-traces.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+
+const formats = [
+  "quorate-trace",
+  "quorate-report",
+  "quorate-variant",
+  "quorate-comparison",
+] as const;
+
+const variant = {
+  format: "quorate-variant",
+  version: 2,
+  name: "mine",
+  extends: "etcd-3.4",
+  rules: {},
+};
+
+function errorOf(parsed: Result<unknown>): string {
+  assert.ok(!parsed.ok, "expected a parse error");
+  return parsed.error;
+}
+
+const errorOfVariant = (changes: object): string =>
+  errorOf(parseQuorateDocument("quorate-variant", JSON.stringify({ ...variant, ...changes })));
+
+test("parses a valid variant file", () => {
+  const rules = { preVote: true };
+  const parsed = parseQuorateDocument(
+    "quorate-variant",
+    JSON.stringify({ ...variant, description: "…", rules }),
+  );
+  assert.deepEqual(parsed, { ok: true, value: { ...variant, description: "…", rules } });
+});
+
+test("reports the location and the expected value when schema validation fails", () => {
+  const cases: readonly (readonly [object, string])[] = [
+    [{ rules: { prevote: true } }, 'rules: unknown field "prevote"; did you mean "preVote"?'],
+    [{ rules: { preVote: "yes" } }, 'rules.preVote: expected a boolean, got "yes".'],
+    [
+      { rules: { tally: "most" } },
+      'rules.tally: expected one of "exactly", "atLeast", got "most".',
+    ],
+    [{ extends: undefined }, 'top level: missing required field "extends".'],
+    [{ version: 3 }, "version: expected 2, got 3."],
+    [{ format: "quorate-report" }, 'format: expected "quorate-variant", got "quorate-report".'],
+    [{ format: 7 }, 'format: expected "quorate-variant", got 7.'],
+    [
+      { name: "a\nb" },
+      'name: expected a name of 1 to 200 characters without control characters, got "a\\nb".',
+    ],
+  ];
+  for (const [changes, error] of cases) assert.equal(errorOfVariant(changes), error);
+  const bug = errorOfVariant({ rules: { bug: "minorityQuorum" } });
+  assert.match(bug, /^rules: unknown field "bug"; expected one of "checkQuorum", /);
+});
+
+test("an error in a step includes the step's index", () => {
+  const broken = {
+    ...toyLassoTrace,
+    steps: [{ ...toyLassoTrace.steps[0], action: { kind: "jump" } }],
+  };
+  const error = errorOf(parseQuorateDocument("quorate-trace", JSON.stringify(broken)));
+  assert.equal(error, 'steps[0].action: missing required field "member".');
+});
+
+test("reports truncated or empty input as invalid JSON", () => {
+  const text = serializeQuorateDocument(toyLassoTrace);
+  for (const length of [1, 20, 500, text.length - 3]) {
+    assert.match(
+      errorOf(parseQuorateDocument("quorate-trace", text.slice(0, length))),
+      /^invalid JSON( at position \d+)?: [a-z]/,
+    );
+  }
+  assert.equal(
+    errorOf(parseQuorateDocument("quorate-trace", " \n")),
+    "invalid JSON: the input is empty.",
+  );
+  assert.equal(
+    errorOf(parseQuorateDocument("quorate-trace", "{ x")),
+    "invalid JSON at position 2: expected property name or '}'.",
+  );
+});
+
+test("ignores a leading byte order mark", () => {
+  assert.ok(
+    parseQuorateDocument("quorate-trace", `\ufeff${serializeQuorateDocument(toyLassoTrace)}`).ok,
+  );
+});
+
+test("rejects a key named __proto__ at any depth", () => {
+  const text = serializeQuorateDocument(toyLassoTrace);
+  const first = text.replace("{", '{"__proto__": {"format": "quorate-trace"},');
+  assert.match(
+    errorOf(parseQuorateDocument("quorate-trace", first)),
+    /^top level: the key "__proto__" is not allowed/,
+  );
+  const nested = text.replace('"changes": {', '"changes": {"__proto__": {"x": 1},');
+  assert.match(
+    errorOf(parseQuorateDocument("quorate-trace", nested)),
+    /^steps\[0\]\.changes: the key "__proto__" is not allowed/,
+  );
+  const name = errorOfVariant({ rules: JSON.parse('{"constructor": 1}') as object });
+  assert.match(name, /^rules: unknown field "constructor"/);
+  assert.equal(Object.hasOwn(Object.prototype, "x"), false);
+});
+
+test("returns an error instead of throwing for invalid numbers and deeply nested input", () => {
+  const text = serializeQuorateDocument(toyLassoTrace);
+  for (const number of ["1e999", "-1", "1.5", "9007199254740993", "null", '"7"', "[]"]) {
+    const error = errorOf(
+      parseQuorateDocument("quorate-trace", text.replace(/"tickMs": 300/, `"tickMs": ${number}`)),
+    );
+    assert.match(error, /^scenarioSettings\.tickMs: expected an integer from .+, got .+/);
+  }
+  const deep = '{"a":'.repeat(50_000) + "1" + "}".repeat(50_000);
+  for (const format of formats) errorOf(parseQuorateDocument(format, deep));
+});
+
+test("returns a one-line error for arbitrary input", (context) => {
+  const anyText = fc.oneof(fc.string(), fc.json());
+  fc.assert(
+    fc.property(anyText, fc.constantFrom(...formats), (text, format) => {
+      const error = errorOf(parseQuorateDocument(format, text));
+      assert.match(error, /^[^\n]+: [^\n]+[.?]$/);
+    }),
+    createSeededFastCheckOptions(context, 100),
+  );
+});

@@ -1,0 +1,202 @@
+/** Tests the templates that format and parse the log lines of etcd's Raft library. */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import test from "node:test";
+
+import fc from "fast-check";
+
+import type { RaftEvent } from "../../../model/raft/events.ts";
+import { asLogIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
+import type { NodeId } from "../../../model/raft/ids.ts";
+import {
+  matchRaftLineTemplates,
+  formatRaftEventAsLogLine,
+  parseRaftLine,
+  raftLineTemplates,
+} from "../../../traces/format/raft-lines.ts";
+import type { LogWordingVersion } from "../../../traces/format/raft-lines.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+
+const nodes = fc.integer({ min: 1, max: 5 }).map(asNodeId);
+const anyNode = fc.integer({ min: 0, max: 5 }).map(asNodeId);
+const indexes = fc.nat({ max: 2_700_000 }).map(asLogIndex);
+const terms = fc.nat({ max: 100_000 }).map(asTerm);
+const members = fc.constantFrom([1, 2, 3], [1, 2, 3, 4, 5]).map((ids) => ids.map(asNodeId));
+const counts = fc.nat({ max: 300 });
+
+/** A fast-check generator for each field that a Raft event can have. */
+const eventFields = {
+  node: nodes,
+  from: nodes,
+  to: nodes,
+  peer: nodes,
+  lead: nodes,
+  vote: anyNode,
+  peers: members,
+  voters: members,
+  learners: fc.constantFrom([], [4, 5]).map((ids) => ids.map(asNodeId)),
+  change: fc.record({ kind: fc.constantFrom("addVoter", "addLearner", "remove"), member: nodes }),
+  term: terms,
+  logTerm: terms,
+  messageLogTerm: terms,
+  messageTerm: terms,
+  lastTerm: terms,
+  existingTerm: terms,
+  conflictingTerm: terms,
+  index: indexes,
+  messageIndex: indexes,
+  lastIndex: indexes,
+  commit: indexes,
+  applied: indexes,
+  match: indexes,
+  next: indexes,
+  firstIndex: indexes,
+  offset: indexes,
+  pendingSnapshot: indexes,
+  count: counts,
+  isLearner: fc.boolean(),
+  quorum: counts,
+  granted: counts,
+  rejected: counts,
+  remaining: counts,
+  inflights: counts,
+  waiting: fc.boolean(),
+  recentActive: fc.boolean(),
+  windowFull: fc.boolean(),
+  state: fc.constantFrom("probe", "replicate", "snapshot"),
+  role: fc.constantFrom("candidate", "preCandidate"),
+  type: fc.constant("MsgVote"),
+};
+
+const messageTypesFor = (kind: string): fc.Arbitrary<string> => {
+  if (/^(higher|lower)Term$/.test(kind)) return fc.constantFrom("MsgApp", "MsgAppResp", "MsgVote");
+  const isResponse = /^(tally|receivedVote)/.test(kind);
+  return isResponse
+    ? fc.constantFrom("MsgVoteResp", "MsgPreVoteResp")
+    : fc.constantFrom("MsgVote", "MsgPreVote");
+};
+
+const kinds = Object.keys(raftLineTemplates);
+const events = fc
+  .constantFrom(...kinds)
+  .chain((kind) =>
+    fc.record({ ...eventFields, kind: fc.constant(kind), type: messageTypesFor(kind) }),
+  )
+  .map((fields) => fields as unknown as RaftEvent);
+
+/** etcd does not pad member IDs with zeros, so the generated IDs have 1 to 16 digits. */
+const digit = fc.integer({ min: 0, max: 15 });
+const hexId = fc
+  .tuple(fc.integer({ min: 1, max: 15 }), fc.array(digit, { maxLength: 15 }))
+  .map(([first, rest]) => [first, ...rest].map((value) => value.toString(16)).join(""));
+const idFormatters = fc
+  .uniqueArray(hexId, { minLength: 5, maxLength: 5 })
+  .map((ids) => (node: NodeId) => ids[node - 1] ?? "0");
+
+const wordings = fc.constantFrom<LogWordingVersion>("3.1", "3.4", "3.5");
+
+test("every formatted line matches exactly one template and parses back to its event", (context) => {
+  const printed = new Set<string>();
+  const property = fc.property(events, wordings, idFormatters, (event, wording, formatId) => {
+    const line = formatRaftEventAsLogLine(event, wording, formatId);
+    if (line === null) {
+      assert.equal(`${event.kind} ${wording}`, "switchedConfiguration 3.1");
+      return;
+    }
+    printed.add(`${event.kind} ${wording}`);
+    const matches = matchRaftLineTemplates(line.text);
+    assert.equal(matches.length, 1, line.text);
+    const [match] = matches;
+    assert.equal(match?.kind, event.kind);
+    assert.deepEqual(parseRaftLine(line.text), match, line.text);
+    assert.ok(match?.wordings.includes(wording));
+    assert.equal(match?.level, line.level);
+    assert.equal(match?.source, line.source);
+    assertRoundTrip(match?.fields ?? {}, event, formatId);
+  });
+  fc.assert(property, createSeededFastCheckOptions(context, 4000));
+  assert.equal(
+    printed.size,
+    3 * kinds.length - 1,
+    "every kind of event should be formatted for each etcd version",
+  );
+});
+
+/**
+ * Asserts that each parsed field equals the event's field. Member IDs are compared in hexadecimal.
+ */
+function assertRoundTrip(
+  fields: object,
+  event: RaftEvent,
+  formatId: (node: NodeId) => string,
+): void {
+  const values: Readonly<Record<string, unknown>> = { ...event };
+  const ids = new Set(["node", "from", "to", "peer", "lead", "vote"]);
+  for (const [name, parsed] of Object.entries(fields)) {
+    const value = values[name];
+    if (ids.has(name)) assert.equal(parsed, value === 0 ? "0" : formatId(value as NodeId));
+    else if (name === "change") assert.match(String(parsed), /^\{ConfChange\w+Node \d+ /);
+    else if (Array.isArray(value)) {
+      const expected = value.map((node: NodeId) => formatId(node));
+      assert.deepEqual([...(parsed as string[])].sort(), expected.sort());
+    } else assert.equal(parsed, value, name);
+  }
+}
+
+test("formatRaftEventAsLogLine prints voter IDs in decimal and in ascending order", () => {
+  const formatId = (node: NodeId): string => ["60d0", "4bc7", "ff"][node - 1] ?? "";
+  const voters = [1, 2, 3].map(asNodeId);
+  const event: RaftEvent = {
+    kind: "switchedConfiguration",
+    node: asNodeId(2),
+    voters,
+    learners: [],
+  };
+  assert.equal(
+    formatRaftEventAsLogLine(event, "3.4", formatId)?.text,
+    "4bc7 switched to configuration voters=(255 19399 24784)",
+  );
+});
+
+test("parseRaftLine returns null unless the whole text is a Raft log line", () => {
+  const line = "4bc7 became leader at term 2";
+  assert.notEqual(parseRaftLine(line), null);
+  const others = ["", "peer 4bc7 became active", `${line} `, ` ${line}`, `G${line}`, `${line}x`];
+  for (const text of others) {
+    assert.equal(parseRaftLine(text), null, text);
+  }
+});
+
+/** The IDs of the members mn-1 and sn-2 in the etcd 3.1.4 incident (etcd#9464). */
+const [mn1, sn2] = ["8296553e8d2c027d", "60d080439b99d9ca"];
+
+test("parses the fields of lines from the etcd 3.1.4 incident", () => {
+  assert.deepEqual(parseRaftLine(`${mn1} is starting a new election at term 151`), {
+    kind: "startingElection",
+    wordings: ["3.1", "3.4", "3.5"],
+    level: "I",
+    source: "raft",
+    fields: { node: mn1, term: 151 },
+  });
+  assert.deepEqual(
+    parseRaftLine(`raft.node: ${sn2} changed leader from ${sn2} to ${mn1} at term 152`),
+    {
+      kind: "changedLeader",
+      wordings: ["3.1", "3.4", "3.5"],
+      level: "I",
+      source: "node",
+      fields: { node: sn2, from: sn2, lead: mn1, term: 152 },
+    },
+  );
+});
+
+const incidentFile = new URL("../logs/samples/incident.txt", import.meta.url);
+
+test("parses every Raft line in samples/incident.txt using the templates for etcd 3.1", () => {
+  const text = readFileSync(incidentFile, "utf8");
+  const lines = [...text.matchAll(/etcd\[\d+\]: (.*?)\s*$/gm)].map(([, line = ""]) => line);
+  const raftLines = lines.filter((line) => /^(raft\.node: )?[0-9a-f]{16} /.test(line));
+  assert.ok(raftLines.length > 50, `${raftLines.length} lines`);
+  for (const line of raftLines) assert.ok(parseRaftLine(line)?.wordings.includes("3.1"), line);
+});

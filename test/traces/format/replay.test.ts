@@ -1,0 +1,187 @@
+/**
+ * Tests that replaying a trace accepts recorded executions and detects edits. The tests use the
+ * small state machine in toy-machine.ts.
+ */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import fc from "fast-check";
+
+import type { Trace } from "../../../traces/format/documents.ts";
+import type { RecordableClusterModel } from "../../../traces/format/record.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
+import { replayTraceSteps } from "../../../traces/format/replay.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { serializeQuorateDocument } from "../../../traces/format/write.ts";
+import { toyMachine } from "./toy-machine.ts";
+import {
+  toyLassoHeader,
+  toyLassoPath,
+  toyLassoTrace,
+  walkToyMachine,
+  recordToyWalk,
+} from "./toy-traces.ts";
+import { isSlowSuite } from "../../support/suite.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+
+type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
+type Path = readonly (string | number)[];
+
+const toJson = (trace: Trace): Json => JSON.parse(serializeQuorateDocument(trace)) as Json;
+
+/** Returns the error from parsing or replaying a trace, or null if both succeed. */
+function findReplayError(text: string): string | null {
+  const parsed = parseQuorateDocument("quorate-trace", text);
+  if (!parsed.ok) return parsed.error;
+  const replayed = replayTraceSteps(parsed.value, toyMachine);
+  return replayed.ok ? null : replayed.error;
+}
+
+/** Lists the paths of all nested values, including arrays and objects. */
+function listPaths(value: Json, path: Path = []): readonly Path[] {
+  if (typeof value !== "object" || value === null) return [path];
+  const inner = Object.entries(value).flatMap(([key, child]) =>
+    listPaths(child, [...path, Array.isArray(value) ? Number(key) : key]),
+  );
+  return path.length === 0 ? inner : [path, ...inner];
+}
+
+function editPath(value: Json, [key, ...rest]: Path, edit: (old: Json) => Json | undefined): Json {
+  const shallow = Array.isArray(value) ? [...(value as Json[])] : { ...(value as object) };
+  const copy = shallow as Record<string, Json>;
+  if (key === undefined) return copy;
+  const old = copy[key] as Json;
+  const after = rest.length === 0 ? edit(old) : editPath(old, rest, edit);
+  if (after !== undefined) copy[key] = after;
+  else if (Array.isArray(copy)) copy.splice(Number(key), 1);
+  else delete copy[key];
+  return copy;
+}
+
+function perturb(value: Json): Json {
+  if (typeof value === "number") return value + 1;
+  if (typeof value === "boolean") return !value;
+  if (value === "") return "CampaignTransfer";
+  if (typeof value === "string") return value.replace(/.$/, (last) => (last === "1" ? "2" : "1"));
+  if (value === null) return "mn-0";
+  return Array.isArray(value)
+    ? [...(value as Json[]), (value as Json[])[0] ?? "x"]
+    : { ...value, extra: 1 };
+}
+
+/**
+ * Returns true for the path of a field that a replay recomputes. To save time, the steps of the
+ * lasso's cycle are skipped, because they have the same structure as the steps before the cycle.
+ */
+const isRecomputed = ([first, position]: Path): boolean =>
+  ["members", "initial", "loop"].includes(String(first)) ||
+  (first === "steps" && Number(position ?? 0) < (toyLassoTrace.loop ?? 0));
+
+test("parses and replays a recorded lasso", () => {
+  const parsed = parseQuorateDocument("quorate-trace", serializeQuorateDocument(toyLassoTrace));
+  assert.ok(parsed.ok, JSON.stringify(parsed));
+  const replayed = replayTraceSteps(parsed.value, toyMachine);
+  assert.ok(replayed.ok, JSON.stringify(replayed));
+  assert.equal(replayed.steps, toyLassoTrace.steps.length);
+  assert.equal(replayed.states.length, toyLassoTrace.steps.length + 1);
+});
+
+test("parses and replays random walks", (context) => {
+  fc.assert(
+    fc.property(fc.array(fc.nat(), { maxLength: 40 }), (choices) => {
+      const trace = recordToyWalk(
+        walkToyMachine(choices.length, (count, position) => (choices[position] ?? 0) % count),
+      );
+      assert.equal(findReplayError(serializeQuorateDocument(trace)), null);
+    }),
+    createSeededFastCheckOptions(context, 100),
+  );
+});
+
+test("rejects a lasso in which any recomputed field was edited", () => {
+  const original = toJson(toyLassoTrace);
+  const all = listPaths(original).filter(isRecomputed);
+  assert.ok(all.length > 500);
+  const paths = all.filter((_, i) => isSlowSuite || i % 5 === 0);
+  assert.equal(findReplayError(JSON.stringify(original)), null);
+  for (const path of paths) {
+    const changed = JSON.stringify(editPath(original, path, perturb));
+    assert.notEqual(findReplayError(changed), null, `changed ${JSON.stringify(path)}`);
+    const removed = JSON.stringify(editPath(original, path, () => undefined));
+    assert.notEqual(findReplayError(removed), null, `removed ${JSON.stringify(path)}`);
+  }
+});
+
+test("reports the path of a mismatch with the recorded and computed values", () => {
+  const original = toJson(toyLassoTrace);
+  const position: Path = ["steps", 6];
+  const term: Path = [...position, "changes", "members", "mn-0", "term"];
+  const cases: readonly (readonly [Path, Json, RegExp])[] = [
+    [[...position, "hash"], "0123456789ab", /^steps\[6\]\.hash: recorded "0123456789ab", comp/],
+    [
+      [...position, "log", 1],
+      "x",
+      /^steps\[6\]\.log\[1\]: recorded "x", computed "4bc\w+ became cand/,
+    ],
+    [term, [151, 153], /^steps\[6\]\.changes\..+"\]\.term\[1\]: recorded 153, computed 152\.$/],
+    [
+      [...position, "sent", 0, "term"],
+      151,
+      /^steps\[6\]\.sent\[0\]\.term: recorded 151, computed 152/,
+    ],
+    [["initial", "members", "sn-2", "term"], 150, /^initial\..+\.term: recorded 150, computed 151/],
+    [["initial", "hash"], "0123456789ab", /^initial\.hash: recorded/],
+    [["members", 1, "id"], "8296553e8d2c027e", /^members\[1\]\.id: recorded "8296553e8d2c027e", c/],
+  ];
+  for (const [path, value, expected] of cases) {
+    assert.match(
+      findReplayError(JSON.stringify(editPath(original, path, () => value))) ?? "",
+      expected,
+    );
+  }
+});
+
+test("reports how a disabled action differs from the closest enabled one", () => {
+  const original = toJson(toyLassoTrace);
+  const position = toyLassoTrace.steps.findIndex(({ action }) => action.kind === "deliver");
+  const action: Path = ["steps", position, "action"];
+  const old = editPath(original, [...action, "message", "term"], () => 150);
+  assert.equal(
+    findReplayError(JSON.stringify(old)),
+    `steps[${position}].action: mn-1 cannot deliver this MsgVote as recorded. ` +
+      "The closest enabled action differs in message.term (recorded 150, enabled 152). " +
+      "Some steps in this state are disabled by these bounds: delay.",
+  );
+  const early = editPath(
+    original,
+    ["steps", 1],
+    () => (original as { steps: Json[] }).steps[0] ?? null,
+  );
+  assert.equal(
+    findReplayError(JSON.stringify(early)),
+    'steps[1].action: mn-0 cannot take the "tick" action in this state. ' +
+      "mn-0 does not have any enabled actions. " +
+      "Some steps in this state are disabled by these bounds: skew.",
+  );
+});
+
+test("rejects a lasso if its cycle does not return to an equivalent state or a member never ticks", () => {
+  const early = recordTrace(toyLassoHeader, toyMachine, toyLassoPath, 1);
+  const unclosed = replayTraceSteps(early, toyMachine);
+  assert.ok(!unclosed.ok);
+  assert.match(
+    unclosed.error,
+    /^loop: after iteration 1 \(steps\[28\]\) the cluster has not returned/,
+  );
+  const collapsingMachine: RecordableClusterModel = {
+    ...toyMachine,
+    canonicalKey: () => "constant",
+  };
+  const unfair = replayTraceSteps(
+    recordTrace(toyLassoHeader, collapsingMachine, toyLassoPath.slice(0, 4), 0),
+    collapsingMachine,
+  );
+  assert.ok(!unfair.ok);
+  assert.match(unfair.error, /^loop: sn-2 does not tick in iteration 1, so the cycle is unfair\.$/);
+});

@@ -1,0 +1,30 @@
+/** Tests the Content Security Policy of HTML reports. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { renderTracePage } from "../../../traces/render/html/page.tsx";
+import { toyLassoTrace } from "../format/toy-traces.ts";
+
+/** Matches the source expressions that cannot refer to a remote location. */
+const localSource = /^(?:'none'|'unsafe-inline'|'sha256-[A-Za-z0-9+/]{43}='|data:)$/;
+
+test("the security policy forbids remote resources and precedes every element that it governs", async () => {
+  const html = await renderTracePage(toyLassoTrace);
+  const policy = /<meta http-equiv="Content-Security-Policy" content="([^"]+)">/.exec(html);
+  assert.ok(policy);
+  const before = html.slice(0, policy.index);
+  assert.doesNotMatch(before, /<(?:script|style|link|img|iframe|base)\b/);
+  const rules = new Map(
+    (policy[1] ?? "")
+      .split("; ")
+      .map((rule) => [rule.split(" ")[0] ?? "", rule.split(" ").slice(1)]),
+  );
+  for (const [name, sources] of rules)
+    for (const source of sources) assert.match(source, localSource, name);
+  for (const name of ["default-src", "base-uri", "form-action"])
+    assert.deepEqual(rules.get(name), ["'none'"]);
+  for (const name of ["connect-src", "frame-src", "object-src"])
+    assert.ok((rules.get(name) ?? ["'none'"]).includes("'none'"));
+  assert.ok(!rules.get("script-src")?.includes("'unsafe-inline'"));
+});

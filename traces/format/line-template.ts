@@ -1,0 +1,266 @@
+/** Compiles templates with typed fields into functions that format and parse a log line. */
+
+import { escapeRegExp, sumBy } from "es-toolkit";
+
+import type { ConfChange, PeerProgress, Role } from "../../model/raft/node.ts";
+import type { NodeId } from "../../model/raft/ids.ts";
+import type { MessageType } from "../../model/raft/message.ts";
+import { confChangeTypeNames } from "../../model/raft/membership.ts";
+
+export type LogLevel = "D" | "I" | "W";
+export type NodeIdFormatter = (node: NodeId) => string;
+
+/** Defines how one kind of field is matched, formatted and parsed. */
+interface FieldKind<Printed, Parsed> {
+  readonly pattern: string;
+  readonly print: (value: Printed, formatId: NodeIdFormatter) => string;
+  readonly parse: (text: string) => Parsed;
+}
+
+const defineField = <Printed, Parsed>(
+  pattern: string,
+  print: (value: Printed, formatId: NodeIdFormatter) => string,
+  parse: (text: string) => Parsed,
+): FieldKind<Printed, Parsed> => ({ pattern, print, parse });
+
+/** Creates a field kind that maps a fixed set of words to values. */
+function defineEnumField<Value extends string | boolean>(
+  words: readonly (readonly [Value, string])[],
+): FieldKind<Value, Value> {
+  const escaped = words
+    .map(([, word]) => escapeRegExp(word))
+    .toSorted((a, b) => b.length - a.length);
+  return defineField(
+    escaped.join("|"),
+    (value) => words.find(([known]) => known === value)?.[1] ?? "",
+    (text) => requireDefined(words.find(([, word]) => word === text))[0],
+  );
+}
+
+const defineMessageTypeField = <Name extends MessageType>(
+  ...names: readonly Name[]
+): FieldKind<Name, Name> => defineEnumField(names.map((name) => [name, name] as const));
+
+/** Formats a member ID as unpadded hexadecimal. The absence of a member is printed as 0. */
+const formatHexId = (node: NodeId, formatId: NodeIdFormatter): string =>
+  node === 0 ? "0" : formatId(node);
+
+const hexToBigInt = (hex: string): bigint => BigInt(`0x${hex}`);
+
+/** Formats IDs in numeric order, as etcd does. */
+const formatSortedIds = (nodes: readonly NodeId[], formatId: NodeIdFormatter): readonly string[] =>
+  nodes
+    .map((node) => formatHexId(node, formatId))
+    .toSorted((a, b) => (hexToBigInt(a) < hexToBigInt(b) ? -1 : 1));
+
+/**
+ * Converts a list of IDs to hexadecimal. Before 3.7, etcd logs these lists in decimal, so the list
+ * is assumed to be decimal unless it contains a letter.
+ */
+const parseIds = (text: string): readonly string[] =>
+  text === ""
+    ? []
+    : text.split(" ").map((id) => (/[a-f]/.test(text) ? id : BigInt(id).toString(16)));
+
+const fieldKinds = {
+  hex: defineField("[0-9a-f]{1,16}", formatHexId, (text) => text),
+  /**
+   * A decimal number. It is limited to 15 digits so that it is a safe integer. Real terms and
+   * indexes are much shorter.
+   */
+  dec: defineField("\\d{1,15}", (count: number) => String(count), Number),
+  hexList: defineField(
+    "[0-9a-f,]*",
+    (nodes: readonly NodeId[], formatId) => formatSortedIds(nodes, formatId).join(","),
+    (text): readonly string[] => text.split(","),
+  ),
+  decIds: defineField(
+    "[\\da-f ]*",
+    (nodes: readonly NodeId[], formatId) =>
+      formatSortedIds(nodes, formatId).map(hexToBigInt).join(" "),
+    (text): readonly string[] => parseIds(text),
+  ),
+  /** The list of learners that follows the voters. It is omitted if there are no learners. */
+  orLearners: defineField(
+    "(?: learners=\\([\\da-f ]*\\))?",
+    (nodes: readonly NodeId[], formatId) =>
+      nodes.length === 0
+        ? ""
+        : ` learners=(${formatSortedIds(nodes, formatId).map(hexToBigInt).join(" ")})`,
+    (text): readonly string[] => parseIds(text.slice(" learners=(".length, -1)),
+  ),
+  /** A ConfChange in Go's default formatting. */
+  change: defineField(
+    "\\{ConfChange[^}]*\\}",
+    ({ kind: name, member }: ConfChange, formatId) =>
+      `{${confChangeTypeNames[name]} ${hexToBigInt(formatId(member))} [] 0 []}`,
+    (text) => text,
+  ),
+  /** An optional count, including its leading space. etcd 3.6 and later omit the count. */
+  orCount: defineField("(?: \\d+)?", (count: number) => ` ${count}`, Number),
+  /**
+   * The first log index that has not been persisted. Newer etcd versions print additional fields
+   * after it.
+   */
+  offset: defineField(
+    "[^\\]]*",
+    (index: number) => `unstable.offset=${index}, len(unstable.Entries)=0`,
+    (text) => Number(/unstable\.offset=(\d+)/.exec(text)?.[1]),
+  ),
+  /** The remainder of a line. It is used only in lines that the model never prints. */
+  rest: defineField(
+    ".*",
+    (text: string) => text,
+    (text) => text,
+  ),
+  /** Any message type, because real logs also name types that the model lacks. */
+  message: defineField(
+    "Msg[A-Za-z]+",
+    (type: MessageType) => type,
+    (text) => text,
+  ),
+  voteRequest: defineMessageTypeField("MsgVote", "MsgPreVote"),
+  voteResponse: defineMessageTypeField("MsgVoteResp", "MsgPreVoteResp"),
+  role: defineEnumField<Role>([
+    ["follower", "StateFollower"],
+    ["candidate", "StateCandidate"],
+    ["preCandidate", "StatePreCandidate"],
+    ["leader", "StateLeader"],
+  ]),
+  progress31: defineEnumField<PeerProgress["state"]>([
+    ["probe", "ProgressStateProbe"],
+    ["replicate", "ProgressStateReplicate"],
+    ["snapshot", "ProgressStateSnapshot"],
+  ]),
+  progress34: defineEnumField<PeerProgress["state"]>([
+    ["probe", "StateProbe"],
+    ["replicate", "StateReplicate"],
+    ["snapshot", "StateSnapshot"],
+  ]),
+  bool: defineEnumField<boolean>([
+    [true, "true"],
+    [false, "false"],
+  ]),
+  orLearner: defineEnumField<boolean>([
+    [true, " learner"],
+    [false, ""],
+  ]),
+  orPending: defineField(
+    "(?: pendingSnap=\\d+)?",
+    (index: number) => (index === 0 ? "" : ` pendingSnap=${index}`),
+    (text) => Number(/\d+/.exec(text)?.[0] ?? "0"),
+  ),
+  orPaused: defineEnumField<boolean>([
+    [true, " paused"],
+    [false, ""],
+  ]),
+  orInactive: defineEnumField<boolean>([
+    [true, ""],
+    [false, " inactive"],
+  ]),
+  orInflight: defineField(
+    "(?: inflight=\\d+)?",
+    (count: number) => (count === 0 ? "" : ` inflight=${count}`),
+    (text) => Number(/\d+/.exec(text)?.[0] ?? "0"),
+  ),
+  orFull: defineEnumField<boolean>([
+    [true, "[full]"],
+    [false, ""],
+  ]),
+} as const;
+
+type FieldKinds = typeof fieldKinds;
+type PrintedAs<Kind> = Kind extends keyof FieldKinds
+  ? Parameters<FieldKinds[Kind]["print"]>[0]
+  : never;
+type ParsedAs<Kind> = Kind extends keyof FieldKinds ? ReturnType<FieldKinds[Kind]["parse"]> : never;
+
+/** The field values needed to format a line from a template. */
+type TemplateArguments<Text extends string> =
+  Text extends `${string}{${infer Name}:${infer Kind}}${infer Rest}`
+    ? { readonly [Field in Name]: PrintedAs<Kind> } & TemplateArguments<Rest>
+    : unknown;
+
+/** The field values parsed from a line that matches a template. IDs are hexadecimal strings. */
+export type ParsedTemplateFields<Text extends string> =
+  Text extends `${string}{${infer Name}:${infer Kind}}${infer Rest}`
+    ? { readonly [Field in Name]: ParsedAs<Kind> } & ParsedTemplateFields<Rest>
+    : unknown;
+
+/** A compiled template that formats and parses one kind of log line. */
+export interface LogLineTemplate<Text extends string> {
+  readonly level: LogLevel;
+  readonly text: Text;
+  readonly print: (fields: TemplateArguments<Text>, formatId: NodeIdFormatter) => string;
+  /** Parses a line, or returns null if it does not match. */
+  readonly parse: (line: string) => ParsedTemplateFields<Text> | null;
+}
+
+interface TemplatePart {
+  readonly literal: string;
+  readonly field: { readonly name: string; readonly kind: FieldKind<unknown, unknown> } | null;
+}
+
+/** Compiles a template in which `{name:kind}` denotes a field. A field may occur more than once. */
+export function compileLogLineTemplate<Text extends string>(
+  level: LogLevel,
+  text: Text,
+): LogLineTemplate<Text> {
+  const parts = splitTemplate(text);
+  const pattern = buildPattern(parts);
+  const longestLiteral = parts
+    .map(({ literal }) => literal)
+    .reduce((a, b) => (b.length > a.length ? b : a));
+  return {
+    level,
+    text,
+    print: (fields, formatId) => {
+      const values = fields as Readonly<Record<string, unknown>>;
+      return parts
+        .map(({ literal, field }) =>
+          field === null ? literal : literal + field.kind.print(values[field.name], formatId),
+        )
+        .join("");
+    },
+    parse: (line) => {
+      if (!line.includes(longestLiteral)) return null;
+      const groups = pattern.exec(line)?.groups;
+      if (groups === undefined) return null;
+      const values = parts.flatMap(({ field }) =>
+        field === null ? [] : [[field.name, field.kind.parse(groups[field.name] ?? "")] as const],
+      );
+      return Object.fromEntries(values) as ParsedTemplateFields<Text>;
+    },
+  };
+}
+
+function splitTemplate(text: string): readonly TemplatePart[] {
+  const fields = [...text.matchAll(/(.*?)\{(\w+):(\w+)\}/gs)];
+  const parts = fields.map(([, literal = "", name = "", kindName = ""]): TemplatePart => {
+    const known = (fieldKinds as Readonly<Record<string, FieldKind<never, unknown>>>)[kindName];
+    return { literal, field: { name, kind: requireDefined(known) as FieldKind<unknown, unknown> } };
+  });
+  const end = sumBy(fields, ([match]) => match.length);
+  return [...parts, { literal: text.slice(end), field: null }];
+}
+
+/**
+ * Builds the regular expression for a template. If a field occurs more than once, all occurrences
+ * must match the same text.
+ */
+function buildPattern(parts: readonly TemplatePart[]): RegExp {
+  const seen = new Set<string>();
+  const sources = parts.map(({ literal, field }) => {
+    if (field === null) return escapeRegExp(literal);
+    const isRepeat = seen.has(field.name);
+    seen.add(field.name);
+    const group = isRepeat ? `\\k<${field.name}>` : `(?<${field.name}>${field.kind.pattern})`;
+    return escapeRegExp(literal) + group;
+  });
+  return new RegExp(`^${sources.join("")}$`);
+}
+
+function requireDefined<Value>(value: Value | undefined): Value {
+  if (value === undefined) throw new Error("unknown field kind or value in a log line template");
+  return value;
+}

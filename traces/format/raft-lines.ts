@@ -1,0 +1,423 @@
+/**
+ * Defines a template for each log line of etcd's Raft library. The same template is used to print
+ * the line and to parse it.
+ */
+
+import type { RaftEvent, RaftEventKind } from "../../model/raft/events.ts";
+import { compileLogLineTemplate } from "./line-template.ts";
+import type {
+  NodeIdFormatter,
+  LogLevel,
+  ParsedTemplateFields,
+  LogLineTemplate,
+} from "./line-template.ts";
+
+/**
+ * The etcd versions that changed the wording of log lines. Each value also stands for all later
+ * versions up to the next one in the list.
+ */
+export type LogWordingVersion = "3.1" | "3.4" | "3.5";
+
+interface FormattedRaftLine {
+  readonly level: LogLevel;
+  readonly text: string;
+  /** The origin of the line: "node" if it begins with "raft.node:", and "raft" otherwise. */
+  readonly source: "raft" | "node";
+}
+
+/**
+ * `info`, `debug` and `warning` concatenate their arguments and compile the result into a template
+ * with that log level.
+ */
+const info = <const Parts extends Texts>(...parts: Parts) =>
+  compileLogLineTemplate("I", concatenate(parts));
+const debug = <const Parts extends Texts>(...parts: Parts) =>
+  compileLogLineTemplate("D", concatenate(parts));
+const warning = <const Parts extends Texts>(...parts: Parts) =>
+  compileLogLineTemplate("W", concatenate(parts));
+
+type Texts = readonly string[];
+type Concatenated<Parts extends Texts> = Parts extends readonly [
+  infer First extends string,
+  ...infer Rest extends Texts,
+]
+  ? `${First}${Concatenated<Rest>}`
+  : "";
+const concatenate = <Parts extends Texts>(parts: Parts) => parts.join("") as Concatenated<Parts>;
+
+interface Printable<Fields> {
+  readonly level: LogLevel;
+  readonly print: (fields: Fields, formatId: NodeIdFormatter) => string;
+}
+
+/** One template for all versions, or one for each version that changed the wording. */
+type Versioned<Line> = Line | { readonly [Version in LogWordingVersion]?: Line };
+
+/**
+ * A table with a template for every kind of event. A template may use only the fields of its event.
+ */
+type TemplatesByEventKind = {
+  readonly [Kind in RaftEventKind]: Versioned<
+    Printable<Extract<RaftEvent, { readonly kind: Kind }>>
+  >;
+};
+
+const position = "{node:hex} [logterm: {logTerm:dec}, index: {index:dec}]";
+const voter = "{node:hex} [logterm: {logTerm:dec}, index: {index:dec}, vote: {vote:hex}]";
+const request = "{from:hex} [logterm: {messageLogTerm:dec}, index: {messageIndex:dec}]";
+
+const snapshot = "[index: {index:dec}, term: {term:dec}]";
+const followerLog =
+  "{node:hex} [commit: {commit:dec}, lastindex: {lastIndex:dec}, lastterm: {lastTerm:dec}]";
+const leaderLog = "{node:hex} [firstindex: {firstIndex:dec}, commit: {commit:dec}]";
+const sendsSnapshot = `${leaderLog} sent snapshot${snapshot} to {peer:hex}` as const;
+const resumes = "resumed sending replication messages to {peer:hex}";
+/** The following fragments format a peer's `Progress`, in the wording of 3.1 and of 3.4. */
+const flags31 = "waiting = {waiting:bool}, pendingSnapshot = {pendingSnapshot:dec}";
+const progress31 =
+  `next = {next:dec}, match = {match:dec}, state = {state:progress31}, ${flags31}` as const;
+const flags34 =
+  "{isLearner:orLearner}{waiting:orPaused}{pendingSnapshot:orPending}{recentActive:orInactive}";
+const window34 = "{inflights:orInflight}{windowFull:orFull}";
+const progress34 =
+  `{state:progress34} match={match:dec} next={next:dec}${flags34}${window34}` as const;
+
+/**
+ * The template of the log line for each Raft event. Lines that begin with "raft.node" come from
+ * node.go, and the others from raft.go, log.go and log_unstable.go.
+ */
+export const raftLineTemplates = {
+  becameFollower: info("{node:hex} became follower at term {term:dec}"),
+  becameCandidate: info("{node:hex} became candidate at term {term:dec}"),
+  becamePreCandidate: info("{node:hex} became pre-candidate at term {term:dec}"),
+  becameLeader: info("{node:hex} became leader at term {term:dec}"),
+  newRaft: info(
+    "newRaft {node:hex} [peers: [{peers:hexList}], term: {term:dec}, commit: {commit:dec}, ",
+    "applied: {applied:dec}, lastindex: {lastIndex:dec}, lastterm: {lastTerm:dec}]",
+  ),
+  switchedConfiguration: {
+    "3.4": info(
+      "{node:hex} switched to configuration voters=({voters:decIds}){learners:orLearners}",
+    ),
+  },
+  startingElection: info("{node:hex} is starting a new election at term {term:dec}"),
+  sentVoteRequest: info(
+    `${position} sent {type:voteRequest} request to {to:hex} at term {term:dec}`,
+  ),
+  receivedVote: info("{node:hex} received {type:voteResponse} from {from:hex} at term {term:dec}"),
+  receivedVoteRejection: info(
+    "{node:hex} received {type:voteResponse} rejection from {from:hex} at term {term:dec}",
+  ),
+  tally: {
+    "3.1": info(
+      "{node:hex} [quorum:{quorum:dec}] has received {granted:dec} {type:voteResponse} votes ",
+      "and {rejected:dec} vote rejections",
+    ),
+    "3.4": info(
+      "{node:hex} has received {granted:dec} {type:voteResponse} votes ",
+      "and {rejected:dec} vote rejections",
+    ),
+  },
+  higherTerm: info(
+    "{node:hex} [term: {term:dec}] received a {type:message} message with higher term ",
+    "from {from:hex} [term: {messageTerm:dec}]",
+  ),
+  lowerTerm: info(
+    "{node:hex} [term: {term:dec}] ignored a {type:message} message with lower term ",
+    "from {from:hex} [term: {messageTerm:dec}]",
+  ),
+  leaseNotExpired: info(
+    `${voter} ignored {type:voteRequest} from ${request} at term {term:dec}: `,
+    "lease is not expired (remaining ticks: {remaining:dec})",
+  ),
+  castVote: info(`${voter} cast {type:voteRequest} for ${request} at term {term:dec}`),
+  rejectedVote: info(`${voter} rejected {type:voteRequest} from ${request} at term {term:dec}`),
+  quorumNotActive: warning("{node:hex} stepped down to follower since quorum is not active"),
+  droppedProposal: info("{node:hex} no leader at term {term:dec}; dropping proposal"),
+  droppedTransfer: info("{node:hex} no leader at term {term:dec}; dropping leader transfer msg"),
+  droppedReadIndex: info("{node:hex} no leader at term {term:dec}; dropping index reading msg"),
+  startedElectionForTransfer: info(
+    "{node:hex} [term {term:dec}] received MsgTimeoutNow from {from:hex} ",
+    "and starts an election to get leadership.",
+  ),
+  ignoredTimeoutNow: debug(
+    "{node:hex} [term {term:dec} state {role:role}] ignored MsgTimeoutNow from {from:hex}",
+  ),
+  foundConflict: info(
+    "found conflict at index {index:dec} ",
+    "[existing term: {existingTerm:dec}, conflicting term: {conflictingTerm:dec}]",
+  ),
+  replacedUnstable: info("replace the unstable entries from index {index:dec}"),
+  rejectedAppend: {
+    "3.1": debug(
+      `${position} rejected msgApp [logterm: {messageLogTerm:dec}, index: {index:dec}] `,
+      "from {from:hex}",
+    ),
+    "3.4": debug(
+      `${position} rejected MsgApp [logterm: {messageLogTerm:dec}, index: {index:dec}] `,
+      "from {from:hex}",
+    ),
+  },
+  receivedAppendRejection: {
+    "3.1": debug(
+      "{node:hex} received msgApp rejection(lastindex: {lastIndex:dec}) ",
+      "from {from:hex} for index {index:dec}",
+    ),
+    "3.4": debug(
+      "{node:hex} received MsgAppResp(MsgApp was rejected, lastindex: {lastIndex:dec}) ",
+      "from {from:hex} for index {index:dec}",
+    ),
+    "3.5": debug(
+      "{node:hex} received MsgAppResp(rejected, hint: (index {lastIndex:dec}, term {logTerm:dec})) ",
+      "from {from:hex} for index {index:dec}",
+    ),
+  },
+  decreasedProgress: {
+    "3.1": debug(`{node:hex} decreased progress of {peer:hex} to [${progress31}]`),
+    "3.4": debug(`{node:hex} decreased progress of {peer:hex} to [${progress34}]`),
+  },
+  sentSnapshot: {
+    "3.1": debug(`${sendsSnapshot} [${progress31}]`),
+    "3.4": debug(`${sendsSnapshot} [${progress34}]`),
+  },
+  heldBackSnapshot: debug("ignore sending snapshot to {to:hex} since it is not recently active"),
+  pausedForSnapshot: {
+    "3.1": debug(`{node:hex} paused sending replication messages to {peer:hex} [${progress31}]`),
+    "3.4": debug(`{node:hex} paused sending replication messages to {peer:hex} [${progress34}]`),
+  },
+  recoveredFromSnapshot: {
+    "3.1": debug(`{node:hex} snapshot aborted, ${resumes} [${progress31}]`),
+    "3.4": debug(`{node:hex} recovered from needing snapshot, ${resumes} [${progress34}]`),
+  },
+  snapshotSucceeded: {
+    "3.1": debug(`{node:hex} snapshot succeeded, ${resumes} [${progress31}]`),
+    "3.4": debug(`{node:hex} snapshot succeeded, ${resumes} [${progress34}]`),
+  },
+  snapshotFailed: {
+    "3.1": debug(`{node:hex} snapshot failed, ${resumes} [${progress31}]`),
+    "3.4": debug(`{node:hex} snapshot failed, ${resumes} [${progress34}]`),
+  },
+  restoringSnapshot: {
+    "3.1": info(`${followerLog} starts to restore snapshot ${snapshot}`),
+    "3.4": info(
+      "log [committed={commit:dec}, applied={applied:dec}, {offset:offset}] ",
+      `starts to restore snapshot ${snapshot}`,
+    ),
+  },
+  restoredSnapshot: info(`${followerLog} restored snapshot ${snapshot}`),
+  fastForwarded: info(`${followerLog} fast-forwarded commit to snapshot ${snapshot}`),
+  tookSnapshot: info(`{node:hex} [commit: {commit:dec}] restored snapshot ${snapshot}`),
+  ignoredSnapshot: info(`{node:hex} [commit: {commit:dec}] ignored snapshot ${snapshot}`),
+  refusedChange: info(
+    "{node:hex} ignoring conf change {change:change} at config voters=({voters:decIds}){learners:orLearners}: ",
+    "possible unapplied conf change at index {index:dec} (applied to {applied:dec})",
+  ),
+  changeNotApplied: warning(
+    "{node:hex} cannot campaign at term {term:dec} since there are still{count:orCount} ",
+    "pending configuration changes to apply",
+  ),
+  notPromotable: {
+    "3.1": warning("{node:hex} is unpromotable and can not campaign; ignoring MsgHup"),
+    "3.5": warning("{node:hex} is unpromotable and can not campaign"),
+  },
+  transferToLearner: debug("{node:hex} is learner. Ignored transferring leadership"),
+  timeoutNowToLearner: info(
+    "{node:hex} received MsgTimeoutNow from {from:hex} but is not promotable",
+  ),
+  noProgress: debug("{node:hex} no progress available for {peer:hex}"),
+  droppedProposalInTransfer: debug(
+    "{node:hex} [term {term:dec}] transfer leadership to {to:hex} is in progress; ",
+    "dropping proposal",
+  ),
+  transferAlreadyPending: info(
+    "{node:hex} [term {term:dec}] transfer leadership to {to:hex} is in progress, ",
+    "ignores request to same node {to:hex}",
+  ),
+  transferAborted: info(
+    "{node:hex} [term {term:dec}] abort previous transferring leadership to {to:hex}",
+  ),
+  transferToSelf: debug("{node:hex} is already leader. Ignored transferring leadership to self"),
+  transferStarted: info("{node:hex} [term {term:dec}] starts to transfer leadership to {to:hex}"),
+  sentTimeoutNowAtOnce: info(
+    "{node:hex} sends MsgTimeoutNow to {to:hex} immediately as {to:hex} already has up-to-date log",
+  ),
+  sentTimeoutNow: info("{node:hex} sent MsgTimeoutNow to {to:hex} after received MsgAppResp"),
+  electedLeader: info("raft.node: {node:hex} elected leader {lead:hex} at term {term:dec}"),
+  changedLeader: info(
+    "raft.node: {node:hex} changed leader from {from:hex} to {lead:hex} at term {term:dec}",
+  ),
+  lostLeader: info("raft.node: {node:hex} lost leader {lead:hex} at term {term:dec}"),
+} as const satisfies TemplatesByEventKind;
+
+/**
+ * Templates that are used for parsing but never for printing, because the model either lacks the
+ * corresponding feature or prints the line with different wording.
+ */
+const parseOnlyTemplates = {
+  notForwarding: info(
+    "{node:hex} not forwarding to leader {lead:hex} at term {term:dec}; dropping proposal",
+  ),
+  alreadyLeader: info("{node:hex} ignoring MsgHup because already leader"),
+  learnerCannotVote: info(
+    `${voter} ignored {type:voteRequest} from ${request} at term {term:dec}: learner can not vote`,
+  ),
+  ignoredAppends: info(
+    "{node:hex} [term: {term:dec}] ignored entry appends from a {type:message} message with lower term ",
+    "[term: {messageTerm:dec}]",
+  ),
+  otherConfiguration: info(
+    "{node:hex} switched to configuration voters=({voters:decIds}){more:rest}",
+  ),
+  ignoredConfiguration: info("{node:hex} ignoring conf change {more:rest}"),
+  leavingJoint: info("initiating automatic transition out of joint configuration {more:rest}"),
+  configurationPending: info(
+    "propose conf {more:rest} ignored since pending unapplied configuration",
+  ),
+  forgotLeader: info("{node:hex} forgetting leader {lead:hex} at term {term:dec}"),
+  olderSnapshot: {
+    "3.1": info(`${followerLog} ignored snapshot ${snapshot}`),
+    "3.4": info(`{node:hex} [commit: {commit:dec}] starts to restore snapshot ${snapshot}`),
+    "3.5": info(`{node:hex} [commit: {commit:dec}] fast-forwarded commit to snapshot ${snapshot}`),
+  },
+  truncatedUnstable: {
+    "3.1": info("truncate the unstable entries to index {index:dec}"),
+    "3.4": info("truncate the unstable entries before index {index:dec}"),
+  },
+  commitOutOfRange: info(
+    "tocommit({commit:dec}) is out of range [lastIndex({lastIndex:dec})]. ",
+    "Was the raft log corrupted, truncated, or lost?",
+  ),
+  tickMissed: {
+    "3.1": info("A tick missed to fire. Node blocks too long!"),
+    "3.4": info("{node:hex} (leader {leads:rest}) A tick missed to fire. Node blocks too long!"),
+    "3.5": info("{node:hex} A tick missed to fire. Node blocks too long!"),
+  },
+} as const;
+
+type Templates = typeof raftLineTemplates & typeof parseOnlyTemplates;
+type TemplateOf<Kind extends keyof Templates> =
+  Templates[Kind] extends LogLineTemplate<infer Text>
+    ? LogLineTemplate<Text>
+    : Templates[Kind] extends { readonly [Version in LogWordingVersion]?: infer Template }
+      ? Template
+      : never;
+type NoFields = Readonly<Record<never, never>>;
+type ParsedFieldsOf<Template> =
+  Template extends LogLineTemplate<infer Text>
+    ? unknown extends ParsedTemplateFields<Text>
+      ? NoFields
+      : ParsedTemplateFields<Text>
+    : never;
+
+/** A parsed line. Members are identified by hexadecimal ID. */
+export type ParsedRaftLine = {
+  readonly [Kind in keyof Templates]: {
+    readonly kind: Kind;
+    /** The versions that print this line. */
+    readonly wordings: readonly LogWordingVersion[];
+    readonly level: LogLevel;
+    readonly source: FormattedRaftLine["source"];
+    readonly fields: ParsedFieldsOf<TemplateOf<Kind>>;
+  };
+}[keyof Templates];
+
+/** A template, the kind of line that it prints, and the versions that use it. */
+interface TemplateEntry {
+  readonly kind: keyof Templates;
+  readonly wordings: readonly LogWordingVersion[];
+  readonly source: FormattedRaftLine["source"];
+  readonly template: LogLineTemplate<string>;
+}
+
+const wordingVersions: readonly LogWordingVersion[] = ["3.1", "3.4", "3.5"];
+
+const listTemplateEntries = (table: object): readonly TemplateEntry[] =>
+  Object.entries(table).flatMap(([name, versioned]) => {
+    const kind = name as keyof Templates;
+    const toEntry = (
+      template: LogLineTemplate<string>,
+      wordings: readonly LogWordingVersion[],
+    ): TemplateEntry => ({
+      kind,
+      wordings,
+      source: template.text.startsWith("raft.node: ") ? "node" : "raft",
+      template,
+    });
+    if ("text" in versioned)
+      return [toEntry(versioned as LogLineTemplate<string>, wordingVersions)];
+    const versions = versioned as {
+      readonly [Version in LogWordingVersion]?: LogLineTemplate<string>;
+    };
+    return wordingVersions.flatMap((version, i) => {
+      const template = versions[version];
+      if (template === undefined) return [];
+      const next = wordingVersions.findIndex((later, j) => j > i && versions[later] !== undefined);
+      return [toEntry(template, wordingVersions.slice(i, next < 0 ? undefined : next))];
+    });
+  });
+
+const printedEntries = listTemplateEntries(raftLineTemplates);
+const parseOnlyEntries = listTemplateEntries(parseOnlyTemplates);
+
+/**
+ * Formats an event as the given etcd version would log it. Returns null if that version logs
+ * nothing.
+ */
+export function formatRaftEventAsLogLine(
+  event: RaftEvent,
+  wording: LogWordingVersion,
+  formatId: NodeIdFormatter,
+): FormattedRaftLine | null {
+  const entry = printedEntries.find(
+    ({ kind, wordings }) => kind === event.kind && wordings.includes(wording),
+  );
+  if (entry === undefined) return null;
+  const { template, source } = entry;
+  return { level: template.level, text: template.print(event, formatId), source };
+}
+
+/**
+ * Parses a line with each candidate template, and returns all matches. By default, the candidates
+ * are the templates that the model prints. At most one of those matches any given line.
+ */
+export function matchRaftLineTemplates(
+  text: string,
+  candidates: readonly TemplateEntry[] = printedEntries,
+): readonly ParsedRaftLine[] {
+  return candidates.flatMap(({ kind, wordings, source, template }) => {
+    const fields = template.parse(text);
+    if (fields === null) return [];
+    return [{ kind, wordings, level: template.level, source, fields } as ParsedRaftLine];
+  });
+}
+
+/**
+ * Parses a Raft log line of etcd 3.1 to 3.6, from which the logger's prefix has been removed.
+ * Returns null for other text.
+ */
+export function parseRaftLine(text: string): ParsedRaftLine | null {
+  if (!raftLinePrefilter.test(text)) return null;
+  return (
+    matchRaftLineTemplates(text)[0] ?? matchRaftLineTemplates(text, parseOnlyEntries)[0] ?? null
+  );
+}
+
+/**
+ * Quickly rejects most text that the Raft library did not log. It accepts every line that matches a
+ * template.
+ */
+const raftLinePrefilter = new RegExp(
+  String.raw`^(?:[0-9a-f]{1,16} |raft\.node: |newRaft |found c|replace t|truncate t|tocommit|` +
+    "initiating a|ignore s|propose c|A tick |log \\[c)",
+);
+
+/** Tests whether a candidate's Raft log is less up to date than the voter's (Raft §5.4.1). */
+export const isCandidateLogStale = (
+  vote: Readonly<Record<"logTerm" | "index" | "messageLogTerm" | "messageIndex", number>>,
+): boolean =>
+  vote.messageLogTerm < vote.logTerm ||
+  (vote.messageLogTerm === vote.logTerm && vote.messageIndex < vote.index);
+
+/** Returns the ID of the member that logged a line, or null if the line omits it. */
+export const loggingMemberIdOf = ({ fields }: ParsedRaftLine): string | null =>
+  "node" in fields ? fields.node : null;

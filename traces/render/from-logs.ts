@@ -1,0 +1,312 @@
+/**
+ * Reconstructs the steps of an execution from logs, by grouping the lines that were printed by the
+ * same Raft step.
+ */
+
+import type { ParsedRaftLine } from "../format/raft-lines.ts";
+import type { ServerLogEvent } from "../logs/history/history.ts";
+import { isRaftHistoryEvent } from "../logs/history/causal-order.ts";
+import type { HistoryEvent } from "../logs/history/causal-order.ts";
+import { formatTimestamp } from "../logs/history/timestamps.ts";
+import type { LogAnalysis } from "../logs/history/analysis.ts";
+import { replaceMemberIdsDeeply } from "../format/election-events.ts";
+import type { PartialMemberState } from "../format/election-events.ts";
+import { orderStepsCausally } from "./logged-messages.ts";
+import type { LogLinesOfStep, LoggedMessageReceipt } from "./logged-messages.ts";
+import type { TimelineEvent, LogLineLocation, TimelineLogLine } from "./timeline.ts";
+
+/** An execution reconstructed from logs. It is plain data, so an HTML report can embed it. */
+export interface LogEventsGroupedIntoSteps {
+  readonly members: readonly { readonly name: string; readonly id: string }[];
+  /**
+   * The state of each member before its first log line, keyed by name. It contains only the fields
+   * that can be inferred from the logs.
+   */
+  readonly initial: Readonly<Record<string, PartialMemberState>>;
+  readonly steps: readonly LoggedStep[];
+}
+
+interface LoggedStep {
+  readonly member: string;
+  /**
+   * The time of the step, corrected for clock skew, or null if the logs have no timestamps. It is
+   * never earlier than the time of the previous step.
+   */
+  readonly timeMs: number | null;
+  readonly events: readonly TimelineEvent[];
+  readonly lines: readonly (TimelineLogLine & { readonly location: LogLineLocation })[];
+  /** The fields that the step changes, by member name. */
+  readonly changes: Readonly<Record<string, PartialMemberState>>;
+  readonly received: LoggedMessageReceipt | null;
+}
+
+type HistoryLine = HistoryEvent["line"];
+/** Maps a member ID to its name. */
+type NameOf = (id: string) => string;
+
+/** Groups causally ordered history events into steps, and replaces member IDs with names. */
+export function groupLogEventsIntoSteps(
+  analysis: LogAnalysis,
+  historyEvents: readonly HistoryEvent[],
+): LogEventsGroupedIntoSteps {
+  const members = [...analysis.history.members, ...analysis.history.absent].map(({ id, name }) => ({
+    name: name ?? id,
+    id,
+  }));
+  const names = new Map(members.map(({ id, name }) => [id, name]));
+  const nameOf = (id: string): string => names.get(id) ?? id;
+  const ordered = orderStepsCausally(
+    groupLines(historyEvents.filter(isShown)),
+    analysis.order.senderByLine,
+  );
+  const ends = findProcessEnds(historyEvents);
+  const states = inferInitialStates(historyEvents, analysis);
+  const initial = Object.fromEntries(
+    [...states].map(([id, fields]) => [nameOf(id), replaceMemberIdsDeeply(fields, nameOf)]),
+  );
+  let timeMs: number | null = null;
+  const steps = ordered.map(({ group, received }): LoggedStep => {
+    const { id } = group[0].member;
+    const { ms } = group[0];
+    // Coarse timestamps and uncorrected clock skew can contradict the causal order. Keep the causal
+    // order, and clamp the time so that it never decreases.
+    if (ms !== null) timeMs = Math.max(ms, timeMs ?? ms);
+    const memberDelta = collectStateDelta(group, analysis, ends);
+    const raftEvents = group.flatMap(
+      ({ line }) => analysis.interpretations.get(line)?.electionEvent ?? [],
+    );
+    const stateDeltas = [...inferLeaders(raftEvents, states), [id, memberDelta] as const];
+    for (const [memberId, fields] of stateDeltas)
+      states.set(memberId, { ...states.get(memberId), ...fields });
+    const events = [
+      ...extractServerEvents(group, states.get(id)?.term, nameOf),
+      ...raftEvents.filter((event) => !isStartupConfiguration(event, group)),
+    ];
+    return {
+      member: nameOf(id),
+      timeMs,
+      received: received && { ...received, from: nameOf(received.from) },
+      events: replaceMemberIdsDeeply(events, nameOf),
+      changes: Object.fromEntries(
+        stateDeltas.map(([memberId, fields]) => [
+          nameOf(memberId),
+          replaceMemberIdsDeeply(fields, nameOf),
+        ]),
+      ),
+      lines: group.map(({ line: { text, location, timestamp } }) => ({
+        text,
+        location: { ...location, timestamp: formatTimestamp(timestamp) },
+      })),
+    };
+  });
+  return { members, initial, steps };
+}
+
+/** Returns the events logged by the server rather than by the Raft library. */
+function extractServerEvents(
+  group: LogLinesOfStep,
+  term: number | undefined,
+  nameOf: NameOf,
+): readonly TimelineEvent[] {
+  const member = group[0].member.id;
+  const verb = group[0].line.process > 0 ? "restarts" : "starts";
+  const text = `${verb}${term === undefined ? "" : ` at term ${term}`}`;
+  const [event] = group.flatMap(({ line }) => (line.source === "server" ? [line.event] : []));
+  const note = event === undefined ? null : describeServerEvent(event, nameOf);
+  return [
+    ...(isProcessStart(group) ? [{ kind: "starts", member, text } as const] : []),
+    ...(note === null ? [] : [{ kind: "note", member, text: note } as const]),
+  ];
+}
+
+/**
+ * Returns true if the event only reports the configuration that a member loads at startup. Such an
+ * event is not a membership change.
+ */
+const isStartupConfiguration = ({ kind }: TimelineEvent, group: LogLinesOfStep): boolean =>
+  kind === "reconfigured" &&
+  (isProcessStart(group) ||
+    group.some(({ line }) => line.source === "raft" && line.parsed.kind === "newRaft"));
+
+/**
+ * Returns true for the lines that the timeline includes: Raft lines, process starts, and server
+ * lines that are relevant to elections.
+ */
+const isShown = (historyEvent: HistoryEvent): boolean =>
+  isRaftHistoryEvent(historyEvent) || isProcessStart([historyEvent]) || hasNote(historyEvent.line);
+
+/** Returns the last line of each process that is known to have exited. */
+function findProcessEnds(historyEvents: readonly HistoryEvent[]): ReadonlySet<HistoryLine> {
+  const last = new Map<string, HistoryEvent>();
+  for (const historyEvent of historyEvents)
+    last.set(`${historyEvent.member.id} ${historyEvent.line.process}`, historyEvent);
+  const ended = [...last.values()].filter(
+    ({ member, line }) => (member.processes[line.process]?.end ?? null) !== null,
+  );
+  return new Set(ended.map(({ line }) => line));
+}
+
+/** Groups log lines into steps, and returns the steps in the order of their first lines. */
+function groupLines(historyEvents: readonly HistoryEvent[]): readonly LogLinesOfStep[] {
+  const groups: [HistoryEvent, ...HistoryEvent[]][] = [];
+  const latest = new Map<string, [HistoryEvent, ...HistoryEvent[]]>();
+  for (const historyEvent of historyEvents) {
+    const currentGroup = latest.get(historyEvent.member.id);
+    if (currentGroup !== undefined && continuesStep(currentGroup, historyEvent)) {
+      currentGroup.push(historyEvent);
+      continue;
+    }
+    const group: [HistoryEvent, ...HistoryEvent[]] = [historyEvent];
+    groups.push(group);
+    latest.set(historyEvent.member.id, group);
+  }
+  return groups;
+}
+
+type RaftLineKind = ParsedRaftLine["kind"];
+const campaignKinds: readonly RaftLineKind[] = ["becamePreCandidate", "becameCandidate"];
+
+/** Maps a kind of line to the kinds that can directly precede it within the same Raft step. */
+const predecessorKinds: Partial<Readonly<Record<RaftLineKind, readonly RaftLineKind[]>>> = {
+  startingElection: ["startedElectionForTransfer"],
+  becamePreCandidate: ["startingElection", "startedElectionForTransfer"],
+  becameCandidate: ["startingElection", "startedElectionForTransfer", "tally", "receivedVote"],
+  becameLeader: ["tally", "receivedVote", "becameCandidate"],
+  becameFollower: [
+    "higherTerm",
+    "quorumNotActive",
+    "newRaft",
+    "tally",
+    "switchedConfiguration",
+    "becameFollower",
+  ] as const,
+  newRaft: ["becameFollower", "switchedConfiguration"],
+  switchedConfiguration: ["newRaft", "becameFollower", "switchedConfiguration"],
+  sentVoteRequest: [...campaignKinds, "receivedVote", "tally", "sentVoteRequest"],
+  tally: ["receivedVote", "receivedVoteRejection"],
+  castVote: ["higherTerm", "becameFollower"],
+  rejectedVote: ["higherTerm", "becameFollower"],
+};
+
+/** Returns true if the line continues the member's latest step. */
+function continuesStep(group: LogLinesOfStep, historyEvent: HistoryEvent): boolean {
+  const [first] = group;
+  const last = group.at(-1) ?? first;
+  if (first.line.process !== historyEvent.line.process) return false;
+  if (!isRaftHistoryEvent(historyEvent))
+    return !isRaftHistoryEvent(last) && last.line.text === historyEvent.line.text;
+  if (!isRaftHistoryEvent(last))
+    return (
+      isProcessStart(group) &&
+      group.length === 1 &&
+      isRaftStartupKind(historyEvent.line.parsed.kind)
+    );
+  const [{ parsed }, before] = [historyEvent.line, last.line.parsed];
+  switch (parsed.kind) {
+    case "receivedVote":
+      return parsed.fields.from === parsed.fields.node;
+    case "lostLeader":
+      return true;
+    case "electedLeader":
+    case "changedLeader":
+      return parsed.fields.lead === parsed.fields.node || adoptsTermFrom(group, parsed.fields.lead);
+    default:
+      return predecessorKinds[parsed.kind]?.includes(before.kind) === true;
+  }
+}
+
+/** Returns true for the kinds of line that the Raft library prints first when a process starts. */
+const isRaftStartupKind = (kind: RaftLineKind): boolean =>
+  kind === "newRaft" || kind === "becameFollower";
+
+/**
+ * Returns true if the step adopted a higher term from member `id` without granting or rejecting a
+ * vote.
+ */
+const adoptsTermFrom = (group: LogLinesOfStep, id: string): boolean =>
+  group.some(
+    ({ line }) =>
+      line.source === "raft" && line.parsed.kind === "higherTerm" && line.parsed.fields.from === id,
+  ) && !group.some(({ line }) => line.source === "raft" && /Vote$/.test(line.parsed.kind));
+
+/** Returns true if these are the first lines of a process. */
+function isProcessStart([{ member, line }]: LogLinesOfStep): boolean {
+  const process = member.processes[line.process];
+  const isFirst =
+    process?.first.file === line.location.file && process.first.line === line.location.line;
+  return isFirst && process.begins;
+}
+
+/** Returns the fields of the member's state that these lines set. */
+function collectStateDelta(
+  group: LogLinesOfStep,
+  { interpretations }: LogAnalysis,
+  ends: ReadonlySet<HistoryLine>,
+): PartialMemberState {
+  const start: PartialMemberState = isProcessStart(group)
+    ? { up: true, role: "follower", lead: null }
+    : {};
+  const stateDeltas = group.map(({ line }) => interpretations.get(line)?.stateDelta);
+  const end: PartialMemberState = group.some(({ line }) => ends.has(line)) ? { up: false } : {};
+  return Object.assign({}, start, ...stateDeltas, end) as PartialMemberState;
+}
+
+const leaderFields = (lead: string, term: number | undefined): PartialMemberState => ({
+  role: "leader",
+  lead,
+  ...(term === undefined ? {} : { term }),
+});
+
+/**
+ * Infers a leader's state from its followers' lines, because the leader's own log may be missing.
+ */
+const inferLeaders = (
+  events: readonly TimelineEvent[],
+  states: ReadonlyMap<string, PartialMemberState>,
+): readonly (readonly [string, PartialMemberState])[] =>
+  events.flatMap((event) => {
+    if (event.kind !== "follows" || event.lead === null) return [];
+    const isNewTerm = (states.get(event.lead)?.term ?? -1) < event.term;
+    return isNewTerm ? [[event.lead, leaderFields(event.lead, event.term)] as const] : [];
+  });
+
+/** Infers each member's state before its first line, keyed by member ID. */
+function inferInitialStates(
+  historyEvents: readonly HistoryEvent[],
+  { interpretations }: LogAnalysis,
+): Map<string, PartialMemberState> {
+  const initial = new Map<string, PartialMemberState>();
+  for (const historyEvent of historyEvents) {
+    const { line } = historyEvent;
+    const { id } = historyEvent.member;
+    const stateBefore = isProcessStart([historyEvent])
+      ? {}
+      : interpretations.get(line)?.stateBefore;
+    if (stateBefore !== undefined && !initial.has(id)) initial.set(id, stateBefore);
+  }
+  for (const { lead, term } of [...initial.values()])
+    if (lead != null) initial.set(lead, { ...initial.get(lead), ...leaderFields(lead, term) });
+  return initial;
+}
+
+const hasNote = (line: HistoryLine): boolean =>
+  line.source === "server" &&
+  (line.event.kind === "peerActive" || describeServerEvent(line.event, (id) => id) !== null);
+
+/** Describes a server event as a verb phrase, or returns null if the event is not shown. */
+function describeServerEvent(event: ServerLogEvent, nameOf: NameOf): string | null {
+  switch (event.kind) {
+    case "peerInactive":
+      return `loses its connection to ${nameOf(event.peer)}`;
+    case "stopping":
+      return "begins to shut down";
+    case "panic":
+      return `panics: ${event.message.slice(0, 120)}`;
+    case "removed":
+      return event.member === null
+        ? "learns that it was removed"
+        : `removes ${nameOf(event.member)}`;
+    default:
+      return null;
+  }
+}

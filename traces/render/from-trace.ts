@@ -1,0 +1,359 @@
+/** Builds an {@link ExecutionTimeline} from a trace or from logs. */
+
+import { parseRaftLine } from "../format/raft-lines.ts";
+import type { Trace, TraceStep } from "../format/documents.ts";
+import type { TraceMessage } from "../format/model-schema.ts";
+import { replaceMemberIdsDeeply, interpretRaftLine } from "../format/election-events.ts";
+import type { PartialMemberState } from "../format/election-events.ts";
+import type { LogEventsGroupedIntoSteps } from "./from-logs.ts";
+import { describeTraceAction, summarizeTimelineEvents } from "./summarize.ts";
+import { formatCountWithNoun } from "../util/format.ts";
+import { deriveClientReadEvent, labelReadRequests } from "./reads.ts";
+import { toTraceMessage } from "../format/record.ts";
+import type {
+  SequenceDiagramMessage,
+  TimelineEvent,
+  MemberStatesByName,
+  ExecutionTimeline,
+  TimelineStep,
+} from "./timeline.ts";
+
+/**
+ * Builds a timeline from logs. Each member's state is accumulated from the fields that its log
+ * lines have reported so far.
+ */
+export function buildLogTimeline({
+  members,
+  initial,
+  steps,
+}: LogEventsGroupedIntoSteps): ExecutionTimeline {
+  let before: MemberStatesByName = new Map(members.map(({ name }) => [name, initial[name] ?? {}]));
+  const start = before;
+  const timelineSteps = steps.map((step, i): TimelineStep => {
+    const { member, timeMs, events, lines } = step;
+    const after = new Map(before);
+    for (const [name, fields] of Object.entries(step.changes)) {
+      after.set(name, { ...after.get(name), ...fields });
+    }
+    const description =
+      events.length > 0
+        ? summarizeTimelineEvents(events)
+        : `${replaceIdsWithNames(lines[0]?.text ?? member, members)}.`;
+    const timelineStep = {
+      index: i,
+      member,
+      timeMs,
+      events,
+      lines,
+      before,
+      after,
+      tick: 0,
+      traceStep: null,
+      description,
+    };
+    before = after;
+    return timelineStep;
+  });
+  const arrows = steps.flatMap(({ member, received }, i): readonly SequenceDiagramMessage[] => {
+    if (received === null) return [];
+    const { from, type, term, isIgnored, sendStep, isSendInferred } = received;
+    const outcome = isIgnored ? "ignored" : "delivered";
+    const message = { from, to: member, type, term: term ?? 0, reject: false, isRoutine: false };
+    return [{ ...message, outcome, isSendInferred, sendStep: sendStep ?? i, endStep: i }];
+  });
+  const unknownInLogs = {
+    electionTick: null,
+    tickMs: null,
+    hasLeases: false,
+    loop: null,
+  };
+  return { members, steps: timelineSteps, initial: start, arrows, ...unknownInLogs };
+}
+
+/** Replaces hexadecimal member IDs in `text` with member names. */
+const replaceIdsWithNames = (text: string, members: ExecutionTimeline["members"]): string =>
+  text.replaceAll(
+    /\b[0-9a-f]{4,16}\b/g,
+    (id) => members.find((member) => member.id === id)?.name ?? id,
+  );
+
+/** Builds the timeline of a trace. */
+export function buildTraceTimeline(trace: Trace): ExecutionTimeline {
+  const { members, steps, loop, rules, scenarioSettings } = trace;
+  const { electionTick, tickMs } = scenarioSettings;
+  const nameOf = createTraceNameLookup(members);
+  const requests = labelReadRequests(trace);
+  const initial = initialMembers(trace);
+  const ticks = new Map<string, number>();
+  // The members that are known to have been elected, each formatted as "TERM NAME".
+  const knownLeaders = new Set([...initial.values()].map(({ term, lead }) => `${term} ${lead}`));
+  let [before, tick]: [MemberStatesByName, number] = [initial, 0];
+  const timelineSteps = steps.map((step, i): TimelineStep => {
+    const { member, action, log } = step;
+    if (action.kind === "tick") ticks.set(member, (ticks.get(member) ?? 0) + 1);
+    tick = Math.max(tick, ticks.get(member) ?? 0);
+    const after = applyChanges(before, step);
+    const current = after.get(member) ?? {};
+    if (current.role === "leader") knownLeaders.add(`${current.term} ${member}`);
+    const previous = before.get(member) ?? {};
+    const read = deriveClientReadEvent(step, [previous, current], requests, nameOf);
+    const events = [
+      ...(read === null ? [] : [read]),
+      ...deriveEvents(trace, step, previous, current, knownLeaders),
+      ...(trace.kind === "counterexample" && i === (trace.violatedAt ?? steps.length - 1)
+        ? [{ kind: "violated", member, property: trace.property } as const]
+        : []),
+    ];
+    const description =
+      events.length > 0
+        ? summarizeTimelineEvents(events)
+        : `${describeTraceAction(step, current, nameOf)}.`;
+    const lines = log.map((text) => ({ text, location: null }));
+    // With `timers: "free"`, the model has no clocks and a timer can expire at any step, so the
+    // tick count cannot be converted to a time.
+    const tickTimeMs = trace.network.timers === "free" ? null : tick * tickMs;
+    const timeMs = trace.history?.stepTimesMs[i] ?? tickTimeMs;
+    const timelineStep = {
+      index: i,
+      member,
+      tick,
+      timeMs,
+      events,
+      description,
+      lines,
+      before,
+      after,
+      traceStep: step,
+    };
+    before = after;
+    return timelineStep;
+  });
+  return {
+    members,
+    electionTick,
+    tickMs,
+    initial,
+    steps: timelineSteps,
+    hasLeases: rules.checkQuorum,
+    arrows: buildArrows(timelineSteps, nameOf),
+    loop: loop === undefined ? null : { from: loop, length: (steps.length - loop) / 2 },
+  };
+}
+
+/** Returns a function that maps a member's numeric node ID to its name. */
+const createTraceNameLookup =
+  (members: Trace["members"]) =>
+  (node: number): string =>
+    members.find((member) => member.node === node)?.name ?? `member ${node}`;
+
+const initialMembers = ({ members, initial }: Trace): MemberStatesByName =>
+  new Map(
+    members.map(({ name }) => [
+      name,
+      (Object.hasOwn(initial.members, name) ? initial.members[name] : undefined) ?? {},
+    ]),
+  );
+
+function applyChanges(
+  before: MemberStatesByName,
+  { changes }: Pick<TraceStep, "changes">,
+): MemberStatesByName {
+  const after = new Map(before);
+  for (const [name, fields] of Object.entries(changes.members)) {
+    const values = Object.entries(fields).map(([field, [, value]]) => [field, value] as const);
+    after.set(name, { ...before.get(name), ...Object.fromEntries(values) });
+  }
+  return after;
+}
+
+/**
+ * Derives the events of a step. Faults and operator requests are derived from the step's action.
+ * All other events are derived from its log lines.
+ */
+function deriveEvents(
+  { members }: Trace,
+  { action, member, log }: TraceStep,
+  previous: PartialMemberState,
+  current: PartialMemberState,
+  knownLeaders: ReadonlySet<string>,
+): readonly TimelineEvent[] {
+  if (current.panic != null && previous.panic === null)
+    return [{ kind: "panicked", member, text: current.panic }];
+  switch (action.kind) {
+    case "crash":
+    case "resume":
+    case "peersConnect":
+      return [{ kind: action.kind, member }];
+    case "pause":
+      return typeof previous.paused === "number" ? [] : [{ kind: "pause", member }];
+    case "isolate":
+    case "cut":
+    case "heal": {
+      const to = action.link === undefined ? null : createTraceNameLookup(members)(action.link.to);
+      return [{ kind: action.kind === "heal" ? "heal" : "cut", member, to }];
+    }
+    case "restart":
+      return [{ kind: "restarted", member, advance: action.advance }];
+    case "change": {
+      const { kind, member: target } = action.change;
+      const name = createTraceNameLookup(members)(target);
+      const verbPhrases = {
+        addVoter: `make ${name} a voter`,
+        addLearner: `add ${name} as a learner`,
+        remove: `remove ${name}`,
+      };
+      return [{ kind: "note", member, text: `is asked to ${verbPhrases[kind]}` }];
+    }
+    case "transfer":
+      return [{ kind: "transferRequested", member, to: createTraceNameLookup(members)(action.to) }];
+    default: {
+      const nameOf = (id: string): string =>
+        members.find((identity) => identity.id === id)?.name ?? id;
+      const lines = replaceMemberIdsDeeply(
+        log.flatMap((line) => parseRaftLine(line) ?? []),
+        nameOf,
+      );
+      let before = previous;
+      return lines.flatMap((_, i) => {
+        const { electionEvent: event, stateDelta } = interpretRaftLine({
+          member,
+          lines,
+          lineIndex: i,
+          stateBefore: before,
+          wonTerms: knownLeaders,
+        });
+        before = { ...before, ...stateDelta };
+        return event ?? [];
+      });
+    }
+  }
+}
+
+type MutableArrow = {
+  -readonly [Field in keyof SequenceDiagramMessage]: SequenceDiagramMessage[Field];
+};
+
+/** Pairs each send with its delivery or loss. Identical messages are paired in FIFO order. */
+function buildArrows(
+  timelineSteps: readonly TimelineStep[],
+  nameOf: (node: number) => string,
+): readonly SequenceDiagramMessage[] {
+  const arrows: MutableArrow[] = [];
+  let inFlight: readonly { readonly text: string; readonly arrow: MutableArrow }[] = [];
+  const send = (message: TraceMessage, sendStep: number): (typeof inFlight)[number] => {
+    const { from, to, type, term = 0, reject = false } = message;
+    const isRoutine = /^Msg(App|Heartbeat)(Resp)?$/.test(type) && !reject;
+    const arrow: MutableArrow = {
+      from,
+      to,
+      type,
+      term,
+      reject,
+      sendStep,
+      isRoutine,
+      isSendInferred: false,
+      endStep: null,
+      outcome: "inFlight",
+    };
+    arrows.push(arrow);
+    return { text: JSON.stringify(message), arrow };
+  };
+  for (const timelineStep of timelineSteps) {
+    const { index, traceStep, member, before, after } = timelineStep;
+    if (traceStep !== null && "message" in traceStep.action) {
+      const message = toTraceMessage(traceStep.action.message, nameOf);
+      const text = JSON.stringify(message);
+      const entry = inFlight.find((candidate) => candidate.text === text) ?? send(message, -1);
+      inFlight = inFlight.filter((candidate) => candidate !== entry);
+      if (traceStep.action.kind === "duplicate")
+        inFlight = [send(message, entry.arrow.sendStep), ...inFlight];
+      Object.assign(
+        entry.arrow,
+        classifyDelivery(entry.arrow, timelineStep, traceStep.action.kind === "lose"),
+      );
+    }
+    // If the receiver's inbox did not grow, the message was dropped because the receiver or the
+    // link is down.
+    for (const message of traceStep?.sent ?? []) {
+      const entry = send(message, index);
+      const [queuedBefore = 0, queuedAfter = 0] = [before, after].map(
+        (members) => members.get(message.to)?.inbox,
+      );
+      if (queuedAfter > queuedBefore) inFlight = [...inFlight, entry];
+      else Object.assign(entry.arrow, { endStep: index, outcome: "dropped" });
+    }
+    // A member that crashes or is partitioned loses the messages in flight to it.
+    if (after.get(member)?.inbox !== 0) continue;
+    const lost = inFlight.filter(({ arrow }) => arrow.to === member);
+    for (const { arrow } of lost) Object.assign(arrow, { endStep: index, outcome: "lost" });
+    inFlight = inFlight.filter((entry) => !lost.includes(entry));
+  }
+  return arrows;
+}
+
+/** Returns the fields of an arrow that depend on the step that delivers or loses its message. */
+function classifyDelivery(
+  { from, to, type, term, isRoutine }: SequenceDiagramMessage,
+  { index, before, after, traceStep }: TimelineStep,
+  isLost: boolean,
+): Partial<SequenceDiagramMessage> {
+  if (isLost) return { endStep: index, outcome: "lost" };
+  const [previous, current] = [before.get(to), after.get(to)];
+  const isStale = term !== 0 && term < (previous?.term ?? 0);
+  const isAnswered = traceStep?.sent.some((response) => response.to === from) === true;
+  const isIgnored = !isAnswered && (isStale || type === "MsgVote" || type === "MsgPreVote");
+  const changesState =
+    previous?.term !== current?.term ||
+    previous?.role !== current?.role ||
+    previous?.lead !== current?.lead;
+  return {
+    endStep: index,
+    outcome: isIgnored ? "ignored" : "delivered",
+    isRoutine: isRoutine && !changesState && !isStale,
+  };
+}
+
+/** Returns a title such as "Counterexample: election livelock in etcd-3.1.4 (StepDowns)". */
+export function formatTraceTitle({ kind, property, variant, steps, loop, history }: Trace): string {
+  if (history !== undefined)
+    return `Execution of ${variant} that matches ${formatCountWithNoun(history.matchedLines, "log line")}`;
+  switch (kind) {
+    case "counterexample":
+      return `Counterexample: ${variant} violates ${property}`;
+    case "lasso": {
+      const hasElections = steps
+        .slice(loop)
+        .some(({ sent }) => sent.some(({ type }) => /^Msg(Pre)?Vote$/.test(type)));
+      return `Counterexample: ${hasElections ? "election livelock" : "no progress"} in ${variant} (${property})`;
+    }
+    case "witness":
+      return `Worst case: ${property} in ${variant}`;
+    case "walk":
+      return `Execution of ${variant}`;
+  }
+}
+
+/** Describes the configuration that produced a trace, as labeled values for a report. */
+export function describeTraceConfiguration({
+  variant,
+  scenario,
+  scenarioSettings,
+  network,
+}: Trace) {
+  const { delay, order, loss, dup, skew } = network;
+  const timing =
+    typeof delay === "number"
+      ? `bounded delay (${formatCountWithNoun(delay, "tick")})`
+      : { sync: "synchronous", async: "asynchronous", lockstep: "lockstep" }[delay];
+  const formatLimit = (limit: number, noun: string): string =>
+    limit === 0 ? "none" : `up to ${formatCountWithNoun(limit, noun)}`;
+  return {
+    variant,
+    scenario,
+    network: `${timing}, ${order === "fifo" ? "FIFO" : "with reordering"}`,
+    "election timeout": `${scenarioSettings.electionTick} ticks of ${scenarioSettings.tickMs} ms`,
+    "message loss": formatLimit(loss, "message"),
+    duplication: formatLimit(dup, "message"),
+    "clock skew": typeof skew === "number" ? formatLimit(skew, "tick") : "unbounded",
+  };
+}

@@ -1,0 +1,280 @@
+/** Draws the overview chart, which shows each member's terms and election events on a time axis. */
+
+import { useMemo } from "preact/hooks";
+
+import type { LeadershipPeriod } from "../../format/explanation.ts";
+import { formatDuration } from "../../util/format.ts";
+import type { TimelineEventKind, ExecutionTimeline } from "../timeline.ts";
+import { splitIntoConstantSpans } from "./sequence-diagram.tsx";
+import { findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
+import { EventIcon, eventKindsWithIcons, termCssClassOf, getEventIconLabel } from "./icons.tsx";
+import { createTimeScale } from "./time-scale.ts";
+import type { TimeAxisBreak, TimeAxisLabel, TimeScale } from "./time-scale.ts";
+
+interface ChartProps {
+  readonly timeline: ExecutionTimeline;
+  readonly isNarrow: boolean;
+  readonly selected: number;
+  /** The periods to draw in the "leader" row. The row is omitted if this array is empty. */
+  readonly leadershipPeriods: readonly LeadershipPeriod[];
+  readonly onSelect: (step: number) => void;
+}
+
+/** Draws the overview with a cursor at the selected step. A click selects the nearest step. */
+export function OverviewChart({
+  timeline,
+  isNarrow,
+  selected,
+  leadershipPeriods,
+  onSelect,
+}: ChartProps) {
+  const scale = useMemo(() => createTimeScale(timeline, isNarrow ? 3.5 : 9), [timeline, isNarrow]);
+  // Memoize the strips, because only the cursor moves when the selection changes.
+  const strips = useMemo(
+    () => (
+      <>
+        {leadershipPeriods.length > 0 && (
+          <LeaderStrip {...{ timeline, scale, leadershipPeriods }} />
+        )}
+        <MemberTermStrips {...{ timeline, scale }} iconSpacing={isNarrow ? 0.045 : 0.022} />
+        <CycleStrip {...{ timeline, scale }} />
+      </>
+    ),
+    [scale],
+  );
+  const selectNearest = ({ currentTarget, clientX }: MouseEvent): void => {
+    if (!(currentTarget instanceof HTMLElement)) return;
+    const { left, width } = currentTarget.getBoundingClientRect();
+    const distances = scale.positions.map((position) =>
+      Math.abs(position - (clientX - left) / width),
+    );
+    onSelect(distances.indexOf(Math.min(...distances)));
+  };
+  return (
+    <section class="chart" aria-label="Overview">
+      <div class="chart-names" aria-hidden="true">
+        {leadershipPeriods.length > 0 && <span>leader</span>}
+        {timeline.members.map(({ name }) => (
+          <span key={name}>{escapeInvisibleCharacters(name)}</span>
+        ))}
+      </div>
+      <div class="chart-lanes" aria-hidden="true" onClick={selectNearest}>
+        {strips}
+        {scale.breaks.map(({ from, to, durationMs }) => (
+          <IntervalBarView
+            key={from}
+            className="axis-break"
+            from={from}
+            to={to}
+            label={formatDuration(durationMs)}
+          />
+        ))}
+        <TimeAxisView labels={scale.labels} />
+        <i class="cursor" style={{ left: toCssPercent(scale.positions[selected] ?? 0) }} />
+      </div>
+    </section>
+  );
+}
+
+/** Converts a fraction of the axis, from 0 to 1, to a CSS percentage. */
+export const toCssPercent = (fraction: number): string => `${(fraction * 100).toFixed(3)}%`;
+
+/** Draws the time axis with its labels. */
+export function TimeAxisView({ labels }: { readonly labels: readonly TimeAxisLabel[] }) {
+  return (
+    <div class="axis">
+      {labels.map(({ position, label }) => (
+        <span key={position} class="mark" style={{ left: toCssPercent(position) }}>
+          {label}
+        </span>
+      ))}
+    </div>
+  );
+}
+
+interface BarProps {
+  /** The space-separated CSS classes of the bar. */
+  readonly className: string;
+  readonly from: number;
+  readonly to: number;
+  readonly label: string;
+  /** The parts of the axis that the label must not overlap, in ascending order. */
+  readonly obstacles?: readonly Pick<TimeAxisBreak, "from" | "to">[];
+}
+
+/**
+ * Draws an interval and centers its label in the widest part that is free of obstacles. A rule in
+ * page.css hides the label if it does not fit.
+ */
+export function IntervalBarView({ className, from, to, label, obstacles = [] }: BarProps) {
+  let widest = { from, to: from };
+  let start = from;
+  for (const obstacle of [...obstacles, { from: to, to }]) {
+    const end = Math.min(to, obstacle.from);
+    if (end - start > widest.to - widest.from) widest = { from: start, to: end };
+    start = Math.max(start, obstacle.to);
+  }
+  const style = {
+    left: toCssPercent(from),
+    width: toCssPercent(Math.max(0, to - from)),
+    padding: `0 ${toCssPercent(to - widest.to)} 0 ${toCssPercent(widest.from - from)}`,
+  };
+  return (
+    <b class={`bar ${className}`} style={style} title={escapeInvisibleCharacters(label)}>
+      <span>{escapeInvisibleCharacters(label)}</span>
+    </b>
+  );
+}
+
+interface StripProps {
+  readonly timeline: ExecutionTimeline;
+  readonly scale: TimeScale;
+}
+
+/**
+ * Draws a bar for each leadership period, labeled with the leader's name. Periods without a leader
+ * are red and show their duration.
+ */
+function LeaderStrip({
+  timeline,
+  scale,
+  leadershipPeriods,
+}: StripProps & Pick<ChartProps, "leadershipPeriods">) {
+  const starts = leadershipPeriods.map(
+    ({ file, line }) => scale.positions[findStepForLogLine(timeline, file, line)] ?? 0,
+  );
+  const longestMs = Math.max(...leadershipPeriods.map(({ durationMs }) => durationMs ?? 0));
+  return (
+    <div class="strip leaders">
+      {leadershipPeriods.map(({ leader, term, durationMs }, i) => {
+        const extent = { from: starts[i] ?? 0, to: starts[i + 1] ?? 1, obstacles: scale.breaks };
+        if (leader !== null)
+          return (
+            <IntervalBarView
+              key={i}
+              className={`leader ${termCssClassOf(term)}`}
+              label={leader}
+              {...extent}
+            />
+          );
+        if (durationMs === null) return null;
+        const className = durationMs === longestMs ? "outage longest" : "outage";
+        return (
+          <IntervalBarView
+            key={i}
+            className={className}
+            label={formatDuration(durationMs)}
+            {...extent}
+            obstacles={[]}
+          />
+        );
+      })}
+    </div>
+  );
+}
+
+/** Draws a bracket under each of the two iterations of the cycle in a liveness counterexample. */
+function CycleStrip({ timeline: { loop }, scale: { positions } }: StripProps) {
+  if (loop === null) return null;
+  const boundary = (iteration: number): number =>
+    positions[Math.max(0, loop.from + iteration * loop.length - 1)] ?? 1;
+  return (
+    <div class="strip">
+      <IntervalBarView className="iteration" from={boundary(0)} to={boundary(1)} label="cycle" />
+      <IntervalBarView className="iteration" from={boundary(1)} to={boundary(2)} label="repeats" />
+    </div>
+  );
+}
+
+interface MemberStripsProps extends StripProps {
+  /** The minimum distance between icons, as a fraction of the axis. */
+  readonly iconSpacing: number;
+  /** The events to mark, most important first. Default: all events that have an icon. */
+  readonly markedKinds?: readonly TimelineEventKind[];
+  /** The position at which the strips end. Default: the end of the axis. */
+  readonly end?: number;
+}
+
+/**
+ * Draws one strip per member, with its terms and event icons. Steps at negative positions are not
+ * drawn, but determine the state at the left edge.
+ */
+export function MemberTermStrips(props: MemberStripsProps) {
+  const { timeline, scale, end = 1 } = props;
+  const positionOf = (step: number): number =>
+    step < 0 ? 0 : Math.max(0, scale.positions[step] ?? end);
+  return timeline.members.map(({ name }) => {
+    const intervals = splitIntoConstantSpans(timeline, name, ({ term, role, up }) => {
+      if (up === false) return { className: "stopped", label: "" };
+      return {
+        className: `${role === "leader" ? "leader" : "running"} ${termCssClassOf(term)}`,
+        label: String(term ?? ""),
+      };
+    });
+    const icons = placeIcons(props, name);
+    const obstacles = [
+      ...scale.breaks,
+      ...icons.map(({ position }) => ({ from: position, to: position })),
+    ];
+    obstacles.sort((a, b) => a.from - b.from);
+    return (
+      <div key={name} class="strip member">
+        {intervals.map(({ from, to, value }) => (
+          <IntervalBarView
+            key={from}
+            {...value}
+            from={positionOf(from)}
+            to={positionOf(to)}
+            obstacles={obstacles}
+          />
+        ))}
+        {icons.map(({ kinds, position }) => (
+          <span
+            key={position}
+            class="icons"
+            title={kinds.map(getEventIconLabel).join(", ")}
+            style={{ left: toCssPercent(position) }}
+          >
+            {kinds.map((kind) => (
+              <EventIcon key={kind} kind={kind} />
+            ))}
+          </span>
+        ))}
+      </div>
+    );
+  });
+}
+
+/**
+ * Chooses a member's icons, most important kind first, omitting those that would overlap. As an
+ * exception, an overlapping election and step-down are drawn side by side, so that short-lived
+ * leaders remain visible.
+ */
+function placeIcons(
+  { timeline, scale, iconSpacing, markedKinds = eventKindsWithIcons }: MemberStripsProps,
+  member: string,
+) {
+  const groups: {
+    readonly kinds: TimelineEventKind[];
+    readonly position: number;
+    readonly step: number;
+  }[] = [];
+  const steps = timeline.steps.filter((step) => step.member === member);
+  for (const kind of markedKinds) {
+    for (const { index: step, events } of steps) {
+      const position = scale.positions[step] ?? -1;
+      if (position < 0 || !events.some((event) => event.kind === kind)) continue;
+      const neighbor = groups.find(
+        (group) =>
+          Math.abs(group.position - position) < (iconSpacing * (group.kinds.length + 1)) / 2,
+      );
+      if (neighbor === undefined) groups.push({ kinds: [kind], position, step });
+      else if (pairedKinds.has(kind) && neighbor.kinds.length === 1 && neighbor.kinds[0] !== kind) {
+        neighbor.kinds.splice(step <= neighbor.step ? 0 : 1, 0, kind);
+      }
+    }
+  }
+  return groups;
+}
+
+const pairedKinds: ReadonlySet<TimelineEventKind> = new Set(["elected", "deposed", "lostQuorum"]);

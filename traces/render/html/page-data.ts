@@ -1,0 +1,152 @@
+/** Builds the data that an HTML report embeds, and derives the page header from it. */
+
+import { upperFirst } from "es-toolkit";
+
+import type { Explanation } from "../../format/explanation.ts";
+import { explainLogHistory, findLongestOutage } from "../../logs/explain.ts";
+import type { Trace } from "../../format/documents.ts";
+import type { LogHistory, SourceLocation } from "../../logs/history/history.ts";
+import type { HistoryEvent } from "../../logs/history/causal-order.ts";
+import { analyzeLogHistory } from "../../logs/history/analysis.ts";
+import type { LogAnalysis } from "../../logs/history/analysis.ts";
+import { groupLogEventsIntoSteps } from "../from-logs.ts";
+import type { LogEventsGroupedIntoSteps } from "../from-logs.ts";
+import { formatCountWithNoun } from "../../util/format.ts";
+import type { ExecutionTimeline } from "../timeline.ts";
+import { describeTraceConfiguration, formatTraceTitle } from "../from-trace.ts";
+
+/** The content of a page that shows one execution: either a trace, or logs with their explanation. */
+export type ExecutionPageData =
+  | { readonly kind: "trace"; readonly trace: Trace; readonly options?: ReportPageOptions }
+  | {
+      readonly kind: "logs";
+      readonly explanation: Explanation;
+      /** The first line of the longest outage, or null if there is no outage. */
+      readonly outageStart: SourceLocation | null;
+      readonly execution: LogEventsGroupedIntoSteps;
+      readonly options?: ReportPageOptions;
+    };
+
+/** Optional context for a page that is part of a larger report. */
+export interface ReportPageOptions {
+  readonly links?: readonly PageLink[];
+  /** The path of the trace's JSON file. The page includes it in the suggested replay command. */
+  readonly jsonPath?: string;
+}
+
+export interface PageLink {
+  readonly text: string;
+  readonly href: string;
+}
+
+/**
+ * Builds the data for a page that shows logs. The data consists of the explanation and the steps that
+ * were reconstructed from the logs.
+ */
+export function buildLogPageData(
+  history: LogHistory,
+): Extract<ExecutionPageData, { kind: "logs" }> {
+  const analysis = analyzeLogHistory(history);
+  const explanation = explainLogHistory(history);
+  return {
+    kind: "logs",
+    explanation,
+    outageStart: findLongestOutage(explanation)?.began ?? null,
+    execution: groupLogEventsIntoSteps(analysis, selectLines(analysis)),
+  };
+}
+
+/** The maximum number of log lines in a report. */
+const maxLines = 10_000;
+const contextLines = 20;
+
+/**
+ * Returns the log lines to include in the report. If there are more than `maxLines`, only the lines
+ * around the earliest election events are kept.
+ */
+function selectLines({ order: { all }, electionEvents }: LogAnalysis): readonly HistoryEvent[] {
+  if (all.length <= maxLines) return all;
+  const shown = new Set<HistoryEvent>();
+  for (const { position } of electionEvents.map(({ event }) => event)) {
+    const context = all.slice(Math.max(0, position - contextLines), position + contextLines);
+    for (const event of context.slice(0, maxLines - shown.size)) shown.add(event);
+  }
+  return all.filter((event) => shown.has(event));
+}
+
+/**
+ * Returns the index of the step that contains a log line. If the timeline omits that line, the
+ * nearest earlier line of the same file is used instead. Returns 0 if there is no such line.
+ */
+export function findStepForLogLine(
+  { steps }: ExecutionTimeline,
+  file: string,
+  line: number,
+): number {
+  let [found, nearest] = [0, -1];
+  for (const { index, lines } of steps) {
+    for (const { location } of lines) {
+      if (location?.file !== file || location.line > line || location.line <= nearest) continue;
+      [found, nearest] = [index, location.line];
+    }
+  }
+  return found;
+}
+
+export interface PageHeaderData {
+  readonly title: string;
+  /** The paragraphs below the title. */
+  readonly paragraphs: readonly string[];
+  /** A line that identifies the source of the data. */
+  readonly subtitle: string;
+  readonly links?: readonly PageLink[];
+}
+
+/** Returns the title and summary that are shown at the top of the page. */
+export const buildPageHeaderData = (data: ExecutionPageData): PageHeaderData =>
+  data.kind === "trace"
+    ? buildTraceHeader(data.trace, data.options)
+    : { ...buildLogHeader(data.explanation), links: data.options?.links ?? [] };
+
+function buildLogHeader(explanation: Explanation): PageHeaderData {
+  const { members, leader } = explanation;
+  const outage = findLongestOutage(explanation);
+  const names = members.map(({ name, version }) =>
+    version === null ? name : `${name} (version ${version})`,
+  );
+  return {
+    title: (outage ?? leader).message,
+    paragraphs: outage === undefined ? [] : [leader.message],
+    subtitle: `From the logs of ${names.join(", ")}`,
+  };
+}
+
+function buildTraceHeader(trace: Trace, options?: ReportPageOptions): PageHeaderData {
+  const { scenario, steps, reason, property, members, loop } = trace;
+  const length =
+    loop === undefined
+      ? formatCountWithNoun(steps.length, "step")
+      : `${formatCountWithNoun(loop, "step")}, then a cycle of ${formatCountWithNoun((steps.length - loop) / 2, "step")}`;
+  const detail = reason.replace(`${property}: `, "");
+  const startsWithName = members.some(({ name }) => detail.startsWith(name));
+  let finding = `${startsWithName ? detail : upperFirst(detail)}.`;
+  // If the trace was matched against logs, its title omits the property, so name the property in
+  // the summary.
+  if (trace.history !== undefined && trace.kind === "counterexample")
+    finding = `The execution violates ${property}: ${detail}.`;
+  return {
+    title: formatTraceTitle(trace),
+    paragraphs: [finding],
+    links: options?.links ?? [],
+    subtitle: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeTraceConfiguration(trace).network}. Length: ${length}.`,
+  };
+}
+
+/** Replaces control, invisible and bidirectional characters with their code points. */
+export const escapeInvisibleCharacters = (text: string): string =>
+  text.replaceAll(
+    // eslint-disable-next-line no-control-regex -- matching control characters is the purpose
+    /[\u0000-\u001f\u007f-\u009f\u00ad\u200b-\u200f\u2028-\u202f\u2060-\u206f\ufeff\ufff9-\ufffb]/g,
+    (character) =>
+      `\u27e8U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}\u27e9`,
+  );

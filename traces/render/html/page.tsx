@@ -1,0 +1,195 @@
+/** Renders HTML reports. Each is a self-contained file that blocks all network access. */
+
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { deflateRawSync } from "node:zlib";
+
+import type { Plugin } from "esbuild";
+import { renderToString } from "preact-render-to-string";
+
+import type { Trace } from "../../format/documents.ts";
+import type { Result } from "../../util/result.ts";
+import { serializeQuorateDocument, writeFileAtomic } from "../../format/write.ts";
+import type { LogHistory } from "../../logs/history/history.ts";
+import { IncidentReportView } from "./incident-report.tsx";
+import type { IncidentReport } from "./incident-report.tsx";
+import { ExecutionViewer } from "./execution-viewer.tsx";
+import { buildLogPageData, buildPageHeaderData } from "./page-data.ts";
+import type { ExecutionPageData, ReportPageOptions } from "./page-data.ts";
+import { buildTermColorCss } from "./icons.tsx";
+
+/** Renders the HTML report of a trace. */
+export const renderTracePage = (trace: Trace, options?: ReportPageOptions): Promise<string> =>
+  renderInteractivePage({ kind: "trace", trace, ...(options && { options }) });
+
+/** Renders the HTML report of logs, with their outages and restarts. */
+export const renderLogPage = (history: LogHistory): Promise<string> =>
+  renderInteractivePage(buildLogPageData(history));
+
+/**
+ * Writes the report on etcd#9464 to `directory`: index.html, logs.html, and each trace as JSON and
+ * HTML.
+ *
+ * @returns The path of index.html, or the error of the first file that could not be written.
+ */
+export async function writeIncidentCaseStudyReport(
+  directory: string,
+  report: IncidentReport,
+): Promise<Result<string>> {
+  const links = [{ text: "← Incident report", href: "index.html" }];
+  const files = new Map<string, string>();
+  const traces = [report.matching, report.preVote, ...report.otherTraces].filter(
+    (entry) => entry !== null,
+  );
+  for (const { name, trace } of traces) {
+    const jsonName = `${name}.trace.json`;
+    files.set(jsonName, serializeQuorateDocument(trace));
+    files.set(
+      `${name}.html`,
+      await renderTracePage(trace, { links, jsonPath: join(directory, jsonName) }),
+    );
+  }
+  const logs = buildLogPageData(report.history);
+  files.set("logs.html", await renderInteractivePage({ ...logs, options: { links } }));
+  for (const [name, text] of files) {
+    const written = writeFileAtomic(directory, name, text);
+    if (!written.ok) return written;
+  }
+  const body = renderToString(<IncidentReportView report={report} />);
+  return writeFileAtomic(directory, "index.html", await renderDocument(report.title, body, "", []));
+}
+
+/**
+ * Renders an interactive page. Its content is pre-rendered, so it is readable without JavaScript.
+ */
+async function renderInteractivePage(data: ExecutionPageData): Promise<string> {
+  const { title } = buildPageHeaderData(data);
+  const blocks = [noScript, embedBlock("data", JSON.stringify(data))];
+  return await renderDocument(
+    title,
+    renderToString(<ExecutionViewer data={data} />),
+    await loadBundle("page"),
+    blocks,
+  );
+}
+
+const noScript =
+  '<noscript><p class="noscript">Enable JavaScript to see the sequence diagram and ' +
+  "step through the execution.</p></noscript>";
+
+/** Embeds text as deflated base64, which cannot be interpreted as markup. */
+const embedBlock = (id: string, text: string): string =>
+  `<script type="text/plain" id="${id}">${deflateRawSync(text, { level: 9 }).toString("base64")}</script>`;
+
+async function renderDocument(
+  title: string,
+  /** The HTML of the page body. It is inserted without escaping, so it must be trusted. */
+  body: string,
+  script: string,
+  blocks: readonly string[],
+): Promise<string> {
+  return [
+    '<!doctype html><html lang="en"><head><meta charset="utf-8">',
+    `<meta http-equiv="Content-Security-Policy" content="${buildSecurityPolicy(script)}">`,
+    '<meta name="viewport" content="width=device-width, initial-scale=1">',
+    '<meta name="color-scheme" content="light dark"><meta name="referrer" content="no-referrer">',
+    `${renderToString(<title>{title}</title>)}<link rel="icon" href="data:,">`,
+    `<style>${await loadBundle("style")}${buildTermColorCss()}</style></head><body>`,
+    `<div id="page">${body}</div>`,
+    ...blocks,
+    ...(script === "" ? [] : [`<script>${script}</script>`]),
+    "</body></html>\n",
+  ].join("\n");
+}
+
+/** Returns a Content Security Policy under which only `script` can run. */
+function buildSecurityPolicy(script: string): string {
+  const hash = createHash("sha256").update(script, "utf8").digest("base64");
+  return [
+    "default-src 'none'",
+    `script-src 'sha256-${hash}'`,
+    "style-src 'unsafe-inline'",
+    "img-src data:",
+    "base-uri 'none'",
+    "form-action 'none'",
+  ].join("; ");
+}
+
+/** The entry point of each bundle, relative to the repository root. */
+const entryPoints = {
+  page: "traces/render/html/entry.tsx",
+  style: "traces/render/html/page.css",
+} as const;
+
+type BundleName = keyof typeof entryPoints;
+
+const viewerDirectory = fileURLToPath(new URL(".", import.meta.url));
+const root = join(viewerDirectory, "../../..");
+
+const bundleCache = new Map<BundleName, Promise<string>>();
+
+/**
+ * Returns the code of a bundle. The published package contains prebuilt bundles. In a source
+ * checkout, each bundle is built on first use.
+ */
+function loadBundle(name: BundleName): Promise<string> {
+  const prebuilt = join(viewerDirectory, "bundles", `${name}.txt`);
+  const bundle =
+    bundleCache.get(name) ??
+    (existsSync(prebuilt) ? readFile(prebuilt, "utf8") : buildBundle(name));
+  bundleCache.set(name, bundle);
+  return bundle;
+}
+
+/** Prebuilds all bundles for the published package. */
+export async function writeViewerBundles(compiledViewer: string): Promise<void> {
+  const directory = join(compiledViewer, "bundles");
+  mkdirSync(directory, { recursive: true });
+  for (const name of Object.keys(entryPoints) as BundleName[]) {
+    writeFileSync(join(directory, `${name}.txt`), await buildBundle(name));
+  }
+}
+
+async function buildBundle(name: BundleName): Promise<string> {
+  const esbuild = await import("esbuild");
+  const { outputFiles } = await esbuild.build({
+    entryPoints: [join(root, entryPoints[name])],
+    absWorkingDir: root,
+    bundle: true,
+    write: false,
+    minify: true,
+    format: "iife",
+    platform: "browser",
+    target: "es2022",
+    charset: "ascii",
+    jsx: "automatic",
+    jsxImportSource: "preact",
+    legalComments: "none",
+    logLevel: "silent",
+    plugins: name === "style" ? [] : [browserPlugin],
+  });
+  const [file] = outputFiles;
+  if (file === undefined) throw new Error(`esbuild produced no output for ${entryPoints[name]}`);
+  return file.text.trim();
+}
+
+/**
+ * Marks project files as free of side effects, so that esbuild drops unused code, and replaces
+ * Node's built-in modules with empty ones.
+ */
+const browserPlugin: Plugin = {
+  name: "for-browsers",
+  setup(build) {
+    build.onResolve({ filter: /^\.{1,2}\// }, ({ path, importer, kind }) => {
+      const isProjectFile = kind !== "entry-point" && !importer.includes("node_modules");
+      return isProjectFile ? { path: join(dirname(importer), path), sideEffects: false } : null;
+    });
+    build.onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace: "absent" }));
+    build.onLoad({ filter: /.*/, namespace: "absent" }, () => ({
+      contents: "module.exports = {};",
+    }));
+  },
+};

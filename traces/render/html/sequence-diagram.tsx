@@ -1,0 +1,396 @@
+/**
+ * Draws the sequence diagram beside the step list, with one lane per member and one arrow per
+ * message.
+ */
+
+import { isJsonEqual } from "../../util/json-diff.ts";
+import type { PartialMemberState } from "../../format/election-events.ts";
+import type { SequenceDiagramMessage, ExecutionTimeline } from "../timeline.ts";
+import { placeLabelsWithoutOverlap } from "./label-layout.ts";
+import type { BoundingBox, DiagramLabel } from "./label-layout.ts";
+import { escapeInvisibleCharacters } from "./page-data.ts";
+import { EventIconSvgView, listOccurringEventKindsWithIcons, termCssClassOf } from "./icons.tsx";
+
+/** Dimensions of the diagram, in pixels. */
+export interface DiagramGeometry {
+  /** The space left of the lanes, for time labels and the cycle bracket. */
+  readonly gutter: number;
+  /** The distance between the centers of adjacent lanes. */
+  readonly lane: number;
+  /** The width of the colored band in each lane. */
+  readonly band: number;
+  readonly isNarrow: boolean;
+}
+
+/** Returns the dimensions of a diagram with one lane for each of `members` members. */
+export function computeDiagramGeometry(isNarrow: boolean, members: number): DiagramGeometry {
+  const availableWidth = isNarrow ? 180 : 520;
+  const lane = Math.max(28, Math.min(isNarrow ? 60 : 124, availableWidth / Math.max(1, members)));
+  return { lane, isNarrow, gutter: isNarrow ? 16 : 84, band: isNarrow ? 22 : 26 };
+}
+
+export const computeDiagramWidth = ({ gutter, lane }: DiagramGeometry, members: number): number =>
+  gutter + lane * members + 6;
+
+interface DrawingProps {
+  readonly timeline: ExecutionTimeline;
+  readonly lanes: readonly SequenceDiagramLane[];
+  readonly geometry: DiagramGeometry;
+  /** The range of steps to draw. `from` is inclusive and `to` is exclusive. */
+  readonly from: number;
+  readonly to: number;
+  readonly selected: number;
+  readonly height: number;
+  /** Returns the vertical position of a step. Steps out of range map to the nearest edge. */
+  readonly y: (index: number) => number;
+  readonly times: readonly { readonly index: number; readonly label: string }[];
+}
+
+/** Draws the lanes, messages, event icons and labels of a range of steps. */
+export function SequenceDiagram(props: DrawingProps) {
+  const { timeline, lanes, geometry, from, to, height, y } = props;
+  const isShown = (span: StepSpan<unknown>): boolean => span.to >= from && span.from < to;
+  const arrows = timeline.arrows
+    .filter(({ sendStep, endStep }) => sendStep < to && (endStep ?? sendStep) >= from)
+    .flatMap((arrow) => routeArrow(arrow, props) ?? []);
+  // Draw an icon only for the most important event of each step. The step list next to the diagram
+  // describes the others.
+  const icons = timeline.steps.slice(from, to).flatMap(({ index: step, member, events }) => {
+    const [kind] = listOccurringEventKindsWithIcons(events);
+    const lane = lanes.findIndex(({ name }) => name === member);
+    return kind === undefined ? [] : [{ kind, x: computeLaneCenterX(geometry, lane), y: y(step) }];
+  });
+  const labels = placeLabelsWithoutOverlap(
+    [...labelTerms(props), ...labelArrows(arrows, geometry)],
+    icons.map((icon): BoundingBox => ({ ...icon, width: 23, height: 23 })),
+    computeDiagramWidth(geometry, lanes.length),
+  );
+  return (
+    <svg
+      class="drawing"
+      aria-hidden="true"
+      width={computeDiagramWidth(geometry, lanes.length)}
+      height={height}
+    >
+      <defs>
+        <pattern id="stripes" {...stripes}>
+          <rect width="3" height="7" />
+        </pattern>
+      </defs>
+      <TimeLabels {...props} />
+      <Cycle {...props} />
+      {lanes.map(({ name, bands, leads }, i) => (
+        <g key={name}>
+          {bands.filter(isShown).map((span) => (
+            <BandShape key={span.from} span={span} x={computeLaneCenterX(geometry, i)} {...props} />
+          ))}
+          {leads.filter(isShown).map((span) => (
+            <LeadShape key={span.from} span={span} x={computeLaneCenterX(geometry, i)} {...props} />
+          ))}
+        </g>
+      ))}
+      {arrows.map((route, i) => (
+        <ArrowShape key={i} {...route} />
+      ))}
+      {icons.map((icon, i) => (
+        <EventIconSvgView key={i} {...icon} />
+      ))}
+      {labels.map((label, i) => (
+        <text key={i} class={`label ${label.className}`} x={label.x} y={label.y}>
+          {label.text}
+        </text>
+      ))}
+    </svg>
+  );
+}
+
+/** The fill pattern of candidates and pre-candidates. */
+const stripes = {
+  width: 7,
+  height: 7,
+  patternUnits: "userSpaceOnUse",
+  patternTransform: "rotate(45)",
+} as const;
+
+/** Draws a labeled horizontal line wherever the time changes. */
+function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
+  const { gutter, isNarrow } = geometry;
+  return times.map(({ index, label }) => (
+    <g key={index} class="time">
+      <path d={`M${gutter - 4} ${y(index)}H${computeDiagramWidth(geometry, lanes.length)}`} />
+      {isNarrow ? null : (
+        <text x={gutter - 8} y={y(index) + 4}>
+          {label}
+        </text>
+      )}
+    </g>
+  ));
+}
+
+/** Returns the x coordinate of the center of the lane with the given index, in pixels. */
+export const computeLaneCenterX = ({ gutter, lane }: DiagramGeometry, index: number): number =>
+  gutter + lane * (index + 0.5);
+
+/** Draws a bracket for each iteration of the cycle, if the trace ends in one. */
+function Cycle({ timeline: { loop }, geometry, y, from, to }: DrawingProps) {
+  if (loop === null) return null;
+  const x = geometry.isNarrow ? 3 : 4;
+  return [loop.from, loop.from + loop.length].map((start, iteration) => {
+    const end = start + loop.length - 1;
+    if (end < from || start >= to) return null;
+    const [top, bottom] = [y(start) - 9, y(end) + 9];
+    return (
+      <g key={start} class="cycle" data-iteration={iteration + 1}>
+        <path d={`M${x + 7} ${top}H${x}V${bottom}H${x + 7}`} />
+        <text transform={`translate(${x + 4} ${top + 8}) rotate(90)`}>
+          {iteration === 0 ? "cycle" : "repeats"}
+        </text>
+      </g>
+    );
+  });
+}
+
+type LaneShapeProps<Value> = DrawingProps & { readonly span: StepSpan<Value>; readonly x: number };
+
+/**
+ * Draws a section of a lane. Its color indicates the term, and its fill pattern indicates the role.
+ */
+function BandShape({
+  span: { from, to, value },
+  x,
+  geometry: { band },
+  y,
+}: LaneShapeProps<RoleBand>) {
+  const { term, role, isUp, isCut } = value;
+  const [top, bottom] = [y(from), y(to)];
+  if (!isUp) return <path class="down" d={`M${x} ${top}V${bottom}`} />;
+  const height = Math.max(0, bottom - top);
+  const box = { x: x - band / 2, y: top, width: band, height };
+  const isCampaigning = role === "candidate" || role === "preCandidate";
+  const [left, right] = [x - band / 2 - 4, x + band / 2 + 4];
+  return (
+    <g class={termCssClassOf(term)}>
+      <rect class={`band ${role ?? ""}`} {...box} />
+      {isCampaigning ? <rect class="striped" fill="url(#stripes)" {...box} /> : null}
+      {isCut ? (
+        <path class="isolated" d={`M${left} ${top}V${bottom}M${right} ${top}V${bottom}`} />
+      ) : null}
+    </g>
+  );
+}
+
+/** Draws a vertical line next to a lane for a span of steps in which the member has a leader. */
+function LeadShape({ span: { from, to, value }, x, geometry, y }: LaneShapeProps<KnownLeader>) {
+  const { isFalse, hasLease } = value;
+  const [top, bottom] = [y(from) + 1, y(to) - 1];
+  const side = x + geometry.band / 2 + 4;
+  const style = hasLease ? "lead lease" : "lead";
+  return <path class={isFalse ? "lead false" : style} d={`M${side} ${top}V${bottom}`} />;
+}
+
+/** For each outcome, the fraction of the distance to the receiver that the arrow covers. */
+const reachByOutcome: Readonly<Record<SequenceDiagramMessage["outcome"], number>> = {
+  delivered: 1,
+  ignored: 1,
+  lost: 0.62,
+  dropped: 0.4,
+  inFlight: 0.4,
+};
+
+/** A message with its end points, in pixels. */
+interface ArrowRoute {
+  readonly arrow: SequenceDiagramMessage;
+  readonly isSelected: boolean;
+  readonly x1: number;
+  readonly y1: number;
+  readonly x2: number;
+  readonly y2: number;
+}
+
+/** Computes the end points of a message, or returns null if it does not connect two lanes. */
+function routeArrow(
+  arrow: SequenceDiagramMessage,
+  { lanes, geometry, selected, y }: DrawingProps,
+): ArrowRoute | null {
+  const { outcome, sendStep, endStep } = arrow;
+  const from = lanes.findIndex(({ name }) => name === arrow.from);
+  const to = lanes.findIndex(({ name }) => name === arrow.to);
+  if (from < 0 || to < 0 || from === to) return null;
+  const side = Math.sign(to - from) * (geometry.band / 2);
+  const [x1, y1] = [computeLaneCenterX(geometry, from) + side, y(sendStep)];
+  const x2 = x1 + (computeLaneCenterX(geometry, to) - side - x1) * reachByOutcome[outcome];
+  const y2 =
+    y1 +
+    (endStep === null || outcome === "dropped" ? 12 : (y(endStep) - y1) * reachByOutcome[outcome]);
+  return { arrow, x1, y1, x2, y2, isSelected: sendStep === selected || endStep === selected };
+}
+
+function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
+  const { from, to, outcome, isRoutine, isSendInferred, type, term } = arrow;
+  const degrees = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
+  const tip =
+    outcome === "lost" || outcome === "dropped" ? "M-4 -4L4 4M4 -4L-4 4" : "M-8 -4L0 0L-8 4";
+  const classes = ["arrow", outcome, termCssClassOf(term === 0 ? null : term)];
+  if (isRoutine) classes.push("routine");
+  if (isSelected) classes.push("selected");
+  return (
+    <g class={classes.join(" ")}>
+      <path d={`M${x1} ${y1}L${x2} ${y2}`} />
+      <path class="tip" d={tip} transform={`translate(${x2} ${y2}) rotate(${degrees})`} />
+      {isSendInferred && <circle class="inferred" cx={x1} cy={y1} r="3.5" />}
+      <title>
+        {escapeInvisibleCharacters(
+          `${type} ${from} → ${to}${isSendInferred ? " (send time inferred)" : ""}`,
+        )}
+      </title>
+    </g>
+  );
+}
+
+/** Creates a term label near the top of each band that is tall enough. */
+function labelTerms({ lanes, geometry, y }: DrawingProps): readonly DiagramLabel[] {
+  return lanes.flatMap(({ bands }, lane) =>
+    bands.flatMap(({ from, to, value: { term, role, isUp } }) => {
+      if (term === null || !isUp) return [];
+      const candidates = [9, 20, 44]
+        .map((offset) => ({ x: computeLaneCenterX(geometry, lane), y: y(from) + offset }))
+        .filter((point) => point.y + 6 <= y(to));
+      return [
+        { text: String(term), className: `term ${role ?? ""} ${termCssClassOf(term)}`, candidates },
+      ];
+    }),
+  );
+}
+
+/**
+ * Creates a label for each selected or non-routine message, selected ones first. Positions near the
+ * receiver are tried first, because the arrows of a broadcast are farthest apart there.
+ */
+function labelArrows(
+  routes: readonly ArrowRoute[],
+  { lane, band }: DiagramGeometry,
+): readonly DiagramLabel[] {
+  return routes
+    .filter(
+      ({ arrow, isSelected }) => isSelected || (!arrow.isRoutine && arrow.outcome !== "dropped"),
+    )
+    .toSorted((a, b) => Number(b.isSelected) - Number(a.isSelected))
+    .map(({ arrow, x1, y1, x2, y2 }) => {
+      const width = Math.abs(x2 - x1);
+      // Place the label above a short arrow, because it would otherwise hide the arrow.
+      const lift = Math.hypot(width, y2 - y1) < 70 ? 12 : 0;
+      const gapCenters: number[] = [];
+      for (let offset = (lane - band) / 2; offset < width; offset += lane)
+        gapCenters.unshift(offset);
+      const candidates = [0, 0.15 * lane, -0.15 * lane].flatMap((shift) =>
+        gapCenters.map((offset) => {
+          const fraction = (offset + shift) / width;
+          return { x: x1 + (x2 - x1) * fraction, y: y1 + (y2 - y1) * fraction - lift };
+        }),
+      );
+      return {
+        text: escapeInvisibleCharacters(arrow.type.replace(/^Msg/, "")),
+        className: "message",
+        candidates,
+      };
+    });
+}
+
+interface SequenceDiagramLane {
+  readonly name: string;
+  readonly bands: readonly StepSpan<RoleBand>[];
+  readonly leads: readonly StepSpan<KnownLeader>[];
+}
+
+/**
+ * A range of steps in which a value is constant. The value is set by step `from` and changed by
+ * step `to`. `from` is -1 if the value comes from the initial state.
+ */
+interface StepSpan<Value> {
+  readonly from: number;
+  readonly to: number;
+  readonly value: Value;
+}
+
+interface RoleBand {
+  readonly term: number | null;
+  readonly role: NonNullable<PartialMemberState["role"]> | null;
+  readonly isUp: boolean;
+  readonly isCut: boolean;
+}
+
+interface KnownLeader {
+  /** The member that is believed to be the leader. */
+  readonly lead: string;
+  /** True if that member was not elected in this term. */
+  readonly isFalse: boolean;
+  /** True while the follower ignores vote requests because of the leader's lease. */
+  readonly hasLease: boolean;
+}
+
+/**
+ * Computes, for each member, the spans of steps in which its role and its known leader are
+ * constant.
+ */
+export const buildSequenceDiagramLanes = (
+  timeline: ExecutionTimeline,
+): readonly SequenceDiagramLane[] =>
+  timeline.members.map(({ name }) => {
+    const falseLeads = new Set(
+      timeline.steps.flatMap(({ events }) =>
+        events.flatMap((event) =>
+          event.kind === "falseLead" && event.member === name
+            ? [`${event.term} ${event.lead}`]
+            : [],
+        ),
+      ),
+    );
+    const leads = splitIntoConstantSpans(timeline, name, (fields) =>
+      leadOf(fields, timeline, falseLeads),
+    );
+    return {
+      name,
+      bands: splitIntoConstantSpans(timeline, name, bandOf),
+      leads: leads.flatMap(({ value, ...span }) => (value === null ? [] : [{ ...span, value }])),
+    };
+  });
+
+function bandOf({ term, role, up = true, isolated = false }: PartialMemberState): RoleBand {
+  return { term: term ?? null, role: role ?? null, isUp: up, isCut: isolated };
+}
+
+function leadOf(
+  fields: PartialMemberState,
+  timeline: ExecutionTimeline,
+  falseLeads: ReadonlySet<string>,
+): KnownLeader | null {
+  const { lead, up = true, electionElapsed = Infinity, role, term } = fields;
+  if (lead == null || !up) return null;
+  const isWithinTimeout = electionElapsed < (timeline.electionTick ?? 0);
+  return {
+    lead,
+    isFalse: falseLeads.has(`${term} ${lead}`),
+    hasLease: timeline.hasLeases && isWithinTimeout && role !== "leader",
+  };
+}
+
+/** Splits a member's history into maximal spans in which `valueOf` is constant. */
+export function splitIntoConstantSpans<Value>(
+  { initial, steps }: ExecutionTimeline,
+  name: string,
+  valueOf: (fields: PartialMemberState) => Value,
+): readonly StepSpan<Value>[] {
+  const spans: StepSpan<Value>[] = [];
+  let fields = initial.get(name) ?? {};
+  let [from, value] = [-1, valueOf(fields)];
+  for (const { index, after } of steps) {
+    const current = after.get(name) ?? {};
+    if (current === fields) continue;
+    fields = current;
+    const next = valueOf(current);
+    if (isJsonEqual(value, next)) continue;
+    spans.push({ from, to: index, value });
+    [from, value] = [index, next];
+  }
+  return [...spans, { from, to: steps.length, value }];
+}

@@ -1,0 +1,283 @@
+/** Renders the step list and the sequence diagram beside it. */
+
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+
+import type { TimelineEventKind, LogLineLocation, ExecutionTimeline } from "../timeline.ts";
+import { hasEventsOrLogLines, summarizeStepRanges } from "../summarize.ts";
+import { formatDuration } from "../../util/format.ts";
+import type { StepRangeSummary } from "../summarize.ts";
+import { msSincePreviousStep, computeIdleGapThresholdMs, formatStepTime } from "./time-scale.ts";
+import {
+  SequenceDiagram,
+  computeDiagramGeometry,
+  computeLaneCenterX,
+  buildSequenceDiagramLanes,
+  computeDiagramWidth,
+} from "./sequence-diagram.tsx";
+import type { DiagramGeometry } from "./sequence-diagram.tsx";
+import { escapeInvisibleCharacters } from "./page-data.ts";
+import { readStepFromUrl, formatStepUrlHash } from "./page-helpers.tsx";
+import { EventBadge, TermBadge, listOccurringEventKindsWithIcons } from "./icons.tsx";
+
+interface StepListRow extends StepRangeSummary {
+  readonly icons: readonly TimelineEventKind[];
+  readonly location: LogLineLocation | null;
+  /**
+   * The length of the idle period that precedes this row, or 0 if there was none. It is always 0
+   * for a trace of the model, whose time is counted in ticks.
+   */
+  readonly idleMs: number;
+}
+
+/** Builds one row per range of related steps, or one per step if `showsEveryStep` is set. */
+export function buildStepListRows(
+  timeline: ExecutionTimeline,
+  showsEveryStep: boolean,
+): readonly StepListRow[] {
+  const summaries = showsEveryStep
+    ? timeline.steps.map((step): StepRangeSummary => {
+        const { index, description } = step;
+        return {
+          firstStep: index,
+          lastStep: index,
+          description,
+          kind: hasEventsOrLogLines(step) ? "event" : "routine",
+        };
+      })
+    : summarizeStepRanges(timeline);
+  return summaries.map((summary) => {
+    const { firstStep, lastStep } = summary;
+    const rowSteps = timeline.steps.slice(firstStep, lastStep + 1);
+    const ms = timeline.tickMs === null ? msSincePreviousStep(timeline, firstStep) : 0;
+    return {
+      ...summary,
+      // Campaigns get no badge, because the description already mentions them.
+      icons: listOccurringEventKindsWithIcons(rowSteps.flatMap(({ events }) => events)).filter(
+        (kind) => kind !== "campaign" && kind !== "preCampaign",
+      ),
+      location: rowSteps[0]?.lines[0]?.location ?? null,
+      idleMs: ms > computeIdleGapThresholdMs(timeline) ? ms : 0,
+    };
+  });
+}
+
+interface StepListProps {
+  readonly timeline: ExecutionTimeline;
+  readonly rows: readonly StepListRow[];
+  readonly isNarrow: boolean;
+  readonly selected: number;
+  readonly matches: readonly number[];
+  readonly onSelect: (index: number) => void;
+}
+
+/**
+ * The number of rows per page. The list is paginated because rendering more rows makes navigation
+ * slow.
+ */
+const maxRows = 200;
+
+/** Shows the page of rows that contains the selected step, aligned with the sequence diagram. */
+export function StepListView({
+  timeline,
+  rows,
+  isNarrow,
+  selected,
+  matches,
+  onSelect,
+}: StepListProps) {
+  const lanes = useMemo(() => buildSequenceDiagramLanes(timeline), [timeline]);
+  const geometry = computeDiagramGeometry(isNarrow, lanes.length);
+  const current = rows.findIndex(({ lastStep }) => selected <= lastStep);
+  const start = current - (current % maxRows);
+  const shown = useMemo(() => rows.slice(start, start + maxRows), [rows, start]);
+  const list = useRef<HTMLOListElement>(null);
+  const { ys, height } = useStepPositions(list, shown);
+  useEffect(() => {
+    if (selected > 0) scrollToRow(list.current?.querySelector("[aria-current]") ?? null);
+  }, [selected, shown, height]);
+  const from = shown[0]?.firstStep ?? 0;
+  const y = (index: number): number => (index < from ? 0 : (ys[index - from] ?? height));
+  const times = shown
+    .map(({ firstStep }) => ({ index: firstStep, label: formatStepTime(timeline, firstStep) }))
+    .filter(({ label }) => label !== "")
+    .filter(({ label }, i, labeled) => label !== labeled[i - 1]?.label);
+  const [before, after] = [rows[start - 1], rows[start + maxRows]];
+  return (
+    <div class="timeline" tabIndex={0} role="region" aria-label="Steps">
+      <LaneHeaders timeline={timeline} geometry={geometry} selected={selected} />
+      {before === undefined ? null : (
+        <a class="more" href={formatStepUrlHash(before.firstStep)}>
+          Earlier steps
+        </a>
+      )}
+      <div class="canvas">
+        <SequenceDiagram
+          {...{ timeline, lanes, geometry, from, selected, height, y, times }}
+          to={from + ys.length}
+        />
+        <ol
+          ref={list}
+          class="rows"
+          style={{ marginLeft: `${computeDiagramWidth(geometry, lanes.length)}px` }}
+        >
+          {rows.length === 0 && (
+            <li class="initial-state">This execution has no steps, only an initial state.</li>
+          )}
+          {shown.map((row) => (
+            <RowItem
+              key={`${row.firstStep} ${row.lastStep}`}
+              time={isNarrow ? formatStepTime(timeline, row.firstStep) : ""}
+              {...{ row, selected, matches, onSelect }}
+            />
+          ))}
+        </ol>
+      </div>
+      {after === undefined ? null : (
+        <a class="more" href={formatStepUrlHash(after.firstStep)}>
+          Later steps
+        </a>
+      )}
+    </div>
+  );
+}
+
+/**
+ * Scrolls a row into view. If the URL does not select a step yet, only the list is scrolled, so
+ * that the summary at the top of the page stays visible.
+ */
+function scrollToRow(row: Element | null): void {
+  const steps = row?.closest(".timeline");
+  if (row === null || steps == null) return;
+  if (readStepFromUrl() !== null) row.scrollIntoView({ block: "nearest" });
+  else
+    steps.scrollTop +=
+      row.getBoundingClientRect().top - steps.getBoundingClientRect().top - headerHeight;
+}
+
+/** The height reserved for the sticky lane headers, in pixels. */
+const headerHeight = 60;
+
+/** Measures the vertical position of each step, in pixels. Steps are spread evenly within a row. */
+function useStepPositions(
+  list: { readonly current: HTMLOListElement | null },
+  shown: readonly StepListRow[],
+) {
+  const [heights, setHeights] = useState<{ ys: readonly number[]; height: number }>({
+    ys: [],
+    height: 0,
+  });
+  useLayoutEffect(() => {
+    const { current } = list;
+    if (current === null) return;
+    const measure = (): void => {
+      const items = [...current.children] as HTMLElement[];
+      const ys = shown.flatMap(({ firstStep, lastStep }, row) => {
+        const { offsetTop = 0, offsetHeight = 0, firstElementChild } = items[row] ?? {};
+        const link = firstElementChild?.nextElementSibling ?? firstElementChild;
+        const first = offsetTop + offsetHeight - (link?.clientHeight ?? 0) + inset;
+        const spacing =
+          (offsetTop + offsetHeight - inset - first) / Math.max(1, lastStep - firstStep);
+        return Array.from(
+          { length: lastStep - firstStep + 1 },
+          (_, i) => first + i * Math.max(0, spacing),
+        );
+      });
+      setHeights({ ys, height: current.offsetHeight });
+    };
+    measure();
+    const observer = new ResizeObserver(measure);
+    observer.observe(current);
+    return () => observer.disconnect();
+  }, [shown]);
+  return heights;
+}
+
+/** The distance from a row's edges to its first and last step, in pixels. */
+const inset = 13;
+/** The height that a row reserves for each of its steps, in pixels. */
+const stepHeight = 22;
+/**
+ * The maximum height that an event row and a routine row, respectively, reserve for their steps, in
+ * pixels.
+ */
+const maxRowHeight = 340;
+const maxRoutineRowHeight = 64;
+
+type ItemProps = Pick<StepListProps, "selected" | "matches" | "onSelect"> & {
+  readonly row: StepListRow;
+  /**
+   * The time label to show in the row. It is "" unless the diagram is too narrow to show times
+   * itself.
+   */
+  readonly time: string;
+};
+
+function RowItem({ row, time, selected, matches, onSelect }: ItemProps) {
+  const { kind, firstStep, lastStep, description, icons, location, idleMs } = row;
+  const isCurrent = firstStep <= selected && selected <= lastStep;
+  const isMatch = matches.some((match) => firstStep <= match && match <= lastStep);
+  const minHeight = Math.min(
+    kind === "routine" ? maxRoutineRowHeight : maxRowHeight,
+    2 * inset + (lastStep - firstStep) * stepHeight,
+  );
+  return (
+    <li
+      class={`row ${kind}${isMatch ? " found" : ""}${icons.includes("violated") ? " violation" : ""}`}
+    >
+      {idleMs === 0 ? null : <p class="pause">{`${formatDuration(idleMs)} later`}</p>}
+      <a
+        href={formatStepUrlHash(firstStep)}
+        onClick={() => onSelect(firstStep)}
+        style={{ minHeight: `${minHeight}px` }}
+        {...(isCurrent ? { "aria-current": "step" } : {})}
+      >
+        {time !== "" && kind === "event" && <span class="row-time">{`${time} `}</span>}
+        {icons.map((icon) => (
+          <EventBadge key={icon} kind={icon} />
+        ))}
+        <span class="description">{escapeInvisibleCharacters(description)}</span>{" "}
+        <SourceLocationLabel location={location} />
+      </a>
+    </li>
+  );
+}
+
+/** Shows a log line's file name and line number, with the full path as a tooltip. */
+export function SourceLocationLabel({ location }: { readonly location: LogLineLocation | null }) {
+  if (location === null) return null;
+  const name = location.file.split("/").at(-1) ?? location.file;
+  return (
+    <span
+      class="location"
+      title={escapeInvisibleCharacters(location.file)}
+    >{`${escapeInvisibleCharacters(name)}:${location.line}`}</span>
+  );
+}
+
+interface LaneHeadersProps {
+  readonly timeline: ExecutionTimeline;
+  readonly geometry: DiagramGeometry;
+  readonly selected: number;
+}
+
+/**
+ * Renders the header of each lane, which shows the member's name and its term at the selected step.
+ */
+function LaneHeaders({ timeline, geometry, selected }: LaneHeadersProps) {
+  const states = timeline.steps[selected]?.after ?? timeline.initial;
+  return (
+    <div class="lane-heads" aria-hidden="true">
+      {timeline.members.map(({ name }, i) => {
+        const { role, term, up } = states.get(name) ?? {};
+        const star = role === "leader" && up !== false ? "★ " : "";
+        const left = computeLaneCenterX(geometry, i) - geometry.lane / 2;
+        return (
+          <div key={name} style={{ left: `${left}px`, width: `${geometry.lane}px` }}>
+            <b>{escapeInvisibleCharacters(name)}</b>
+            <TermBadge term={term}>{up === false ? "down" : `${star}${term ?? "?"}`}</TermBadge>
+          </div>
+        );
+      })}
+    </div>
+  );
+}

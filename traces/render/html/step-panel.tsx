@@ -1,0 +1,371 @@
+/**
+ * Renders two tabs of the side panel: the details of the selected step, and the summary of a trace.
+ */
+
+import type { Trace } from "../../format/documents.ts";
+import { formatCountWithNoun } from "../../util/format.ts";
+import type { PartialMemberState } from "../../format/election-events.ts";
+import type { SequenceDiagramMessage, ExecutionTimeline, TimelineStep } from "../timeline.ts";
+import { describeTraceConfiguration } from "../from-trace.ts";
+import { escapeInvisibleCharacters } from "./page-data.ts";
+import {
+  DefinitionList,
+  ToolbarButton,
+  toOneBasedStepNumber,
+  formatStepUrlHash,
+} from "./page-helpers.tsx";
+import {
+  DiagramLegend,
+  EventIcon,
+  TermBadge,
+  eventKindsWithIcons,
+  getEventIconLabel,
+} from "./icons.tsx";
+import { SourceLocationLabel } from "./step-list.tsx";
+import { NetworkTopologyDiagram } from "./topology.tsx";
+
+interface StepProps {
+  readonly timeline: ExecutionTimeline;
+  /** The first and last step that are shown. */
+  readonly firstStep: number;
+  readonly lastStep: number;
+}
+
+/**
+ * The maximum number of steps that the panel describes. The remaining steps can be selected
+ * individually in the "Every step" mode.
+ */
+const maxDescribedSteps = 40;
+
+/** Shows the log lines and messages of a range of steps, and the resulting state. */
+export function StepDetailsPanel({ timeline, firstStep, lastStep }: StepProps) {
+  const steps = timeline.steps.slice(firstStep, lastStep + 1);
+  const [first, last] = [steps[0], steps.at(-1)];
+  if (first === undefined || last === undefined) return <InitialState timeline={timeline} />;
+  const { tick, timeMs } = first;
+  const timeLabel =
+    timeline.tickMs === null || timeMs === null
+      ? ""
+      : ` tick ${tick} (${(timeMs / 1000).toFixed(1)} s)`;
+  return (
+    <div class="step-panel">
+      <h2>
+        {firstStep === lastStep
+          ? `Step ${toOneBasedStepNumber(firstStep)}`
+          : `Steps ${toOneBasedStepNumber(firstStep)} to ${toOneBasedStepNumber(lastStep)}`}
+        <span class="step-time">{timeLabel}</span>
+      </h2>
+      {steps.slice(0, maxDescribedSteps).map((step) => (
+        <StepDescription key={step.index} step={step} />
+      ))}
+      {steps.length > maxDescribedSteps ? (
+        <p>{`… and ${steps.length - maxDescribedSteps} more steps.`}</p>
+      ) : null}
+      <MessageList
+        timeline={timeline}
+        first={firstStep}
+        last={Math.min(lastStep, firstStep + maxDescribedSteps - 1)}
+      />
+      <h3>Resulting state</h3>
+      <StateTable timeline={timeline} before={first.before} after={last.after} />
+      <NetworkTopologyDiagram title="Network" members={last.after} />
+    </div>
+  );
+}
+
+/** Shows the description of a step and its log lines, with their original timestamps. */
+function StepDescription({ step: { description, lines } }: { readonly step: TimelineStep }) {
+  return (
+    <>
+      <p class="description">{escapeInvisibleCharacters(description)}</p>
+      {lines.length === 0 ? null : (
+        <div class="log-lines">
+          {lines.map(({ text, location }, i) => (
+            <p key={i}>
+              <span class="location">{location?.timestamp}</span>{" "}
+              <SourceLocationLabel location={location} />{" "}
+              <code>{escapeInvisibleCharacters(text)}</code>
+            </p>
+          ))}
+        </div>
+      )}
+    </>
+  );
+}
+
+const outcomeLabels: Readonly<Record<SequenceDiagramMessage["outcome"], string>> = {
+  delivered: "delivered in",
+  ignored: "ignored in",
+  lost: "lost in",
+  dropped: "dropped because the receiver or the link is down",
+  inFlight: "still in flight at the end",
+};
+
+/** Lists the messages that are sent or received in an inclusive range of steps. */
+function MessageList({
+  timeline,
+  first,
+  last,
+}: {
+  readonly timeline: ExecutionTimeline;
+  readonly first: number;
+  readonly last: number;
+}) {
+  const isInRange = (step: number | null): boolean =>
+    step !== null && first <= step && step <= last;
+  const arrows = timeline.arrows.filter(
+    ({ sendStep, endStep }) => isInRange(sendStep) || isInRange(endStep),
+  );
+  if (arrows.length === 0) return null;
+  return (
+    <details open={first === last}>
+      <summary>{formatCountWithNoun(arrows.length, "message")}</summary>
+      <ul class="messages">
+        {arrows.map((arrow, i) => {
+          const { from, to, type, term, reject, endStep, outcome } = arrow;
+          return (
+            <li key={i}>
+              {escapeInvisibleCharacters(
+                `${from} → ${to}: ${type}${term === 0 ? "" : ` with term ${term}`}${reject ? " (rejection)" : ""}, `,
+              )}
+              <SendTime {...arrow} />
+              {`, ${outcomeLabels[outcome]} `}
+              {endStep === null || outcome === "dropped" ? null : <StepLink index={endStep} />}
+            </li>
+          );
+        })}
+      </ul>
+    </details>
+  );
+}
+
+function SendTime({ sendStep, endStep, isSendInferred }: SequenceDiagramMessage) {
+  if (sendStep < 0) return <>in flight in the initial state</>;
+  if (isSendInferred && sendStep === endStep) return <>send time not logged</>;
+  return (
+    <>
+      sent in <StepLink index={sendStep} />
+      {isSendInferred && " (inferred)"}
+    </>
+  );
+}
+
+const StepLink = ({ index }: { readonly index: number }) => (
+  <a href={formatStepUrlHash(index)}>{`step ${toOneBasedStepNumber(index)}`}</a>
+);
+
+type FieldFormatter = (fields: PartialMemberState, timeline: ExecutionTimeline) => string;
+
+const mainFields: Readonly<Record<string, FieldFormatter>> = {
+  role: ({ role = "?", up, isolated }) =>
+    up === false ? "down" : `${role}${isolated === true ? ", partitioned" : ""}`,
+  term: ({ term }) => formatValue(term),
+  leader: ({ lead }) => formatValue(lead),
+  vote: ({ vote }) => formatValue(vote),
+  "election timer": ({ electionElapsed, timeout, timeoutOpen, role }) =>
+    electionElapsed === undefined || role === "leader"
+      ? "–"
+      : `${electionElapsed} of ${timeoutOpen === true ? "≥ " : ""}${timeout}`,
+  lease: formatLease,
+  "last entry": ({ logTerm, index }) => (index === undefined ? "?" : `${index} (term ${logTerm})`),
+  commit: ({ commit }) => formatValue(commit),
+  "queued messages": ({ inbox }) => formatValue(inbox),
+};
+
+function formatLease(
+  { lead, electionElapsed, role }: PartialMemberState,
+  { hasLeases, electionTick }: ExecutionTimeline,
+): string {
+  if (electionElapsed === undefined || electionTick === null) return "?";
+  if (!hasLeases || lead == null || role === "leader") return "none";
+  const remaining = electionTick - electionElapsed;
+  return remaining > 0 ? `${formatCountWithNoun(remaining, "tick")} left` : "expired";
+}
+
+function formatValue(value: unknown): string {
+  if (value === undefined) return "?";
+  if (value === null) return "none";
+  return typeof value === "string" ? value : JSON.stringify(value);
+}
+
+type StateProps = Pick<TimelineStep, "before" | "after"> & { readonly timeline: ExecutionTimeline };
+
+/** Shows every member's state, highlighting changed fields with their previous values. */
+function StateTable({ timeline, before, after }: StateProps) {
+  const isKnown = ([, format]: readonly [string, FieldFormatter]): boolean =>
+    timeline.members.some(({ name }) => !/^[?–]$/.test(format(after.get(name) ?? {}, timeline)));
+  const [first = {}] = after.values();
+  const allFields = Object.keys(first).map((field): readonly [string, FieldFormatter] => [
+    field,
+    (fields) => formatValue(fields[field as keyof PartialMemberState]),
+  ]);
+  return (
+    <>
+      <StateRows
+        {...{ timeline, before, after }}
+        rows={Object.entries(mainFields).filter(isKnown)}
+      />
+      {timeline.tickMs === null ? null : (
+        <details>
+          <summary>All fields</summary>
+          <StateRows {...{ timeline, before, after }} rows={allFields} />
+        </details>
+      )}
+    </>
+  );
+}
+
+type StateRowsProps = StateProps & {
+  readonly rows: readonly (readonly [string, FieldFormatter])[];
+};
+
+function StateRows({ timeline, before, after, rows }: StateRowsProps) {
+  return (
+    <div class="table-scroll" tabIndex={0} role="region" aria-label="State of each member">
+      <table class="state">
+        <thead>
+          <tr>
+            <td />
+            {timeline.members.map(({ name }) => (
+              <th key={name} scope="col">
+                {escapeInvisibleCharacters(name)}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map(([name, format]) => (
+            <tr key={name}>
+              <th scope="row">{name}</th>
+              {timeline.members.map((member) => {
+                const state = after.get(member.name) ?? {};
+                const [oldValue, newValue] = [
+                  format(before.get(member.name) ?? {}, timeline),
+                  format(state, timeline),
+                ];
+                const shown =
+                  name === "term" ? (
+                    <TermBadge term={state.term} />
+                  ) : (
+                    escapeInvisibleCharacters(newValue)
+                  );
+                if (oldValue === newValue) return <td key={member.name}>{shown}</td>;
+                return (
+                  <td key={member.name} class="changed">
+                    <del>{escapeInvisibleCharacters(oldValue)}</del> <ins>{shown}</ins>
+                  </td>
+                );
+              })}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+/**
+ * Renders the Summary tab of a trace, with its event counts, initial state, model configuration and
+ * replay command.
+ */
+export function TraceSummaryPanel({
+  trace,
+  timeline,
+  jsonPath,
+}: ReplayProps & { readonly timeline: ExecutionTimeline }) {
+  return (
+    <>
+      <h2>Events</h2>
+      <CycleNote timeline={timeline} />
+      <EventCounts timeline={timeline} />
+      <InitialState timeline={timeline} />
+      <h3>Model</h3>
+      <DefinitionList entries={describeTraceConfiguration(trace)} />
+      <ReplaySection {...{ trace, jsonPath }} />
+      <DiagramLegend />
+    </>
+  );
+}
+
+function InitialState({ timeline }: { readonly timeline: ExecutionTimeline }) {
+  return (
+    <>
+      <NetworkTopologyDiagram title="Initial network" members={timeline.initial} />
+      <h3>Initial state</h3>
+      <StateTable timeline={timeline} before={timeline.initial} after={timeline.initial} />
+    </>
+  );
+}
+
+interface ReplayProps {
+  readonly trace: Trace;
+  /**
+   * The path of the saved trace. If it is undefined, the replay command refers to the downloaded
+   * file.
+   */
+  readonly jsonPath: string | undefined;
+}
+
+/** Shows the command that replays the trace, and offers the trace for download. */
+function ReplaySection({ trace, jsonPath }: ReplayProps) {
+  const fileName = `${trace.variant}.${trace.property}.trace.json`.replaceAll(/^\W|[^\w.+-]/g, "_");
+  const path = jsonPath ?? fileName;
+  const argument = /^[\w./+-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  const option = trace.rules.module === undefined ? "" : " --variant MODULE";
+  const save = (): void =>
+    saveBlobAsFile(fileName, new Blob([JSON.stringify(trace)], { type: "application/json" }));
+  return (
+    <>
+      <h3>Replay</h3>
+      <ToolbarButton onClick={save}>Download JSON</ToolbarButton>
+      <code class="command">
+        {escapeInvisibleCharacters(`quorate replay ${argument}${option}`)}
+      </code>
+    </>
+  );
+}
+
+function CycleNote({ timeline: { loop } }: { readonly timeline: ExecutionTimeline }) {
+  if (loop === null) return null;
+  return (
+    <p>
+      {`The cycle of ${loop.length} steps begins at `}
+      <StepLink index={loop.from} />
+      {". The cycle can repeat forever. Two iterations are shown."}
+    </p>
+  );
+}
+
+/**
+ * Shows the number of steps in which each kind of event occurs, with a link to the first such step.
+ */
+function EventCounts({ timeline }: { readonly timeline: ExecutionTimeline }) {
+  if (timeline.steps.every(({ events }) => events.length === 0))
+    return <p>No election or fault occurs in this trace.</p>;
+  return (
+    <ul class="events">
+      {eventKindsWithIcons.map((kind) => {
+        const occurrences = timeline.steps.filter(({ events }) =>
+          events.some((event) => event.kind === kind),
+        );
+        const [first] = occurrences;
+        return first === undefined ? null : (
+          <li key={kind}>
+            <EventIcon kind={kind} />{" "}
+            {`${getEventIconLabel(kind)}: occurs in ${formatCountWithNoun(occurrences.length, "step")}, first in `}
+            <StepLink index={first.index} />
+          </li>
+        );
+      })}
+    </ul>
+  );
+}
+
+/** Makes the browser save `content` as a file. */
+function saveBlobAsFile(fileName: string, content: Blob): void {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(content);
+  link.download = fileName;
+  link.click();
+  URL.revokeObjectURL(link.href);
+}

@@ -1,0 +1,199 @@
+/**
+ * Finds, for each message that a member logged as received, the step that sent it.
+ *
+ * The causal order of a history (see causal-order.ts) contains only the edges that can be derived
+ * from term numbers. It has no edges for pre-votes. It also links a MsgAppResp to the line at which
+ * the sender entered the term, which can be long before the response was sent. A sequence diagram
+ * must show the step that actually sent each message, so this file uses timestamps to find that
+ * step.
+ */
+
+import type { ParsedRaftLine } from "../format/raft-lines.ts";
+import { isRaftHistoryEvent } from "../logs/history/causal-order.ts";
+import type { HistoryEvent, CausallyOrderedEvents } from "../logs/history/causal-order.ts";
+
+/** The log lines that a member printed while handling one tick or message. */
+export type LogLinesOfStep = readonly [HistoryEvent, ...HistoryEvent[]];
+
+interface LoggedMessage {
+  readonly from: string;
+  readonly type: string;
+  /** The message's term, or null if the log line does not contain it. */
+  readonly term: number | null;
+  readonly isIgnored: boolean;
+}
+
+/** A received message, with the step that sent it. */
+export interface LoggedMessageReceipt extends LoggedMessage {
+  /** The index of the sending step, or null if no step can be identified. */
+  readonly sendStep: number | null;
+  /** True if no line records the send. etcd logs a send only for vote requests and responses. */
+  readonly isSendInferred: boolean;
+}
+
+interface OrderedStep {
+  readonly group: LogLinesOfStep;
+  readonly received: LoggedMessageReceipt | null;
+}
+
+interface PendingStep {
+  readonly group: LogLinesOfStep;
+  readonly member: string;
+  readonly receipt: (LoggedMessage & { readonly line: HistoryEvent["line"] }) | null;
+  /** The messages that the step sends, as "TYPE RECEIVER". A broadcast has the receiver "*". */
+  readonly sends: readonly string[];
+  /** The step's index in the ordered output, or null if it has not been added yet. */
+  index: number | null;
+}
+
+/**
+ * The maximum time between a send and a receipt that are paired by their timestamps. It allows for
+ * timestamps with a resolution of one second.
+ */
+const pairingWindowMs = 1000;
+/** How many of the sender's upcoming steps are searched for the one that sent a message. */
+const maxLookahead = 8;
+
+/**
+ * Orders steps so that every message is sent before it is received. The order of each member's
+ * steps and the edges in `sentBy` are preserved. A step that receives a message is delayed only as
+ * far as necessary.
+ */
+export function orderStepsCausally(
+  groups: readonly LogLinesOfStep[],
+  sentBy: CausallyOrderedEvents["senderByLine"],
+): readonly OrderedStep[] {
+  // Each stack holds a member's remaining steps, with the next one on top.
+  const stacks = new Map<string, PendingStep[]>();
+  const stepByLine = new Map<HistoryEvent["line"] | undefined, PendingStep>();
+  for (const step of groups.map(toPendingStep).reverse()) {
+    const stack = stacks.get(step.member) ?? [];
+    stack.push(step);
+    stacks.set(step.member, stack);
+    for (const { line } of step.group) stepByLine.set(line, step);
+  }
+  // Maps "SENDER TYPE RECEIVER" to the latest step that sent such a message. The entry is removed
+  // when the message is received.
+  const inFlight = new Map<string, PendingStep>();
+
+  const findCause = ({ receipt }: PendingStep): PendingStep | undefined =>
+    receipt === null ? undefined : stepByLine.get(sentBy.get(receipt.line));
+
+  const findSender = (step: PendingStep): PendingStep | undefined => {
+    if (step.receipt === null) return undefined;
+    const { from, type } = step.receipt;
+    const key = `${type} ${step.member}`;
+    const distanceMs = ({ group }: PendingStep): number =>
+      Math.abs((group[0].ms ?? 0) - (step.group[0].ms ?? 0));
+    const cause = findCause(step);
+    if (cause?.sends.includes(key)) return cause;
+    if (cause?.sends.includes(`${type} *`) && distanceMs(cause) <= pairingWindowMs) return cause;
+    const upcoming = stacks
+      .get(from)
+      ?.slice(-maxLookahead)
+      .findLast(({ sends }) => sends.includes(key));
+    return [inFlight.get(`${from} ${key}`), upcoming]
+      .filter((sender) => sender !== undefined)
+      .filter(
+        (sender) =>
+          distanceMs(sender) <= pairingWindowMs &&
+          (sender.index ?? Infinity) >= (cause?.index ?? 0),
+      )
+      .toSorted((a, b) => distanceMs(a) - distanceMs(b))[0];
+  };
+
+  const ordered: OrderedStep[] = [];
+  for (;;) {
+    const heads = [...stacks.values()].flatMap((stack) => stack.slice(-1));
+    heads.sort((a, b) => a.group[0].position - b.group[0].position);
+    const enabled = heads.filter((head) => findCause(head)?.index !== null);
+    // If every step is blocked, a pairing by timestamps was wrong or the logs contradict each
+    // other. In that case, take the earliest step that respects the causal order or, if there is
+    // none, the earliest step.
+    const step = enabled.find((head) => findSender(head)?.index !== null) ?? enabled[0] ?? heads[0];
+    if (step === undefined) return ordered;
+
+    let received: LoggedMessageReceipt | null = null;
+    if (step.receipt !== null) {
+      const { from, type, term, isIgnored } = step.receipt;
+      const sendStep = findSender(step)?.index ?? null;
+      received = {
+        from,
+        type,
+        term,
+        isIgnored,
+        sendStep,
+        isSendInferred: sendStep === null || !type.includes("Vote"),
+      };
+      inFlight.delete(`${from} ${type} ${step.member}`);
+    }
+    for (const key of step.sends) {
+      inFlight.set(`${step.member} ${key}`, step);
+      // A response that was sent earlier cannot answer this request.
+      const [type, to] = key.split(" ");
+      for (const peer of to === "*" ? stacks.keys() : [to])
+        inFlight.delete(`${peer} ${type}Resp ${step.member}`);
+    }
+    stacks.get(step.member)?.pop();
+    step.index = ordered.length;
+    ordered.push({ group: step.group, received });
+  }
+}
+
+function toPendingStep(group: LogLinesOfStep): PendingStep {
+  const member = group[0].member.id;
+  const lines = group.filter(isRaftHistoryEvent).map(({ line }) => line);
+  const [receipt = null] = lines.flatMap((line) => {
+    const message = parseReceipt(line.parsed);
+    return message === null || message.from === member ? [] : [{ ...message, line }];
+  });
+  const sends = lines.flatMap((line) => parseSend(line.parsed) ?? []);
+  if (receipt?.type === "MsgApp" && !receipt.isIgnored) sends.push(`MsgAppResp ${receipt.from}`);
+  return { group, member, receipt, sends, index: null };
+}
+
+function parseSend({ kind, fields }: ParsedRaftLine): string | null {
+  switch (kind) {
+    case "sentVoteRequest":
+      return `${fields.type} ${fields.to}`;
+    case "castVote":
+    case "rejectedVote":
+      return `${fields.type}Resp ${fields.from}`;
+    case "becameLeader":
+      return "MsgApp *";
+    default:
+      return null;
+  }
+}
+
+function parseReceipt({ kind, fields }: ParsedRaftLine): LoggedMessage | null {
+  switch (kind) {
+    case "higherTerm":
+    case "lowerTerm": {
+      const { from, type, messageTerm: term } = fields;
+      return { from, type, term, isIgnored: kind === "lowerTerm" };
+    }
+    case "leaseNotExpired":
+      return { from: fields.from, type: fields.type, term: null, isIgnored: true };
+    case "castVote":
+    case "rejectedVote":
+    case "receivedVote":
+    case "receivedVoteRejection":
+      // For a pre-vote, etcd logs the receiver's term, so the term of the message is unknown.
+      return {
+        from: fields.from,
+        type: fields.type,
+        term: fields.type.includes("Pre") ? null : fields.term,
+        isIgnored: false,
+      };
+    case "startedElectionForTransfer":
+      return { from: fields.from, type: "MsgTimeoutNow", term: fields.term, isIgnored: false };
+    // These lines do not include the message type. Assume MsgApp, which is the first message that a
+    // new leader sends.
+    case "electedLeader":
+    case "changedLeader":
+      return { from: fields.lead, type: "MsgApp", term: fields.term, isIgnored: false };
+    default:
+      return null;
+  }
+}
