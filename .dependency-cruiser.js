@@ -1,6 +1,9 @@
 /** The directories of checker/ on which a check is built, lowest first. */
 const libraryLayers = ["explore", "properties", "analysis", "variants", "proofs"];
 
+/** The directories of traces/, lowest first. */
+const traceLayers = ["util", "format", "logs/history", "logs/ingest", "render"];
+
 /**
  * Enforces the layers described in CONTRIBUTING.md. The rules also apply to type-only imports,
  * unless a rule exempts them.
@@ -16,7 +19,7 @@ export default {
     {
       name: "model-checker-does-not-read-logs",
       from: { path: "^checker/(analysis|check|explore|proofs|properties|variants)/" },
-      to: { path: "^traces/logs/(ingest|explain)", reachable: true },
+      to: { path: "^traces/logs/", reachable: true },
     },
     ...libraryLayers.map((layer, i) => ({
       name: `${layer}-uses-only-lower-layers`,
@@ -25,6 +28,11 @@ export default {
         path: "^checker/",
         pathNot: `^checker/(usage-error\\.ts|(${libraryLayers.slice(0, i + 1).join("|")})/)`,
       },
+    })),
+    ...traceLayers.slice(0, -1).map((layer, i) => ({
+      name: `traces/${layer}-uses-only-lower-layers`,
+      from: { path: `^traces/${layer}/` },
+      to: { path: `^traces/(${traceLayers.slice(i + 1).join("|")})/` },
     })),
     {
       name: "properties-share-no-logic-with-the-protocol",

@@ -16,7 +16,7 @@ import {
 import type { RejectedCandidateStep, LogMatchContext } from "./match-member.ts";
 import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
 import type { CandidateStepInput } from "./candidate-steps.ts";
-import { isLeaderMessageType } from "../../traces/logs/history/message-edges.ts";
+import { isLeaderMessageType } from "../../traces/format/election-events.ts";
 import { getNumericLogField, getStringLogField } from "./expected-lines.ts";
 
 /** A step of the model that almost prints a log line. */

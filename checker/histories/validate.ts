@@ -19,7 +19,7 @@ import type { NearMissModelStep } from "./near-misses.ts";
 import {
   listLoggedRemainingLeaseTicks,
   selectVariantForEtcdVersion,
-} from "../../traces/logs/ingest/versions.ts";
+} from "../../traces/logs/history/versions.ts";
 
 interface ValidationTarget {
   readonly variant: { readonly name: string; readonly rules: VersionRules };

@@ -6,7 +6,7 @@ import { mean, sumBy } from "es-toolkit";
 
 import { computeRecoveryTimeOdds } from "../../checker/check/odds.ts";
 import { buildModelSetup } from "../../checker/check/setup.ts";
-import { selectVariantForEtcdVersion } from "../../traces/logs/ingest/versions.ts";
+import { selectVariantForEtcdVersion } from "../../traces/logs/history/versions.ts";
 import type { LogValidationReport } from "../../traces/format/documents.ts";
 import { runQuorate } from "../checker/commands/in-process.ts";
 import { memberNames } from "./cluster.ts";

@@ -3,7 +3,6 @@
 import type { TraceMemberState } from "./model-schema.ts";
 import { isCandidateLogStale } from "./raft-lines.ts";
 import type { ParsedRaftLine } from "./raft-lines.ts";
-import { isLeaderMessageType } from "../logs/history/message-edges.ts";
 
 /** A member's state, as far as it is known. */
 export type PartialMemberState = Partial<TraceMemberState>;
@@ -373,3 +372,7 @@ function interpretOtherLine(line: ParsedRaftLine, member: string): ElectionEvent
       return null;
   }
 }
+
+/** Tests whether only a leader sends messages of this type. */
+export const isLeaderMessageType = (type: string): boolean =>
+  type === "MsgApp" || type === "MsgHeartbeat" || type === "MsgSnap" || type === "MsgTimeoutNow";

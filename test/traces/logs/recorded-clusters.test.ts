@@ -51,12 +51,13 @@ async function assertMatchesOutcome(
 const maxStartupMs = 1000;
 
 /** Returns the time of the restart or, if the member was still partitioned, of its first connection. */
-function findRejoinMs({ downtimes, outages, serverEvents }: LogAnalysis): number {
+function findRejoinMs({ downtimes, serverEvents }: LogAnalysis): number {
   const downtime = downtimes.findLast(({ restartLine }) => restartLine !== null);
-  // A member that was not restarted deposes the leader as soon as it connects.
-  if (downtime === undefined)
-    return findFirstAfterTime(serverEvents("peerActive"), outages.at(-1)!.startMs - maxStartupMs)!
-      .timeMs;
+  if (downtime === undefined) {
+    // Without a restart, the last streams in the logs are those of the healed link.
+    const streams = serverEvents("streamUp");
+    return findFirstAfterTime(streams, streams.at(-1)!.timeMs - maxStartupMs)!.timeMs;
+  }
   const { member, endMs } = downtime;
   const connection = sliceByTime(serverEvents("peerActive"), endMs, Infinity).find(
     (event) => event.member.id === member,

@@ -21,7 +21,7 @@ import {
   listEventsLoggedBy,
 } from "./observations.ts";
 import type { LogObservations } from "./observations.ts";
-import { toComparableVersion } from "../ingest/versions.ts";
+import { toComparableVersion } from "./versions.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
 /**

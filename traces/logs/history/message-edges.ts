@@ -1,5 +1,6 @@
 /** Matches each line that logs a received message with the sender's lines for that message. */
 
+import { isLeaderMessageType } from "../../format/election-events.ts";
 import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
 
 /** A message, with the sender's and the receiver's log lines for it. */
@@ -118,10 +119,6 @@ function identifyReceivedMessage(receiverId: string, { parsed }: RaftLogLine): R
       return null;
   }
 }
-
-/** Tests whether only a leader sends messages of this type. */
-export const isLeaderMessageType = (type: string): boolean =>
-  type === "MsgApp" || type === "MsgHeartbeat" || type === "MsgSnap" || type === "MsgTimeoutNow";
 
 /** The kinds of line that only a leader writes: replication progress and leadership transfers. */
 export const leaderOnlyLineKinds: ReadonlySet<RaftLogLine["parsed"]["kind"]> = new Set([

@@ -2,7 +2,7 @@
 
 import { mean } from "es-toolkit";
 
-import { listLoggedRemainingLeaseTicks } from "../ingest/versions.ts";
+import { listLoggedRemainingLeaseTicks } from "./versions.ts";
 import type { LogHistory } from "./history.ts";
 import { collectLogObservations, filterElectionEventsByKind } from "./observations.ts";
 
