@@ -7,7 +7,6 @@ import { clusterStateKey } from "../../model/cluster/cluster.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import { createReducedCluster } from "../../model/reductions/compose.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
-import type { ModelMemberTransition } from "../../model/cluster/member-transition.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
@@ -76,8 +75,7 @@ export const listEnabledSteps = (
   state: ModelClusterState,
 ): readonly LabeledStep[] =>
   computeSuccessors(cluster, state).steps.map(({ transition, edgeLabels, after }) => {
-    // A cluster's transitions are member transitions, which also carry events and messages.
-    const { action, events, sent } = transition as ModelMemberTransition;
+    const { action, events, sent } = transition;
     return { step: { action, events, sent, after }, edgeLabels };
   });
 

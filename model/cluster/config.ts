@@ -195,16 +195,14 @@ export interface FaultBudgets {
   readonly heartbeats?: number;
 }
 
-/** Returns budgets that allow `count` of each fault, of client writes and of leader transfers. */
-export const createUniformBudgets = (count: number): FaultBudgets => ({
-  crashes: count,
-  restarts: count,
-  partitions: count,
-  heals: count,
-  proposals: count,
-  transfers: count,
-});
-export const zeroFaultBudgets = createUniformBudgets(0);
+export const zeroFaultBudgets: FaultBudgets = {
+  crashes: 0,
+  restarts: 0,
+  partitions: 0,
+  heals: 0,
+  proposals: 0,
+  transfers: 0,
+};
 
 /**
  * The default configuration. It models a LAN whose round-trip time is shorter than a tick, with

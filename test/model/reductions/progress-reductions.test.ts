@@ -316,7 +316,7 @@ slowTest(
     );
     const searchConfig = { delay: 1, order: "any", loss: 1 } as const;
     const traces: Trace[] = [];
-    const run = createSilentSearchContext({ ...noSearchLimits, maxStates: 36_000 });
+    const run = createSilentSearchContext({ ...noSearchLimits, maxStates: 100_000 });
     const setup = buildModelSetup("etcd-3.4", { searchConfig });
     const saveTrace = (trace: Trace): string => String(traces.push(trace));
     const { results } = await evaluateProperties(
