@@ -37,12 +37,12 @@ async function assertMatchesOutcome(
   const read = await readHistoryFromFiles(files);
   assert.ok(read.ok, name);
   const analysis = analyzeLogHistory(read.value);
-  const rejoinMs = findRejoinMs(analysis);
-  assert.deepEqual(summarizeElections(analysis, rejoinMs), summarizeOutcome(outcome), name);
+  const disturbanceMs = findDisturbanceMs(analysis);
+  assert.deepEqual(summarizeElections(analysis, disturbanceMs), summarizeOutcome(outcome), name);
   const { leader, tenures, formatNames } = analysis;
   assert.equal(formatNames([leader.member!]), outcome.final_leader, name);
   if (outcome.final_term !== null) assert.equal(leader.term, outcome.final_term, name);
-  const timeToStableMs = Math.max(0, tenures.at(-1)!.startMs - rejoinMs);
+  const timeToStableMs = Math.max(0, tenures.at(-1)!.startMs - disturbanceMs);
   const errorMs = Math.abs(timeToStableMs - outcome.time_to_stable_s * 1000);
   assert.ok(errorMs <= toleranceMs, `${name}: ${errorMs} ms off`);
 }
@@ -50,15 +50,19 @@ async function assertMatchesOutcome(
 /** The maximum time that a starting member needs to connect to a reachable peer. */
 const maxStartupMs = 1000;
 
-/** Returns the time of the restart or, if the member was still partitioned, of its first connection. */
-function findRejoinMs({ downtimes, serverEvents }: LogAnalysis): number {
+/**
+ * Returns the time from which the recorder measured: the exit of a killed leader, or else the time
+ * at which the partitioned member was running and could reach its peers again.
+ */
+function findDisturbanceMs({ downtimes, outages, serverEvents }: LogAnalysis): number {
   const downtime = downtimes.findLast(({ restartLine }) => restartLine !== null);
   if (downtime === undefined) {
     // Without a restart, the last streams in the logs are those of the healed link.
     const streams = serverEvents("streamUp");
     return findFirstAfterTime(streams, streams.at(-1)!.timeMs - maxStartupMs)!.timeMs;
   }
-  const { member, endMs } = downtime;
+  const { member, startMs, endMs } = downtime;
+  if (outages.at(-1)!.startMs === startMs) return startMs;
   const connection = sliceByTime(serverEvents("peerActive"), endMs, Infinity).find(
     (event) => event.member.id === member,
   );
