@@ -1,6 +1,6 @@
 /**
- * Reconstructs the steps of an execution from logs, by grouping the lines that were printed by the
- * same Raft step.
+ * Builds an {@link ExecutionTimeline} from logs, by grouping the lines that were printed by the same
+ * Raft step.
  */
 
 import type { ParsedRaftLine } from "../format/raft-lines.ts";
@@ -12,43 +12,26 @@ import type { LogAnalysis } from "../logs/history/analysis.ts";
 import { replaceMemberIdsDeeply } from "../format/election-events.ts";
 import type { PartialMemberState } from "../format/election-events.ts";
 import { orderStepsCausally } from "./logged-messages.ts";
-import type { LogLinesOfStep, LoggedMessageReceipt } from "./logged-messages.ts";
-import type { TimelineEvent, LogLineLocation, TimelineLogLine } from "./timeline.ts";
-
-/** An execution reconstructed from logs. It is plain data, so an HTML report can embed it. */
-export interface LogEventsGroupedIntoSteps {
-  readonly members: readonly { readonly name: string; readonly id: string }[];
-  /**
-   * The state of each member before its first log line, keyed by name. It contains only the fields
-   * that can be inferred from the logs.
-   */
-  readonly initial: Readonly<Record<string, PartialMemberState>>;
-  readonly steps: readonly LoggedStep[];
-}
-
-interface LoggedStep {
-  readonly member: string;
-  /**
-   * The time of the step, corrected for clock skew, or null if the logs have no timestamps. It is
-   * never earlier than the time of the previous step.
-   */
-  readonly timeMs: number | null;
-  readonly events: readonly TimelineEvent[];
-  readonly lines: readonly (TimelineLogLine & { readonly location: LogLineLocation })[];
-  /** The fields that the step changes, by member name. */
-  readonly changes: Readonly<Record<string, PartialMemberState>>;
-  readonly received: LoggedMessageReceipt | null;
-}
+import type { LogLinesOfStep } from "./logged-messages.ts";
+import { summarizeTimelineEvents } from "./summarize.ts";
+import type {
+  ExecutionTimeline,
+  MemberStatesByName,
+  SequenceDiagramMessage,
+  TimelineEvent,
+  TimelineStep,
+} from "./timeline.ts";
 
 type HistoryLine = HistoryEvent["line"];
 /** Maps a member ID to its name. */
 type NameOf = (id: string) => string;
 
-/** Groups causally ordered history events into steps, and replaces member IDs with names. */
-export function groupLogEventsIntoSteps(
-  analysis: LogAnalysis,
-  historyEvents: readonly HistoryEvent[],
-): LogEventsGroupedIntoSteps {
+/**
+ * Builds the timeline of logs, with names in place of member IDs. A member's state has only the
+ * fields that the lines so far have reported.
+ */
+export function buildLogTimeline(analysis: LogAnalysis): ExecutionTimeline {
+  const historyEvents = selectLines(analysis);
   const members = [...analysis.history.members, ...analysis.history.absent].map(({ id, name }) => ({
     name: name ?? id,
     id,
@@ -61,11 +44,12 @@ export function groupLogEventsIntoSteps(
   );
   const ends = findProcessEnds(historyEvents);
   const states = inferInitialStates(historyEvents, analysis);
-  const initial = Object.fromEntries(
-    [...states].map(([id, fields]) => [nameOf(id), replaceMemberIdsDeeply(fields, nameOf)]),
+  const initial: MemberStatesByName = new Map(
+    members.map(({ id, name }) => [name, replaceMemberIdsDeeply(states.get(id) ?? {}, nameOf)]),
   );
+  let current = initial;
   let timeMs: number | null = null;
-  const steps = ordered.map(({ group, received }): LoggedStep => {
+  const steps = ordered.map(({ group }, index): TimelineStep => {
     const { id } = group[0].member;
     const { ms } = group[0];
     // Coarse timestamps and uncorrected clock skew can contradict the causal order. Keep the causal
@@ -76,30 +60,87 @@ export function groupLogEventsIntoSteps(
       ({ line }) => analysis.interpretations.get(line)?.electionEvent ?? [],
     );
     const stateDeltas = [...inferLeaders(raftEvents, states), [id, memberDelta] as const];
-    for (const [memberId, fields] of stateDeltas)
-      states.set(memberId, { ...states.get(memberId), ...fields });
-    const events = [
-      ...extractServerEvents(group, states.get(id)?.term, nameOf),
-      ...raftEvents.filter((event) => !isStartupConfiguration(event, group)),
-    ];
+    const before = current;
+    const after = new Map(before);
+    for (const [memberId, fields] of stateDeltas) {
+      const state = { ...states.get(memberId), ...fields };
+      states.set(memberId, state);
+      after.set(nameOf(memberId), replaceMemberIdsDeeply(state, nameOf));
+    }
+    current = after;
+    const events = replaceMemberIdsDeeply(
+      [
+        ...extractServerEvents(group, states.get(id)?.term, nameOf),
+        ...raftEvents.filter((event) => !isStartupConfiguration(event, group)),
+      ],
+      nameOf,
+    );
+    const description =
+      events.length > 0
+        ? summarizeTimelineEvents(events)
+        : `${group[0].line.text.replaceAll(/\b[0-9a-f]{4,16}\b/g, nameOf)}.`;
+    const lines = group.map(({ line: { text, location, timestamp } }) => ({
+      text,
+      location: { ...location, timestamp: formatTimestamp(timestamp) },
+    }));
     return {
+      index,
       member: nameOf(id),
+      tick: 0,
       timeMs,
-      received: received && { ...received, from: nameOf(received.from) },
-      events: replaceMemberIdsDeeply(events, nameOf),
-      changes: Object.fromEntries(
-        stateDeltas.map(([memberId, fields]) => [
-          nameOf(memberId),
-          replaceMemberIdsDeeply(fields, nameOf),
-        ]),
-      ),
-      lines: group.map(({ line: { text, location, timestamp } }) => ({
-        text,
-        location: { ...location, timestamp: formatTimestamp(timestamp) },
-      })),
+      events,
+      description,
+      lines,
+      before,
+      after,
+      traceStep: null,
     };
   });
-  return { members, initial, steps };
+  const arrows = ordered.flatMap(({ group, received }, index): SequenceDiagramMessage[] => {
+    if (received === null) return [];
+    return [
+      {
+        from: nameOf(received.from),
+        to: nameOf(group[0].member.id),
+        type: received.type,
+        term: received.term ?? 0,
+        reject: false,
+        sendStep: received.sendStep ?? index,
+        isSendInferred: received.isSendInferred,
+        endStep: index,
+        outcome: received.isIgnored ? "ignored" : "delivered",
+        isRoutine: false,
+      },
+    ];
+  });
+  return {
+    members,
+    initial,
+    steps,
+    arrows,
+    electionTick: null,
+    tickMs: null,
+    hasLeases: false,
+    loop: null,
+  };
+}
+
+/** The maximum number of log lines in a timeline. */
+const maxLines = 10_000;
+const contextLines = 20;
+
+/**
+ * Returns the log lines to include in the timeline. If there are more than `maxLines`, only the lines
+ * around the earliest election events are kept.
+ */
+function selectLines({ order: { all }, electionEvents }: LogAnalysis): readonly HistoryEvent[] {
+  if (all.length <= maxLines) return all;
+  const shown = new Set<HistoryEvent>();
+  for (const { position } of electionEvents.map(({ event }) => event)) {
+    const context = all.slice(Math.max(0, position - contextLines), position + contextLines);
+    for (const event of context.slice(0, maxLines - shown.size)) shown.add(event);
+  }
+  return all.filter((event) => shown.has(event));
 }
 
 /** Returns the events logged by the server rather than by the Raft library. */

@@ -1,11 +1,10 @@
-/** Builds an {@link ExecutionTimeline} from a trace or from logs. */
+/** Builds an {@link ExecutionTimeline} from a trace. */
 
 import { parseRaftLine } from "../format/raft-lines.ts";
 import type { Trace, TraceStep } from "../format/documents.ts";
 import type { TraceMessage } from "../format/model-schema.ts";
 import { replaceMemberIdsDeeply, interpretRaftLine } from "../format/election-events.ts";
 import type { PartialMemberState } from "../format/election-events.ts";
-import type { LogEventsGroupedIntoSteps } from "./from-logs.ts";
 import { describeTraceAction, summarizeTimelineEvents } from "./summarize.ts";
 import { formatCountWithNoun } from "../util/format.ts";
 import { deriveClientReadEvent, labelReadRequests } from "./reads.ts";
@@ -17,65 +16,6 @@ import type {
   ExecutionTimeline,
   TimelineStep,
 } from "./timeline.ts";
-
-/**
- * Builds a timeline from logs. Each member's state is accumulated from the fields that its log
- * lines have reported so far.
- */
-export function buildLogTimeline({
-  members,
-  initial,
-  steps,
-}: LogEventsGroupedIntoSteps): ExecutionTimeline {
-  let before: MemberStatesByName = new Map(members.map(({ name }) => [name, initial[name] ?? {}]));
-  const start = before;
-  const timelineSteps = steps.map((step, i): TimelineStep => {
-    const { member, timeMs, events, lines } = step;
-    const after = new Map(before);
-    for (const [name, fields] of Object.entries(step.changes)) {
-      after.set(name, { ...after.get(name), ...fields });
-    }
-    const description =
-      events.length > 0
-        ? summarizeTimelineEvents(events)
-        : `${replaceIdsWithNames(lines[0]?.text ?? member, members)}.`;
-    const timelineStep = {
-      index: i,
-      member,
-      timeMs,
-      events,
-      lines,
-      before,
-      after,
-      tick: 0,
-      traceStep: null,
-      description,
-    };
-    before = after;
-    return timelineStep;
-  });
-  const arrows = steps.flatMap(({ member, received }, i): readonly SequenceDiagramMessage[] => {
-    if (received === null) return [];
-    const { from, type, term, isIgnored, sendStep, isSendInferred } = received;
-    const outcome = isIgnored ? "ignored" : "delivered";
-    const message = { from, to: member, type, term: term ?? 0, reject: false, isRoutine: false };
-    return [{ ...message, outcome, isSendInferred, sendStep: sendStep ?? i, endStep: i }];
-  });
-  const unknownInLogs = {
-    electionTick: null,
-    tickMs: null,
-    hasLeases: false,
-    loop: null,
-  };
-  return { members, steps: timelineSteps, initial: start, arrows, ...unknownInLogs };
-}
-
-/** Replaces hexadecimal member IDs in `text` with member names. */
-const replaceIdsWithNames = (text: string, members: ExecutionTimeline["members"]): string =>
-  text.replaceAll(
-    /\b[0-9a-f]{4,16}\b/g,
-    (id) => members.find((member) => member.id === id)?.name ?? id,
-  );
 
 /** Builds the timeline of a trace. */
 export function buildTraceTimeline(trace: Trace): ExecutionTimeline {

@@ -24,7 +24,7 @@ interface LoggedMessage {
 }
 
 /** A received message, with the step that sent it. */
-export interface LoggedMessageReceipt extends LoggedMessage {
+interface LoggedMessageReceipt extends LoggedMessage {
   /** The index of the sending step, or null if no step can be identified. */
   readonly sendStep: number | null;
   /** True if no line records the send. etcd logs a send only for vote requests and responses. */

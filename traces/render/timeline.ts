@@ -1,6 +1,7 @@
 /**
  * Defines the timeline, which represents an execution as a sequence of annotated steps. A timeline
- * is built from a trace or from logs, and is the input of the HTML viewer and the text exporters.
+ * is built from a trace or from logs, and is the input of every renderer: the table of a
+ * counterexample, the text exports and the HTML viewer.
  */
 
 import type { TraceStep } from "../format/documents.ts";

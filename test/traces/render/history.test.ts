@@ -10,16 +10,18 @@ import test from "node:test";
 import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import { groupLogEventsIntoSteps } from "../../../traces/render/from-logs.ts";
+import { buildLogTimeline } from "../../../traces/render/from-logs.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../../../traces/render/timeline.ts";
-import { buildLogTimeline } from "../../../traces/render/from-trace.ts";
+import {
+  buildLogPageData,
+  parsePageData,
+  serializePageData,
+} from "../../../traces/render/html/page-data.ts";
 import { createTimeScale, formatStepTime } from "../../../traces/render/html/time-scale.ts";
 import { loadIncidentHistory } from "./incident.ts";
 
-function toTimeline(history: LogHistory): ExecutionTimeline {
-  const analysis = analyzeLogHistory(history);
-  return buildLogTimeline(groupLogEventsIntoSteps(analysis, analysis.order.all));
-}
+const toTimeline = (history: LogHistory): ExecutionTimeline =>
+  buildLogTimeline(analyzeLogHistory(history));
 
 /** Returns the first step whose description matches. */
 function findStep(
@@ -146,4 +148,9 @@ test("a pre-vote response follows its request when all timestamps are equal", as
     ]);
     assert.equal(findStep(timeline, /grants .* pre-vote request/).index, 1);
   }
+});
+
+test("the timeline of logs survives its embedding in a page", async () => {
+  const data = buildLogPageData(await loadIncidentHistory());
+  assert.deepEqual(parsePageData(serializePageData(data)), data);
 });

@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import type { SourceLocation } from "../../logs/history/history.ts";
-import { buildLogTimeline, buildTraceTimeline } from "../from-trace.ts";
+import { buildTraceTimeline } from "../from-trace.ts";
 import type { ExecutionTimeline } from "../timeline.ts";
 import {
   PageLayout,
@@ -24,8 +24,7 @@ import { StepListView, buildStepListRows } from "./step-list.tsx";
 /** Renders the interactive page for one trace or one set of logs. */
 export function ExecutionViewer({ data }: { readonly data: ExecutionPageData }) {
   const timeline = useMemo(
-    () =>
-      data.kind === "logs" ? buildLogTimeline(data.execution) : buildTraceTimeline(data.trace),
+    () => (data.kind === "logs" ? data.timeline : buildTraceTimeline(data.trace)),
     [data],
   );
   const isNarrow = useIsNarrowViewport();

@@ -8,7 +8,7 @@ import type { Trace } from "../../format/documents.ts";
 import type { LogHistory } from "../../logs/history/history.ts";
 import { formatDuration, formatCountWithNoun } from "../../util/format.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../timeline.ts";
-import { buildLogTimeline, buildTraceTimeline } from "../from-trace.ts";
+import { buildTraceTimeline } from "../from-trace.ts";
 import { TimeAxisView, IntervalBarView, MemberTermStrips, toCssPercent } from "./chart.tsx";
 import { buildLogPageData, findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageLink } from "./page-data.ts";
@@ -179,8 +179,7 @@ interface Track {
  * the outage. For a trace, it is the initial state.
  */
 function buildTracks({ history, matching, preVote }: IncidentReport): readonly Track[] {
-  const { execution, outageStart } = buildLogPageData(history);
-  const log = buildLogTimeline(execution);
+  const { timeline: log, outageStart } = buildLogPageData(history);
   const firstStep =
     outageStart === null ? 0 : findStepForLogLine(log, outageStart.file, outageStart.line);
   const startTime = formatStepTime(log, firstStep);

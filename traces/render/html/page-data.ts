@@ -6,11 +6,8 @@ import type { Explanation } from "../../format/explanation.ts";
 import { explainLogHistory, findLongestOutage } from "../../logs/explain.ts";
 import type { Trace } from "../../format/documents.ts";
 import type { LogHistory, SourceLocation } from "../../logs/history/history.ts";
-import type { HistoryEvent } from "../../logs/history/causal-order.ts";
 import { analyzeLogHistory } from "../../logs/history/analysis.ts";
-import type { LogAnalysis } from "../../logs/history/analysis.ts";
-import { groupLogEventsIntoSteps } from "../from-logs.ts";
-import type { LogEventsGroupedIntoSteps } from "../from-logs.ts";
+import { buildLogTimeline } from "../from-logs.ts";
 import { formatCountWithNoun } from "../../util/format.ts";
 import type { ExecutionTimeline } from "../timeline.ts";
 import { describeTraceConfiguration, formatTraceTitle } from "../from-trace.ts";
@@ -23,7 +20,7 @@ export type ExecutionPageData =
       readonly explanation: Explanation;
       /** The first line of the longest outage, or null if there is no outage. */
       readonly outageStart: SourceLocation | null;
-      readonly execution: LogEventsGroupedIntoSteps;
+      readonly timeline: ExecutionTimeline;
       readonly options?: ReportPageOptions;
     };
 
@@ -39,39 +36,34 @@ export interface PageLink {
   readonly href: string;
 }
 
-/**
- * Builds the data for a page that shows logs. The data consists of the explanation and the steps that
- * were reconstructed from the logs.
- */
+/** Builds the data for a page that shows logs. */
 export function buildLogPageData(
   history: LogHistory,
 ): Extract<ExecutionPageData, { kind: "logs" }> {
-  const analysis = analyzeLogHistory(history);
   const explanation = explainLogHistory(history);
   return {
     kind: "logs",
     explanation,
     outageStart: findLongestOutage(explanation)?.began ?? null,
-    execution: groupLogEventsIntoSteps(analysis, selectLines(analysis)),
+    timeline: buildLogTimeline(analyzeLogHistory(history)),
   };
 }
 
-/** The maximum number of log lines in a report. */
-const maxLines = 10_000;
-const contextLines = 20;
+/** Serializes the data of a page as JSON. A `Map` becomes the list of its entries. */
+export const serializePageData = (data: ExecutionPageData): string =>
+  JSON.stringify(data, (_key, value: unknown) => (value instanceof Map ? [...value] : value));
 
-/**
- * Returns the log lines to include in the report. If there are more than `maxLines`, only the lines
- * around the earliest election events are kept.
- */
-function selectLines({ order: { all }, electionEvents }: LogAnalysis): readonly HistoryEvent[] {
-  if (all.length <= maxLines) return all;
-  const shown = new Set<HistoryEvent>();
-  for (const { position } of electionEvents.map(({ event }) => event)) {
-    const context = all.slice(Math.max(0, position - contextLines), position + contextLines);
-    for (const event of context.slice(0, maxLines - shown.size)) shown.add(event);
-  }
-  return all.filter((event) => shown.has(event));
+/** Parses the result of {@link serializePageData}. */
+export function parsePageData(text: string): ExecutionPageData {
+  const data = JSON.parse(text) as ExecutionPageData;
+  if (data.kind === "trace") return data;
+  const { timeline } = data;
+  const steps = timeline.steps.map((step) => ({
+    ...step,
+    before: new Map(step.before),
+    after: new Map(step.after),
+  }));
+  return { ...data, timeline: { ...timeline, initial: new Map(timeline.initial), steps } };
 }
 
 /**

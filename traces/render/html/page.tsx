@@ -17,7 +17,7 @@ import type { LogHistory } from "../../logs/history/history.ts";
 import { IncidentReportView } from "./incident-report.tsx";
 import type { IncidentReport } from "./incident-report.tsx";
 import { ExecutionViewer } from "./execution-viewer.tsx";
-import { buildLogPageData, buildPageHeaderData } from "./page-data.ts";
+import { buildLogPageData, buildPageHeaderData, serializePageData } from "./page-data.ts";
 import type { ExecutionPageData, ReportPageOptions } from "./page-data.ts";
 import { buildTermColorCss } from "./icons.tsx";
 
@@ -67,7 +67,7 @@ export async function writeIncidentCaseStudyReport(
  */
 async function renderInteractivePage(data: ExecutionPageData): Promise<string> {
   const { title } = buildPageHeaderData(data);
-  const blocks = [noScript, embedBlock("data", JSON.stringify(data))];
+  const blocks = [noScript, embedBlock("data", serializePageData(data))];
   return await renderDocument(
     title,
     renderToString(<ExecutionViewer data={data} />),
