@@ -46,9 +46,8 @@ import type { SearchContext } from "./explore/search-context.ts";
 import { resolveVariant, variantsAndMutants } from "./check/setup.ts";
 import { createOptionsValidator } from "./check/options-validator.ts";
 import { explainLogHistory } from "../traces/logs/explain.ts";
-import { verifyAndExportTrace } from "./commands/export.ts";
-import { traceExporters } from "./commands/exporters.ts";
-import { validateLogsAgainstVariants } from "./commands/validate.ts";
+import { traceExporters, verifyAndExportTrace } from "./commands/export.ts";
+import { validateLogsAgainstVariants } from "./histories/select-variant.ts";
 import type { SearchProgress } from "./explore/explore.ts";
 import { propertyCatalog, findInvariant } from "./properties/properties.ts";
 import {

@@ -1,19 +1,67 @@
-/**
- * Implements `quorate export`, which converts a trace to another format, and `quorate replay`,
- * which verifies a trace against the model.
- */
+/** `quorate export`: converts a trace to another format. */
+
+import type { Command } from "commander";
+import { Option } from "commander";
 
 import type { Trace } from "../../traces/format/documents.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
-import { parseQuorateDocument } from "../../traces/format/read.ts";
-import { assertTraceUsesVariantModule, verifyTrace } from "../check/replay.ts";
-import { importUserProperties, readTextFile } from "../check/user-files.ts";
-import type { ClusterInvariant } from "../properties/invariants.ts";
+import { verifyTrace } from "../check/replay.ts";
 import { findInvariant } from "../properties/properties.ts";
-import { adaptUserProperty } from "../properties/user-property.ts";
-import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
-import { traceExporters } from "./exporters.ts";
-import { resolveVariant } from "../check/setup.ts";
+import { UsageError } from "../usage-error.ts";
+import type { CommandContext } from "./options.ts";
+import { readTraceFile, variantHelp } from "./replay.ts";
+
+export interface TraceExporter {
+  readonly name: string;
+  readonly description: string;
+  readonly write: (trace: Trace) => Promise<string>;
+}
+
+/** The output formats. Each loads its renderer on demand. */
+export const traceExporters: readonly TraceExporter[] = [
+  {
+    name: "md",
+    description: "the trace in Markdown",
+    write: async (trace) =>
+      (await import("../../traces/render/text-export.ts")).formatTraceAsMarkdown(trace),
+  },
+  {
+    name: "log",
+    description: "etcd's log lines",
+    write: async (trace) =>
+      (await import("../../traces/render/text-export.ts")).formatTraceAsLogLines(trace),
+  },
+  {
+    name: "html",
+    description: "a self-contained, interactive HTML report",
+    write: async (trace) =>
+      await (await import("../../traces/render/html/page.tsx")).renderTracePage(trace),
+  },
+  {
+    name: "json",
+    description: "the trace in JSON",
+    write: async (trace) =>
+      (await import("../../traces/format/write.ts")).serializeQuorateDocument(trace),
+  },
+];
+
+export function addExportCommand(program: Command, { out }: CommandContext): void {
+  const to = new Option(
+    "--to, --format <format>",
+    traceExporters.map(({ name, description }) => `${name}: ${description}`).join("; "),
+  );
+  program
+    .command("export")
+    .description("convert a trace to HTML, Markdown, logs or JSON")
+    .argument("<trace>", "the trace file (JSON)")
+    .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
+    .option("--variant <file>", variantHelp)
+    .action(async (path: string, { format, variant }: { format: string; variant?: string }) => {
+      out(
+        (await verifyAndExportTrace(readTraceFile(path, variant), format, path)).replace(/\n$/, ""),
+      );
+    });
+}
 
 /**
  * Verifies a trace and converts it to one of the formats in {@link traceExporters}.
@@ -37,75 +85,4 @@ export async function verifyAndExportTrace(
   const found = verifyTrace(trace, findInvariant(trace.property));
   if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
   return await exporter.write(trace);
-}
-
-export interface ReplayCommandOptions {
-  /** The file that defines the trace's property, if it is a user-defined property. */
-  readonly property?: string;
-  /** The variant module with which the trace was recorded. */
-  readonly variant?: string;
-}
-
-/**
- * Replays a trace and rechecks its property. Returns exit code 0 if the trace is valid in the
- * model, and 1 otherwise.
- */
-export async function runReplayCommand(
-  path: string,
-  out: (text: string) => void,
-  { property: file, variant }: ReplayCommandOptions = {},
-): Promise<number> {
-  const trace = readTraceFile(path, variant);
-  const property =
-    file === undefined ? findInvariant(trace.property) : await loadUserProperty(trace, file);
-  const found = verifyTrace(trace, property);
-  if (!found.ok) {
-    out(`${path}: ${found.error}`);
-    return 1;
-  }
-  const { property: name, propertyFile, reason, steps, loop, kind } = trace;
-  const cycleNote =
-    loop === undefined
-      ? ""
-      : `, including two iterations of the cycle that starts at step ${loop + 1}`;
-  out(
-    `${path}: ${steps.length} steps replayed${cycleNote}; every state, message and log line matches.`,
-  );
-  if (trace.history !== undefined)
-    out('The trace was not compared with the original logs. Use "quorate validate" to check them.');
-  if (kind === "witness")
-    out(
-      `The verdict on ${name} was not checked, because that requires a search. Use "quorate check" to run one.`,
-    );
-  if (kind === "walk") out("No property was checked, because the trace is not a counterexample.");
-  if (kind !== "counterexample") return 0;
-  const violatingStep = (trace.violatedAt ?? steps.length - 1) + 1;
-  const uncheckedNote = `${name} is defined in ${propertyFile} and was not checked. To check the property, add --property ${propertyFile}.`;
-  out(
-    property === null ? uncheckedNote : `${name} is violated at step ${violatingStep}: ${reason}`,
-  );
-  return 0;
-}
-
-async function loadUserProperty(
-  { property: name }: Trace,
-  file: string,
-): Promise<ClusterInvariant> {
-  const properties = await importUserProperties(file);
-  const found = properties.find((property) => property.name === name);
-  if (found !== undefined) return adaptUserProperty(found, file);
-  const names = properties.map((property) => property.name).join(", ");
-  throw new UsageError(
-    `--property ${file}: this file exports ${names}. Pass the file that defines ${name}.`,
-  );
-}
-
-/** Reads a trace, and loads its variant module if the user has named one. */
-export function readTraceFile(path: string, variant?: string): Trace {
-  const trace = unwrapOrThrowUsageError(
-    parseQuorateDocument("quorate-trace", readTextFile(path)),
-    path,
-  );
-  if (variant !== undefined) assertTraceUsesVariantModule(trace, resolveVariant(variant));
-  return trace;
 }

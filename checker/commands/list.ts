@@ -10,7 +10,7 @@ import { toFlagName } from "../check/flags.ts";
 import { propertyCatalog, livenessGroupPropertyNames } from "../properties/properties.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { UsageError } from "../usage-error.ts";
-import { traceExporters } from "./exporters.ts";
+import { traceExporters } from "./export.ts";
 
 /** Variants that modify an etcd release with an option or a patch, such as etcd-3.1.4+prevote. */
 const combinations = etcdVariants.filter(({ name }) => name.includes("+"));

@@ -6,31 +6,36 @@
 
 import { existsSync, readdirSync } from "node:fs";
 
-import { etcdVariants } from "../../model/cluster/variants.ts";
-import { estimateTimers, findLoggedTimers } from "../../traces/logs/history/timers.ts";
+import type { Command } from "commander";
+
 import { maxClusterSize } from "../../traces/format/model-schema.ts";
-import type { EpisodeMatchSummary, LogValidationReport } from "../../traces/format/documents.ts";
+import type {
+  EpisodeMatchSummary,
+  LogValidationReport,
+  Trace,
+} from "../../traces/format/documents.ts";
 import {
   serializeQuorateDocument,
   writeQuorateDocument,
   writeFileAtomic,
 } from "../../traces/format/write.ts";
 import type { LogHistory } from "../../traces/logs/history/history.ts";
-import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
-import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
-import { inferElectionTick, validateHistory, rankLikelyVariants } from "../histories/validate.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
-import { listLinesOutsideEpisodes, splitIntoEpisodes } from "../histories/episodes.ts";
+import type { LogLineToReproduce } from "../histories/expected-lines.ts";
 import type { LogEpisode } from "../histories/episodes.ts";
+import type { EpisodeReproduction } from "../histories/reproduce.ts";
+import { formatWithThousandsSeparators, wrapText } from "../../traces/util/format.ts";
+import { describeNetworkModel } from "../check/describe-network.ts";
 import {
-  formatReportNote,
-  formatEpisodeReproduction,
-  formatValidationReport,
-} from "../histories/report.ts";
-import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../histories/reproduce.ts";
-import type { TimerSettings } from "../histories/reproduce.ts";
-import { assertNotVariantModule } from "../variants/load.ts";
+  collectRepeatedOption,
+  createFormatOption,
+  createMillisecondsParser,
+  parseDurationSeconds,
+  createIntegerParser,
+  addQuietOption,
+} from "./options.ts";
+import type { CommandContext } from "./options.ts";
 
 export interface ValidateLogsCommandOptions {
   readonly variant: string;
@@ -47,6 +52,55 @@ export interface ValidateLogsCommandOptions {
   readonly heartbeatInterval?: number;
   /** The maximum number of states to search for each episode. */
   readonly maxStates?: number;
+}
+
+export function addValidateLogsCommand(
+  program: Command,
+  { out, setExitCode }: CommandContext,
+): void {
+  addQuietOption(program.command("validate"))
+    .description("check that logs conform to the model")
+    .argument("<log...>", 'log files or directories, or "-" for standard input')
+    .option(
+      "--variant <name>",
+      "a variant name, a .json file, or auto to use the version in the logs",
+      "auto",
+    )
+    .option(
+      "--member <name=id>",
+      "name of a member that the logs identify only by ID; may be repeated",
+      collectRepeatedOption,
+      [],
+    )
+    .option(
+      "--election-tick <ticks>",
+      "election timeout in ticks, if the logs do not state it",
+      createIntegerParser(2),
+    )
+    .option(
+      "--out <dir>",
+      "search for the executions that produce the logs, and write them to this directory",
+    )
+    .option(
+      "--heartbeat-interval <time>",
+      "with --out: the heartbeat interval, such as 100ms, if the logs do not state it",
+      createMillisecondsParser(1),
+    )
+    .option(
+      "--max-states <n>",
+      "with --out: state limit for each period of elections in the logs (default: 50000)",
+      createIntegerParser(1),
+    )
+    .option(
+      "--max-seconds <time>",
+      "stop after this time, such as 90s, and report the verdict as unknown",
+      parseDurationSeconds,
+      60,
+    )
+    .addOption(createFormatOption("text", "json"))
+    .action(async (paths: string[], options: ValidateLogsCommandOptions) => {
+      setExitCode(await runValidateLogsCommand(paths, options, out));
+    });
 }
 
 const exitCodes = { conforming: 0, nonconforming: 1, unknown: 3 } as const;
@@ -67,6 +121,10 @@ export async function runValidateLogsCommand(
       "--heartbeat-interval and --max-states apply only to the search for a trace. Add --out DIR to run that search.",
     );
   }
+  const { parseMemberAlias } = await import("../../traces/logs/ingest/members.ts");
+  const { readHistoryFromFiles } = await import("../../traces/logs/ingest/read-files.ts");
+  const { listLinesOutsideEpisodes, splitIntoEpisodes } = await import("../histories/episodes.ts");
+  const { validateLogsAgainstVariants } = await import("../histories/select-variant.ts");
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(paths, { members }));
   const startMs = Date.now();
@@ -88,7 +146,7 @@ export async function runValidateLogsCommand(
       print,
     );
     const notes = [
-      describeSkippedLines(history, logEpisodes),
+      describeSkippedLines(listLinesOutsideEpisodes(history, logEpisodes)),
       describeStaleTraces(options.out, episodes),
     ].filter((note) => note !== null);
     for (const note of notes) print(`\n${formatReportNote(note)}`);
@@ -133,6 +191,9 @@ async function writeMatchingTraces(
     );
     return [];
   }
+  const { defaultMaxStatesPerEpisode, reproduceEpisode } =
+    await import("../histories/reproduce.ts");
+  const { resolveTimers } = await import("../histories/timers.ts");
   const { renderTracePage } = await import("../../traces/render/html/page.tsx");
   const variant = resolveVariant(options.variant);
   const timers = resolveTimers(history, options);
@@ -164,8 +225,7 @@ async function writeMatchingTraces(
  * Returns a note about the election lines that no trace covers because they lie outside all
  * episodes. Returns null if there are no such lines.
  */
-function describeSkippedLines(history: LogHistory, episodes: readonly LogEpisode[]): string | null {
-  const skipped = listLinesOutsideEpisodes(history, episodes);
+function describeSkippedLines(skipped: readonly LogLineToReproduce[]): string | null {
   const place = skipped.at(-1)?.line.location;
   if (place === undefined) return null;
   return (
@@ -192,80 +252,148 @@ function describeStaleTraces(
   return `${directory} also contains results of an earlier run: ${stale.join(", ")}`;
 }
 
+const formatQuantity = (count: number, noun: string): string =>
+  `${formatWithThousandsSeparators(count)} ${noun}${count === 1 ? "" : "s"}`;
+
+/** Formats a sentence as a wrapped paragraph that starts with "Note:". */
+const formatReportNote = (note: string): string =>
+  wrapText(`Note: ${note}.`, "", "  ", 79).join("\n");
+
 /**
- * Determines the heartbeat interval and the election timeout. Each is taken from the first
- * available source: the options, the startup lines in the logs, an estimate from the logs, or
- * etcd's default.
+ * Formats the conformance verdict and, if the logs do not conform, the first log line that the
+ * model cannot produce.
  */
-function resolveTimers(
-  history: LogHistory,
-  options: ValidateLogsCommandOptions,
-): TimerSettings & { source: string } {
-  const logged = findLoggedTimers(history);
-  const tickMs = options.heartbeatInterval ?? logged?.heartbeatMs;
-  const ticks = options.electionTick ?? logged?.electionTick;
-  if (tickMs !== undefined && ticks !== undefined) {
-    const isLogged = tickMs === logged?.heartbeatMs && ticks === logged.electionTick;
-    return {
-      tickMs,
-      electionTick: Math.max(2, ticks),
-      source: isLogged ? "from the logs" : "set or overridden by options",
-    };
-  }
-  const estimated = estimateTimers(history);
-  const guess = estimated === null ? "assumed to be etcd's defaults" : "estimated from the logs";
-  return {
-    tickMs: tickMs ?? estimated?.heartbeatMs ?? 100,
-    electionTick: ticks ?? estimated?.electionTick ?? inferElectionTick(history),
-    source: `${guess}; use --heartbeat-interval and --election-tick to set them`,
+function formatValidationReport(validation: LogValidationReport): string {
+  const {
+    verdict,
+    variant,
+    lines,
+    firstImpossibleLine,
+    nearMisses,
+    refutedBy,
+    otherConformingVariants,
+  } = validation;
+  const headlines = {
+    conforming: `The logs conform to ${variant}`,
+    nonconforming: `The logs do not conform to ${variant}`,
+    unknown: `Validation against ${variant} stopped at the --max-seconds limit`,
   };
-}
-
-/**
- * Validates the logs against the given variant or, for "auto", against the best-matching of the
- * variants that may have written them. The report also lists the other variants that match at least
- * as well.
- */
-export function validateLogsAgainstVariants(
-  history: LogHistory,
-  { variant, electionTick }: Pick<ValidateLogsCommandOptions, "variant" | "electionTick">,
-  isTimeUp: () => boolean,
-): LogValidationReport {
-  const ticks = electionTick ?? inferElectionTick(history);
-  const validateAs = (name: string): VariantValidation =>
-    validateHistory(
-      history,
-      { variant: assertNotVariantModule(resolveVariant(name), "validate"), electionTick: ticks },
-      isTimeUp,
-    );
-  const validations = (variant === "auto" ? rankLikelyVariants(history) : [variant]).map(
-    validateAs,
-  );
-  const [found] = validations.toSorted((a, b) => scoreValidation(b) - scoreValidation(a));
-  if (found === undefined) throw new Error("there is no variant to validate against");
-  if (found.lines.raft === 0) {
-    throw new UsageError(
-      "the logs do not contain any Raft lines about terms, votes or leaders, so there is nothing to validate. " +
-        "Provide info-level logs that include a restart or an election.",
+  const output = [`${headlines[verdict]}: ${lines.matched} of ${lines.raft} Raft lines match.`];
+  if (firstImpossibleLine !== null) {
+    const { member, file, line, text } = firstImpossibleLine;
+    output.push(`First impossible line (${member}, ${file}:${line}):`, `  ${text}`);
+    if (nearMisses.length > 0)
+      output.push("Closest steps of the model, and why they do not match:");
+    for (const { action, guard } of nearMisses)
+      output.push(`  Step      ${action}`, `  Reason    ${guard}`);
+    output.push(
+      refutedBy === "otherLog"
+        ? `The log of ${member} conforms on its own, but another member's log contradicts this line.`
+        : `No sequence of messages causes ${member} to log this line.`,
     );
   }
-  const others = etcdVariants.filter(({ name }) => name !== found.variant && !isTimeUp());
-  const otherConformingVariants = others.filter(({ name }) =>
-    explainsAsWell(validateAs(name), found),
-  );
-  return { ...found, otherConformingVariants: otherConformingVariants.map(({ name }) => name) };
+  if (verdict !== "conforming") {
+    output.push("Longest conforming prefix:");
+    for (const { member, matchedLines, totalLines, lastLine } of validation.longestPrefix) {
+      const end = lastLine === null ? "" : `, up to line ${lastLine}`;
+      output.push(`  ${member}: ${matchedLines} of ${totalLines} lines${end}`);
+    }
+  }
+  if (otherConformingVariants.length > 0) {
+    const label = `${verdict === "conforming" ? "Other variants" : "Variants"} to which the logs conform`;
+    output.push(...wrapText(`${label}: ${otherConformingVariants.join(", ")}.`, "", "  ", 79));
+  }
+  for (const note of validation.notes ?? []) output.push(formatReportNote(note));
+  return output.join("\n");
 }
 
-type VariantValidation = Omit<LogValidationReport, "otherConformingVariants">;
-
-/** Scores a validation. The best score, 0, means that all lines match and none is missing. */
-const scoreValidation = ({ verdict, lines }: VariantValidation): number =>
-  verdict === "conforming" ? -lines.missing : lines.matched - 2 * lines.raft;
+const stopReasons: Record<NonNullable<EpisodeMatchSummary["stopReason"]>, string> = {
+  states: "reached the --max-states limit",
+  time: "reached the --max-seconds limit",
+  exhausted: "did not find a matching execution from the inferred initial state",
+};
 
 /**
- * Tests whether the logs also conform to the variant of `other`, without assuming more missing
- * lines than `found` does.
+ * Formats the result of searching for a trace that reproduces one episode, which is the part of the
+ * logs from a restart or leader loss until the members agree on a leader (see histories/episodes.ts).
+ *
+ * @param timerSource - A description of where the heartbeat interval and the election timeout were
+ *   taken from.
+ * @param files - The paths under which the trace was saved.
  */
-const explainsAsWell = (other: VariantValidation, found: VariantValidation): boolean =>
-  other.verdict === "conforming" &&
-  (found.verdict !== "conforming" || scoreValidation(other) >= scoreValidation(found));
+function formatEpisodeReproduction(
+  title: string,
+  { match, trace }: EpisodeReproduction,
+  timerSource: string,
+  files: readonly string[],
+): string {
+  const { restarted, firstLine, blockingLine, stopReason, leader, tickMs, electionTick } = match;
+  const event = restarted === null ? "election" : `${restarted} rejoins`;
+  const output = [`${title}: ${event} (${firstLine.file}:${firstLine.line})`];
+  const indent = " ".repeat(12);
+  const add = (label: string, text: string): void => {
+    output.push(...wrapText(text, `  ${label.padEnd(10)}`, indent, 79));
+  };
+  const matched = `${match.matchedLines} of ${formatQuantity(match.lines, "election line")}`;
+  const states = formatQuantity(match.states, "state");
+  if (stopReason === null) {
+    add(
+      "Result",
+      `reproduced ${matched} in ${formatQuantity(trace.steps.length, "step")} (${states})`,
+    );
+    const end =
+      leader === null
+        ? "there is no leader"
+        : `${leader.member} is the leader in term ${leader.term}`;
+    const seconds = (match.durationMs / 1000).toFixed(1);
+    add(
+      "Outcome",
+      `${end} after ${seconds} s and ${formatQuantity(match.electionRounds, "election round")}`,
+    );
+    if (trace.kind === "counterexample") add("Violates", trace.property);
+  } else {
+    add("Result", `not reproduced: the search ${stopReasons[stopReason]} (${states})`);
+    add("Prefix", `the longest execution found matches ${matched}`);
+  }
+  if (blockingLine !== null) {
+    const { member, file, line, text } = blockingLine;
+    output.push(`  Unmatched ${member}, ${file}:${line}`, `${indent}${text}`);
+  }
+  add("Network", describeNetworkModel(trace));
+  add("Assumed", describeInferredFaults(trace));
+  if (match.membersWithoutLog.length > 0) {
+    const names = match.membersWithoutLog.join(", ");
+    add("No log", `${names} (steps and election rounds are inferred)`);
+  }
+  add(
+    "Timers",
+    `heartbeat ${tickMs} ms, election timeout ${tickMs * electionTick} ms (${timerSource})`,
+  );
+  add("Clocks", describeClocks(trace));
+  for (const [i, file] of files.entries())
+    output.push(`${i === 0 ? "  Trace     " : indent}${file}`);
+  return output.join("\n");
+}
+
+/** Describes the faults and client writes that a trace assumes in order to match the logs. */
+function describeInferredFaults({ steps }: Trace): string {
+  const assumptions: string[] = [];
+  for (const { action, member } of steps) {
+    if (action.kind === "crash") assumptions.push(`${member} stops`);
+    if (action.kind === "isolate") assumptions.push(`${member} is partitioned`);
+    if (action.kind === "heal") assumptions.push(`${member} reconnects`);
+    if (action.kind === "lose") assumptions.push(`a ${action.message.type} to ${member} is lost`);
+  }
+  const writes = steps.filter(({ action }) => action.kind === "propose").length;
+  if (writes > 0) assumptions.push(formatQuantity(writes, "client write"));
+  return assumptions.length === 0
+    ? "no further crash, partition, message loss or client write"
+    : assumptions.join(", ");
+}
+
+function describeClocks({ history }: Trace): string {
+  const clocks = Object.values(history?.clockStartMs ?? {});
+  if (history === undefined || clocks.length === 0) return "no timestamps were compared";
+  const skewMs = Math.max(...clocks) - Math.min(...clocks);
+  return `the timestamps match, assuming ${skewMs} ms of clock skew and up to ${history.toleranceMs} ms of jitter`;
+}

@@ -9,12 +9,8 @@ import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 
 import { runExplainCommand } from "../../checker/commands/explain.ts";
-import { traceExporters } from "../../checker/commands/exporters.ts";
-import {
-  verifyAndExportTrace,
-  runReplayCommand,
-  readTraceFile,
-} from "../../checker/commands/export.ts";
+import { traceExporters, verifyAndExportTrace } from "../../checker/commands/export.ts";
+import { runReplayCommand, readTraceFile } from "../../checker/commands/replay.ts";
 import { runValidateLogsCommand } from "../../checker/commands/validate.ts";
 import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { readScenarioFile, readVariantFile } from "../../checker/check/user-files.ts";

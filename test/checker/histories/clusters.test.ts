@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { validateLogsAgainstVariants } from "../../../checker/commands/validate.ts";
+import { validateLogsAgainstVariants } from "../../../checker/histories/select-variant.ts";
 import { findInvariantViolationsInLogs } from "../../../traces/logs/history/invariants.ts";
 import type {
   LogHistory,

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { validateLogsAgainstVariants } from "../../../checker/commands/validate.ts";
+import { validateLogsAgainstVariants } from "../../../checker/histories/select-variant.ts";
 import type {
   LogHistory,
   MemberHistory,

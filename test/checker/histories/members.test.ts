@@ -9,7 +9,7 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { validateLogsAgainstVariants } from "../../../checker/commands/validate.ts";
+import { validateLogsAgainstVariants } from "../../../checker/histories/select-variant.ts";
 import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
 import { validateAgainstVariant, readLogHistoryOrThrow } from "./helpers.ts";
 import { generateMembershipChangeLogs } from "./random-history.ts";

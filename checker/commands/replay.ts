@@ -1,0 +1,102 @@
+/** `quorate replay`: verifies a trace against the model. */
+
+import type { Command } from "commander";
+
+import type { Trace } from "../../traces/format/documents.ts";
+import { parseQuorateDocument } from "../../traces/format/read.ts";
+import { assertTraceUsesVariantModule, verifyTrace } from "../check/replay.ts";
+import { importUserProperties, readTextFile } from "../check/user-files.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
+import { findInvariant } from "../properties/properties.ts";
+import { adaptUserProperty } from "../properties/user-property.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
+import { resolveVariant } from "../check/setup.ts";
+import type { CommandContext } from "./options.ts";
+
+export const variantHelp = "the variant module, or etcd-library, with which the trace was recorded";
+
+export interface ReplayCommandOptions {
+  /** The file that defines the trace's property, if it is a user-defined property. */
+  readonly property?: string;
+  /** The variant module with which the trace was recorded. */
+  readonly variant?: string;
+}
+
+export function addReplayCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  program
+    .command("replay")
+    .description("verify a trace against the model")
+    .argument("<trace>", "the trace file (JSON)")
+    .option("--variant <file>", variantHelp)
+    .option(
+      "--property <file>",
+      "the file that defines the trace's property, if it is not built in",
+    )
+    .action(async (path: string, options: ReplayCommandOptions) => {
+      setExitCode(await runReplayCommand(path, out, options));
+    });
+}
+
+/**
+ * Replays a trace and rechecks its property. Returns exit code 0 if the trace is valid in the
+ * model, and 1 otherwise.
+ */
+export async function runReplayCommand(
+  path: string,
+  out: (text: string) => void,
+  { property: file, variant }: ReplayCommandOptions = {},
+): Promise<number> {
+  const trace = readTraceFile(path, variant);
+  const property =
+    file === undefined ? findInvariant(trace.property) : await loadUserProperty(trace, file);
+  const found = verifyTrace(trace, property);
+  if (!found.ok) {
+    out(`${path}: ${found.error}`);
+    return 1;
+  }
+  const { property: name, propertyFile, reason, steps, loop, kind } = trace;
+  const cycleNote =
+    loop === undefined
+      ? ""
+      : `, including two iterations of the cycle that starts at step ${loop + 1}`;
+  out(
+    `${path}: ${steps.length} steps replayed${cycleNote}; every state, message and log line matches.`,
+  );
+  if (trace.history !== undefined)
+    out('The trace was not compared with the original logs. Use "quorate validate" to check them.');
+  if (kind === "witness")
+    out(
+      `The verdict on ${name} was not checked, because that requires a search. Use "quorate check" to run one.`,
+    );
+  if (kind === "walk") out("No property was checked, because the trace is not a counterexample.");
+  if (kind !== "counterexample") return 0;
+  const violatingStep = (trace.violatedAt ?? steps.length - 1) + 1;
+  const uncheckedNote = `${name} is defined in ${propertyFile} and was not checked. To check the property, add --property ${propertyFile}.`;
+  out(
+    property === null ? uncheckedNote : `${name} is violated at step ${violatingStep}: ${reason}`,
+  );
+  return 0;
+}
+
+async function loadUserProperty(
+  { property: name }: Trace,
+  file: string,
+): Promise<ClusterInvariant> {
+  const properties = await importUserProperties(file);
+  const found = properties.find((property) => property.name === name);
+  if (found !== undefined) return adaptUserProperty(found, file);
+  const names = properties.map((property) => property.name).join(", ");
+  throw new UsageError(
+    `--property ${file}: this file exports ${names}. Pass the file that defines ${name}.`,
+  );
+}
+
+/** Reads a trace, and loads its variant module if the user has named one. */
+export function readTraceFile(path: string, variant?: string): Trace {
+  const trace = unwrapOrThrowUsageError(
+    parseQuorateDocument("quorate-trace", readTextFile(path)),
+    path,
+  );
+  if (variant !== undefined) assertTraceUsesVariantModule(trace, resolveVariant(variant));
+  return trace;
+}
