@@ -37,7 +37,10 @@ const external = ["bullmq", "esbuild"];
 /** Bundled CommonJS packages need `require` to load Node's built-in modules. */
 const banner = `import { createRequire as requireFrom } from "node:module"; const require = requireFrom(import.meta.url);`;
 
-/** Bundles the entry points with code splitting, so that each command loads only what it needs. */
+/**
+ * Bundles the entry points with code splitting, so that each command loads only what it needs, and
+ * the script and style sheet of the HTML reports.
+ */
 export async function bundleEntryPoints(outdir: string): Promise<Metafile> {
   const { metafile } = await build({
     absWorkingDir: root,
@@ -61,6 +64,7 @@ export async function bundleEntryPoints(outdir: string): Promise<Metafile> {
     external,
     logLevel: "warning",
   });
+  await writeViewerBundles(outdir);
   return metafile;
 }
 
@@ -101,7 +105,6 @@ function writeLicenses({ inputs }: Metafile): void {
 export async function buildPackage(): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
   writeLicenses(await bundleEntryPoints(dist));
-  await writeViewerBundles(dist);
   // Ship the sample log as a file, because `quorate incident` reads it at run time.
   cpSync(join(root, "test/traces/logs/samples/incident.txt"), join(dist, "incident.txt"));
   execFileSync("npx", ["tsc", "--project", ".ci/tsconfig.types.json"], {

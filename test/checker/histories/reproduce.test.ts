@@ -121,7 +121,7 @@ test("validate reports the longest matching prefix and the first unmatched line,
   assert.equal(code, 3);
   assert.match(
     out,
-    /matches 10 of 31 election lines\n +Unmatched +mn-0, .*mn-0\.log:80\n.*rejected MsgVote/,
+    /matches 10 of 31 election lines\n +Unmatched +mn-0, .*mn-0\.log\.gz:80\n.*rejected MsgVote/,
   );
   assert.deepEqual(readdirSync(directory).sort(), [
     "episode-1.prefix.html",

@@ -55,9 +55,9 @@ const maxStartupMs = 1000;
  * at which the partitioned member was running and could reach its peers again.
  */
 function findDisturbanceMs({ downtimes, outages, serverEvents }: LogAnalysis): number {
-  const downtime = downtimes.findLast(({ restartLine }) => restartLine !== null);
+  const downtime = downtimes.at(-1);
   if (downtime === undefined) {
-    // Without a restart, the last streams in the logs are those of the healed link.
+    // If no member went down, the last streams in the logs are those of the healed link.
     const streams = serverEvents("streamUp");
     return findFirstAfterTime(streams, streams.at(-1)!.timeMs - maxStartupMs)!.timeMs;
   }

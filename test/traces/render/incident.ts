@@ -7,7 +7,7 @@ import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { renderLogPage } from "../../../traces/render/html/page.tsx";
 import { readLogHistoryOrThrow } from "../../checker/histories/helpers.ts";
 
-export const sampleIncidentLogPath = join(
+const sampleIncidentLogPath = join(
   dirname(fileURLToPath(import.meta.url)),
   "../logs/samples/incident.txt",
 );
