@@ -176,9 +176,8 @@ function assertValidTraces(out: string): void {
   }
 }
 
-// The fast suite skips SIGINT, which cli.test.ts also covers.
-for (const signal of isSlowSuite ? (["SIGINT", "SIGTERM"] as const) : (["SIGTERM"] as const)) {
-  test(`${signal} stops a search with a partial report and valid files`, async (context) => {
+for (const signal of ["SIGINT", "SIGTERM"] as const) {
+  slowTest(`${signal} stops a search with a partial report and valid files`, async (context) => {
     const out = createTempDirectory(context);
     const { status, stdout, stderr } = await runAndSignal(signal, out);
     // A violation takes precedence over an unknown verdict.

@@ -18,9 +18,10 @@ import {
   sampleMemberId,
   formatZapLine,
 } from "../traces/logs/fixtures.ts";
+import { isSlowSuite } from "../support/suite.ts";
 import { createFuzzRootDirectory, runFuzzCase } from "./run.ts";
 
-const [seed, cases] = [4711, 80];
+const [seed, cases] = [4711, isSlowSuite ? 80 : 30];
 
 test("fuzzed inputs cause no crashes and cannot inject content into the output", async () => {
   const root = createFuzzRootDirectory();

@@ -14,6 +14,7 @@ import { splitIntoEpisodes } from "../../../checker/histories/episodes.ts";
 import { reproduceEpisode } from "../../../checker/histories/reproduce.ts";
 import type { EpisodeReproduction } from "../../../checker/histories/reproduce.ts";
 import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
+import { slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { readLogHistoryOrThrow, getVariantByName } from "./helpers.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";
@@ -66,7 +67,7 @@ for (const [name, variant, expected] of [
   ["partitioned-16s-late-heal", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
   ["etcd-3.1.16", "etcd-3.1.4+late-tick-advance", { delay: "sync", order: "any", partitions: 0 }],
 ] as const) {
-  test(`infers the network and faults of the recording ${name}`, async () => {
+  slowTest(`infers the network and faults of the recording ${name}`, async () => {
     const { match, trace } = reproduce(await readLogHistoryOrThrow(recording(name)), { variant });
     assert.equal(match.stopReason, null);
     const { delay, order } = trace.network;
