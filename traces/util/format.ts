@@ -32,7 +32,7 @@ export function formatDuration(ms: number): string {
   return minutes < 2880 ? `${Math.round(minutes / 60)} h` : `${Math.round(minutes / 1440)} days`;
 }
 
-export const defaultLineWidth = 80;
+const defaultLineWidth = 80;
 
 /**
  * Wraps text at spaces into lines of at most `columns` characters, including the prefix. A word
