@@ -341,7 +341,9 @@ function signatureOfNode(
 
 function signatureOfMessage(message: Message, abstractsCommits: boolean): TermIndexSignature {
   const { term: sentAt, logTerm, index, entries } = message;
-  const end = { term: logTerm, first: index, last: index };
+  // In a rejection, `logTerm` is the term of the entry at `rejectHint`, not at `index`.
+  const logTermIndex = message.reject ? message.rejectHint : index;
+  const end = { term: logTerm, first: logTermIndex, last: logTermIndex };
   return {
     liveTerms: sentAt === noTerm ? [] : [sentAt],
     extents: ofKnownTerms([...runsExtents({ term: noTerm, last: index }, entries), end]),

@@ -253,3 +253,9 @@ test("a leader's signature includes the indexes in its leader-specific state", (
     no: [buildLeader({ commit: 3 }), buildNode({ commit: 6 })],
   });
 });
+
+test("the log term of a rejection belongs to the index of its hint", () => {
+  const rejection = { term: 7, reject: true, logTerm: 2, index: 30, rejectHint: 10 };
+  const inbox = [buildInFlightMessage("MsgAppResp", rejection)];
+  assert.deepEqual(readSignature({ inbox }).extents?.[0], [2, 10, 10]);
+});
