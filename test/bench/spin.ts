@@ -9,6 +9,7 @@ import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
 
 import { exploreStateSpace, noSearchLimits } from "../../checker/explore/explore.ts";
 import type { InvariantProperty } from "../../checker/explore/system.ts";
@@ -19,12 +20,16 @@ import {
 } from "../checker/explore/toys/rejoin-t-counts.ts";
 import type { ElectionBenchmarkName } from "../checker/explore/toys/rejoin-t-counts.ts";
 import { createElectionBenchmarkSystem } from "../checker/explore/toys/rejoin-t.ts";
+import { formatUsage, usageReporter } from "./usage.ts";
 
-interface Measurement {
+interface Counts {
   readonly states: number;
   readonly transitions: number;
-  readonly cpuSeconds: number;
-  readonly bytesPerState: number;
+}
+
+interface Measurement extends Counts {
+  /** The CPU time and peak memory of the whole process. */
+  readonly usage: string;
 }
 
 /**
@@ -46,9 +51,8 @@ const oneLeaderPerTerm: InvariantProperty<
   relevant: ({ localStates }) => localStates.some(({ role }) => role === "leader"),
 };
 
-async function measureInProcess(parameters: ElectionBenchmarkName): Promise<Measurement> {
-  const before = process.cpuUsage();
-  const { states, transitions, bytes } = await exploreStateSpace(
+async function exploreInProcess(parameters: ElectionBenchmarkName): Promise<Counts> {
+  const { states, transitions } = await exploreStateSpace(
     createElectionBenchmarkSystem(parseElectionBenchmarkBounds(parameters)),
     {
       properties: [oneLeaderPerTerm],
@@ -60,25 +64,27 @@ async function measureInProcess(parameters: ElectionBenchmarkName): Promise<Meas
       onProgress: () => undefined,
     },
   );
-  const { user, system } = process.cpuUsage(before);
-  return { states, transitions, cpuSeconds: (user + system) / 1e6, bytesPerState: bytes / states };
+  return { states, transitions };
 }
 
-/** Measures quorate in a new process, so that it does not benefit from earlier JIT compilation. */
-function measureQuorate(parameters: ElectionBenchmarkName): Measurement {
-  const command = ["--import", "tsx", fileURLToPath(import.meta.url), parameters, "--in-process"];
-  return JSON.parse(runProgram(process.execPath, command, process.cwd()).stdout) as Measurement;
+/** Measures the explorer of a checkout, in a process of its own. */
+function measureQuorate(parameters: ElectionBenchmarkName, checkout: string): Measurement {
+  const preload = ["--import", usageReporter, "--import", "tsx"];
+  const args = [...preload, "test/bench/spin.ts", parameters, "--in-process"];
+  const { stdout, output } = runProgram(process.execPath, args, checkout);
+  return { ...(JSON.parse(stdout) as Counts), usage: formatUsage(output[3]!) };
 }
 
-function runProgram(
-  program: string,
-  args: readonly string[],
-  cwd: string,
-): { stdout: string; stderr: string } {
-  const { status, error, stdout, stderr } = spawnSync(program, args, { cwd, encoding: "utf8" });
+function runProgram(program: string, args: readonly string[], cwd: string) {
+  const result = spawnSync(program, args, {
+    cwd,
+    encoding: "utf8",
+    stdio: ["ignore", "pipe", "pipe", "pipe"],
+  });
+  const { status, error, stdout, stderr } = result;
   if (status !== 0)
     throw new Error(`${program} ${args.join(" ")}: ${error?.message ?? stdout + stderr}`);
-  return { stdout, stderr };
+  return result;
 }
 
 /**
@@ -110,40 +116,54 @@ function measureSpin(parameters: ElectionBenchmarkName, directory: string): Meas
     directory,
   );
   const read = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1] ?? NaN);
-  const states = read(stdout, /(\d+) states, stored/) - 1;
+  const seconds = read(stderr, /user (\S+)/) + read(stderr, /sys (\S+)/);
+  const megabytes = read(stdout, /(\S+)\s+total actual memory usage/);
   return {
-    states,
+    states: read(stdout, /(\d+) states, stored/) - 1,
     transitions: read(stdout, /(\d+) transitions/) - 2,
-    cpuSeconds: read(stderr, /user (\S+)/) + read(stderr, /sys (\S+)/),
-    bytesPerState: (read(stdout, /(\S+)\s+total actual memory usage/) * 2 ** 20) / states,
+    usage: `${seconds.toFixed(1)} s, ${Math.round(megabytes)} MB`,
   };
 }
 
-function compare(parameters: ElectionBenchmarkName): void {
+function compare(parameters: ElectionBenchmarkName, baseline: string | undefined): void {
+  const { states, transitions } = electionBenchmarkReferenceCounts[parameters];
+  const print = (name: string, run: Measurement): void => {
+    if (run.states !== states || run.transitions !== transitions)
+      throw new Error(`${name} reported unexpected counts: ${JSON.stringify(run)}`);
+    console.log(`  ${name}: ${run.usage}`);
+  };
+  console.log(`REJOIN-T: ${states} states, ${transitions} transitions`);
+  const root = fileURLToPath(new URL("../..", import.meta.url));
+  print("this checkout", measureQuorate(parameters, root));
+  if (baseline !== undefined) print("baseline", measureQuorate(parameters, baseline));
+
+  const missing = ["spin", "gcc"].filter(
+    (name) => spawnSync("sh", ["-c", `command -v ${name}`]).status !== 0,
+  );
+  if (missing.length > 0) {
+    console.log(`Not compared with Spin: install ${missing.join(" and ")}.`);
+    return;
+  }
   const directory = mkdtempSync(join(tmpdir(), "quorate-bench-"));
   try {
     buildSpin(parameters, directory);
-    const { states, transitions } = electionBenchmarkReferenceCounts[parameters];
-    const runs = { quorate: measureQuorate(parameters), Spin: measureSpin(parameters, directory) };
-    console.log(`REJOIN-T: ${states} states, ${transitions} transitions`);
-    for (const [name, run] of Object.entries(runs)) {
-      if (run.states !== states || run.transitions !== transitions)
-        throw new Error(`${name} reported unexpected counts: ${JSON.stringify(run)}`);
-      console.log(
-        `  ${name}: ${run.cpuSeconds.toFixed(1)} CPU s, ${run.bytesPerState.toFixed(0)} bytes per state`,
-      );
-    }
+    print("Spin", measureSpin(parameters, directory));
   } finally {
     rmSync(directory, { recursive: true });
   }
 }
 
-const requested = process.argv[2] ?? "2 3 1 6";
+const {
+  values,
+  positionals: [requested = "2 3 1 6"],
+} = parseArgs({
+  allowPositionals: true,
+  options: { baseline: { type: "string" }, "in-process": { type: "boolean" } },
+});
 const parameters = electionBenchmarkNames.find((name) => name === requested);
 if (parameters === undefined)
   throw new Error(
     `unknown parameters "${requested}"; expected one of: ${electionBenchmarkNames.join("; ")}`,
   );
-if (process.argv.includes("--in-process"))
-  console.log(JSON.stringify(await measureInProcess(parameters)));
-else compare(parameters);
+if (values["in-process"] === true) console.log(JSON.stringify(await exploreInProcess(parameters)));
+else compare(parameters, values.baseline);
