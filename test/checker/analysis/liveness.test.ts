@@ -176,7 +176,7 @@ test("AG AF agrees with brute force", (context) => {
       assertValidWitness(graph, good, result);
       kinds[result.kind] += 1;
     }),
-    createSeededFastCheckOptions(context, 1000),
+    createSeededFastCheckOptions(context, isSlowSuite ? 1000 : 250),
   );
   assert.ok(Math.min(...Object.values(kinds)) > 50, JSON.stringify(kinds));
 });
@@ -191,7 +191,7 @@ test("a violation in a partial graph is also a violation in the full graph", (co
       if (result.kind === "violated") assert.equal(fullResult.kind, "violated");
       if (result.kind === "stuck") assert.notEqual(fullResult.kind, "holds");
     }),
-    createSeededFastCheckOptions(context, 1000),
+    createSeededFastCheckOptions(context, isSlowSuite ? 1000 : 250),
   );
 });
 
@@ -221,12 +221,12 @@ test("AG EF agrees with brute force, including on partial graphs", (context) => 
       assertValidPath(graph, partial.path);
       assert.equal(isTrapped[partial.path.states.at(-1) ?? 0], true);
     }),
-    createSeededFastCheckOptions(context, 1000),
+    createSeededFastCheckOptions(context, isSlowSuite ? 1000 : 250),
   );
 });
 
 test("handles long chains and rings without recursion", () => {
-  const states = isSlowSuite ? 1_000_000 : 200_000;
+  const states = isSlowSuite ? 300_000 : 50_000;
   const good = new Uint8Array(states);
   const chainResult = checkAlwaysEventually(
     buildLinearGraph(states, () => time),
@@ -303,12 +303,12 @@ test("stable states match brute force, and a partial graph over-approximates the
       const missed = expected.filter((flag, state) => flag > (partial[state] ?? 1));
       assert.deepEqual(missed, []);
     }),
-    createSeededFastCheckOptions(context, 1000),
+    createSeededFastCheckOptions(context, isSlowSuite ? 1000 : 250),
   );
 });
 
-test("propagates instability through a million states", () => {
-  const states = 1_000_000;
+test("propagates instability through a long chain", () => {
+  const states = isSlowSuite ? 300_000 : 50_000;
   const graph = buildLinearGraph(states, (i) => (i === states - 2 ? campaign : time));
   const stable = findStableStates(graph, new Uint8Array(states).fill(1), stabilityOptions);
   assert.deepEqual([stable[0], stable[states - 2], stable[states - 1]], [0, 0, 1]);

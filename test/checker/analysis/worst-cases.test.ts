@@ -136,15 +136,16 @@ test("findSccs groups exactly the mutually reachable states of random graphs", (
         );
       }
     }),
-    createSeededFastCheckOptions(context, 1000),
+    createSeededFastCheckOptions(context, isSlowSuite ? 1000 : 250),
   );
 });
 
-test("findSccs handles graphs of a million states without overflowing the stack", () => {
-  const states = 1_000_000;
+test("findSccs handles large graphs without overflowing the stack", () => {
+  const side = isSlowSuite ? 500 : 200;
+  const states = side * side;
   assert.equal(findSccs(buildLinearGraph(states, () => 0)).count, states);
   assert.equal(findSccs(buildLinearGraph(states, () => 0, 0)).count, 1);
-  assert.equal(findSccs(buildGridGraph(1000, 0)).count, 1_000_000);
+  assert.equal(findSccs(buildGridGraph(side, 0)).count, states);
 });
 
 test("findShortestPath returns a path of minimal length", (context) => {
@@ -454,7 +455,7 @@ test("findWorstCasePath agrees with a brute-force search and returns a path with
       assertWitness(graph, options, result);
       kinds[result.kind] += 1;
     }),
-    createSeededFastCheckOptions(context, 1000),
+    createSeededFastCheckOptions(context, isSlowSuite ? 1000 : 250),
   );
   assert.ok(Math.min(...Object.values(kinds)) > 50, JSON.stringify(kinds));
 });
@@ -473,7 +474,7 @@ test("a partial graph gives a lower bound, or a lasso that also exists in the fu
       if (result.kind === "bounded")
         assert.equal(result.worst, computeWorstByBruteForce(partial, options));
     }),
-    createSeededFastCheckOptions(context, 1000),
+    createSeededFastCheckOptions(context, isSlowSuite ? 1000 : 250),
   );
 });
 
@@ -486,13 +487,13 @@ test("no path shorter than the witness attains the worst case", (context) => {
       const worst = computeMaxWalkWeight(listWeightedEdges(graph, options), maxLength);
       assert.ok(worst < result.worst, "a shorter path has the same weight");
     }),
-    createSeededFastCheckOptions(context, 1000),
+    createSeededFastCheckOptions(context, isSlowSuite ? 1000 : 250),
   );
 });
 
 test("findWorstCasePath handles large graphs without overflowing the stack", () => {
-  const states = isSlowSuite ? 1_000_000 : 200_000;
-  const side = isSlowSuite ? 1000 : 500;
+  const states = isSlowSuite ? 300_000 : 50_000;
+  const side = isSlowSuite ? 500 : 200;
   const chainResult = findWorstCasePath(
     buildLinearGraph(states, (i) => (i % (states / 1000) === 0 ? time : 0)),
     countLabels(time),

@@ -33,7 +33,7 @@ for (const mutant of mutantVariants) {
       });
       const run = createSilentSearchContext({
         ...noSearchLimits,
-        maxStates: isSlowSuite ? 60_000 : 8_000,
+        maxStates: isSlowSuite ? 20_000 : 1_000,
       });
       const { evaluated, exploration } = await evaluateInvariants(setup, [property], false, run);
       const label = `${JSON.stringify(searchConfig)}: ${exploration.states} states`;

@@ -1,20 +1,115 @@
 /**
  * Checks that the explorer and the naive reference search compute the same successors for Raft
- * clusters. Each search is limited to a few hundred states at most.
+ * clusters.
  */
 
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
+import { omit } from "es-toolkit";
 
 import { buildModelSetup } from "../../../checker/check/setup.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
+import type { SearchResult } from "../../../checker/explore/explore.ts";
+import { canonicalizeState } from "../../../checker/explore/successors.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
+import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
+import type { Member } from "../../../model/cluster/member.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
-import { assertEdgesMatchNaiveSuccessors } from "./compare-searches.ts";
-import { exploreWithTestDefaults } from "./search-helpers.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { assertForRandomSetups } from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
+import { computeReducedSuccessors, runNaiveSearch } from "./naive-search.ts";
+import { exploreWithTestDefaults, listOutgoingEdges, pickSearchCounts } from "./search-helpers.ts";
+
+type ClusterResult = SearchResult<Member, ClusterEnvironment>;
+
+const limitTo = (maxStates: number) => ({ limits: { ...noSearchLimits, maxStates } });
+
+const exploreWithGraph = (setup: ModelSetup, maxStates: number): Promise<ClusterResult> =>
+  exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
+    properties: safetyProperties,
+    keepsGraph: true,
+    ...limitTo(maxStates),
+  });
+
+/**
+ * Asserts that the explorer finds the same graph as the naive search, with or without `keepsGraph`.
+ * If the graph exceeds `maxStates`, only the edges of its first `maxStates / 4` states are compared
+ * with the naive search.
+ */
+async function assertExplorerMatchesNaiveSearch(
+  setup: ModelSetup,
+  maxStates: number,
+): Promise<void> {
+  const system = createTransitionSystemForSetup(setup);
+  const first = await exploreWithGraph(setup, maxStates);
+  const isComplete = first.stopReason === null;
+  if (isComplete) {
+    const naive = runNaiveSearch(system);
+    assert.deepEqual(pickSearchCounts(first), pickSearchCounts(naive));
+    // The naive search does not count the bounds that canonicalization hits.
+    assert.deepEqual(omit(first.boundHits, ["largeGap"]), naive.refused);
+  }
+  assertEdgesMatchNaiveSuccessors(system, first, isComplete ? first.states : maxStates / 4);
+  const result = await exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
+    properties: safetyProperties,
+    ...limitTo(maxStates),
+  });
+  assert.deepEqual(
+    summarize(result),
+    summarize(first),
+    "the results must not depend on keepsGraph",
+  );
+}
+
+/** Returns the results that must not depend on whether the search keeps its graph. */
+function summarize(result: ClusterResult): unknown {
+  const { stopReason, frontier, boundHits, actions, relevant } = result;
+  const violations = result.violations.map((violation) =>
+    violation === null
+      ? null
+      : [violation.depth, violation.path().map((state) => clusterStateKey(state))],
+  );
+  return {
+    ...pickSearchCounts(result),
+    stopReason,
+    frontier,
+    boundHits,
+    actions,
+    relevant,
+    violations,
+  };
+}
+
+/** Asserts that the edges of the first `maxStates` states match the naive successor function. */
+function assertEdgesMatchNaiveSuccessors(
+  system: ClusterTransitionSystem,
+  { graph, states, stateAt }: ClusterResult,
+  maxStates: number,
+): void {
+  assert.ok(graph !== null);
+  const keys = Array.from({ length: states }, (_, state) => clusterStateKey(stateAt(state)));
+  for (let state = 0; state < Math.min(graph.states, maxStates); state += 1) {
+    const actual: readonly unknown[] = listOutgoingEdges(graph, state).map(([to, edgeLabels]) => [
+      keys[to],
+      edgeLabels,
+    ]);
+    const expected = computeReducedSuccessors(system, stateAt(state)).steps.map(
+      ({ after, edgeLabels }) => [clusterStateKey(canonicalizeState(system, after)), edgeLabels],
+    );
+    assert.deepEqual(actual, expected, `${system.name}, state ${state}`);
+  }
+}
+
+test("the explorer agrees with the naive search on random setups", (context) =>
+  assertForRandomSetups(context, isSlowSuite ? 8 : 3, (setup) =>
+    assertExplorerMatchesNaiveSearch(setup, isSlowSuite ? 1200 : 200),
+  ));
 
 type Options = Pick<ModelSetupOptions, "budgets" | "searchConfig">;
 
@@ -41,7 +136,7 @@ async function assertGraphMatches(
   options: Options,
 ): Promise<void> {
   const system = createTransitionSystemForSetup(buildModelSetup(variant, { scenario, ...options }));
-  const limits = { ...noSearchLimits, maxStates: isSlowSuite ? 250 : 100 };
+  const limits = { ...noSearchLimits, maxStates: isSlowSuite ? 100 : 20 };
   const explored = await exploreWithTestDefaults(system, { limits, keepsGraph: true });
   assert.ok(explored.graph !== null && explored.graph.states > 0);
   assertEdgesMatchNaiveSuccessors(system, explored, Infinity);

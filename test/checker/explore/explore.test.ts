@@ -27,8 +27,9 @@ import type { ElectionBenchmarkName } from "./toys/rejoin-t-counts.ts";
 import { createElectionBenchmarkSystem } from "./toys/rejoin-t.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-const smallInstances: readonly ElectionBenchmarkName[] = ["2 3 1 1", "2 4 1 1"];
-const largeInstances: readonly ElectionBenchmarkName[] = ["2 3 1 3", "2 3 1 6"];
+// `npm run bench` checks the counts of a larger instance.
+const smallInstances: readonly ElectionBenchmarkName[] = ["2 3 1 1"];
+const largeInstances: readonly ElectionBenchmarkName[] = ["2 4 1 1", "2 3 1 3"];
 
 for (const instance of [...smallInstances, ...(isSlowSuite ? largeInstances : [])]) {
   test(`REJOIN-T ${instance} has the same counts as in TLC, Rumur and Spin`, async () => {

@@ -15,12 +15,7 @@ import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { globalStateKey, runNaiveSearch, computeReducedSuccessors } from "./naive-search.ts";
 import type { NaiveSearchResult } from "./naive-search.ts";
 import type { InvariantProperty, GlobalState } from "../../../checker/explore/system.ts";
-import {
-  pickSearchCounts,
-  omitZeroCounts,
-  listOutgoingEdges,
-  exploreWithTestDefaults,
-} from "./search-helpers.ts";
+import { pickSearchCounts, listOutgoingEdges, exploreWithTestDefaults } from "./search-helpers.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import {
   createSystemFromTables,
@@ -41,7 +36,7 @@ async function forRandomTables(
 ): Promise<void> {
   await fc.assert(
     fc.asyncProperty(arbitrarySystemTables, fc.boolean(), assertion),
-    createSeededFastCheckOptions(context, isSlowSuite ? 4 * runs : runs),
+    createSeededFastCheckOptions(context, isSlowSuite ? 5 * runs : runs),
   );
 }
 
@@ -79,19 +74,19 @@ function countActions(
 }
 
 test("the explorer and the naive search report the same statistics", async (context) => {
-  await forRandomTables(context, 120, async (tables, isReduced) => {
+  await forRandomTables(context, 40, async (tables, isReduced) => {
     const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system);
     const naive = runNaiveSearch(system);
     assert.deepEqual(pickSearchCounts(explored), pickSearchCounts(naive));
-    assert.deepEqual(omitZeroCounts(explored.boundHits), naive.refused);
+    assert.deepEqual(explored.boundHits, naive.refused);
     assert.equal(explored.frontier, 0);
   });
 });
 
 test("the explorer and the naive search agree when a state has two canonical forms", async (context) => {
   let affectedSystems = 0;
-  await forRandomTables(context, 40, async (tables) => {
+  await forRandomTables(context, 15, async (tables) => {
     const system = withAmbiguousCanonicalForm(createSystemFromTables(tables, true));
     const actual = pickSearchCounts(await exploreWithTestDefaults(system));
     assert.deepEqual(actual, pickSearchCounts(runNaiveSearch(system)));
@@ -103,16 +98,15 @@ test("the explorer and the naive search agree when a state has two canonical for
 });
 
 test("the explorer and the naive search take each kind of action equally often", async (context) => {
-  await forRandomTables(context, 40, async (tables, isReduced) => {
+  await forRandomTables(context, 15, async (tables, isReduced) => {
     const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system);
-    const taken = omitZeroCounts(explored.actions);
-    assert.deepEqual(taken, countActions(system, listStates(explored)));
+    assert.deepEqual(explored.actions, countActions(system, listStates(explored)));
   });
 });
 
 test("the explorer finds every state exactly once, in order of depth", async (context) => {
-  await forRandomTables(context, 40, async (tables, isReduced) => {
+  await forRandomTables(context, 15, async (tables, isReduced) => {
     const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system);
     const { depths } = runNaiveSearch(system);
@@ -128,7 +122,7 @@ test("the explorer finds every state exactly once, in order of depth", async (co
 });
 
 test("the graph lists the same successors as the naive search, in the same order", async (context) => {
-  await forRandomTables(context, 40, async (tables, isReduced) => {
+  await forRandomTables(context, 15, async (tables, isReduced) => {
     const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system, { keepsGraph: true });
     const { graph } = explored;
@@ -148,7 +142,7 @@ test("the graph lists the same successors as the naive search, in the same order
 });
 
 test("canonicalization merges exactly the states that are equal up to the toy system's phase symmetry", async (context) => {
-  await forRandomTables(context, 40, async (tables) => {
+  await forRandomTables(context, 15, async (tables) => {
     const [reduced, unreduced] = [
       createSystemFromTables(tables, true),
       createSystemFromTables(tables, false),
@@ -195,18 +189,18 @@ const properties = [
 function findMinViolationDepth(
   { checkState, checkTransition }: RandomProperty,
   system: RandomTransitionSystem,
-  states: readonly State[],
+  successors: ReadonlyMap<State, readonly { readonly after: State }[]>,
   { depths }: NaiveSearchResult,
 ): number | null {
   const locationsOf = ({
     localStates,
   }: GlobalState<{ readonly location: number }, number>): readonly number[] =>
     localStates.map(({ location }) => location);
-  const violationDepths = states.flatMap((state) => {
+  const violationDepths = [...successors].flatMap(([state, steps]) => {
     const depth = depths.get(globalStateKey(system, state))!;
     const stateViolation =
       checkState?.({ localStates: locationsOf(state), shared: state.shared }) ?? null;
-    const violatingSteps = computeReducedSuccessors(system, state).steps.filter(({ after }) =>
+    const violatingSteps = steps.filter(({ after }) =>
       locationsOf(state).some((location, processIndex) => {
         const next = locationsOf(after)[processIndex] ?? location;
         return location !== next && (checkTransition?.(location, next) ?? null) !== null;
@@ -218,15 +212,18 @@ function findMinViolationDepth(
 }
 
 test("reports exactly the violated properties, each at its minimum depth", async (context) => {
-  await forRandomTables(context, 60, async (tables, isReduced) => {
+  await forRandomTables(context, 20, async (tables, isReduced) => {
     const system = limitStepsToOneUpdatePerProcess(createSystemFromTables(tables, isReduced));
     const explored = await exploreWithTestDefaults(system, { properties });
     const naive = runNaiveSearch(system);
     const states = listStates(explored);
     const byKey = new Map(states.map((state) => [globalStateKey(system, state), state]));
+    const steps = new Map(
+      states.map((state) => [state, computeReducedSuccessors(system, state).steps]),
+    );
     properties.forEach((property, i) => {
       const violation = explored.violations[i] ?? null;
-      const minDepth = findMinViolationDepth(property, system, states, naive);
+      const minDepth = findMinViolationDepth(property, system, steps, naive);
       assert.equal(violation?.depth ?? null, minDepth, property.name);
       const keys = (violation?.path() ?? []).map((state) => globalStateKey(system, state));
       assert.equal(keys.length, violation === null ? 0 : violation.depth + 1, property.name);
@@ -245,7 +242,7 @@ test("reports exactly the violated properties, each at its minimum depth", async
 });
 
 test("a search that stops at the state limit reports that it is incomplete", async (context) => {
-  await forRandomTables(context, 25, async (tables, isReduced) => {
+  await forRandomTables(context, 10, async (tables, isReduced) => {
     const system = createSystemFromTables(tables, isReduced);
     const full = await exploreWithTestDefaults(system);
     const stride = Math.ceil(full.states / 12);

@@ -1,7 +1,5 @@
 /** Helpers for tests that run the explorer. */
 
-import { pickBy } from "es-toolkit";
-
 import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
 import type { StateSpaceSearchOptions, SearchResult } from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
@@ -47,9 +45,6 @@ export const pickSearchCounts = ({
   transitions,
   depth,
 });
-
-export const omitZeroCounts = (counts: Readonly<Record<string, number>>) =>
-  pickBy(counts, (count) => count > 0);
 
 /**
  * Returns the worst-case values (or their lower bounds) and the liveness verdicts. The witness

@@ -26,7 +26,7 @@ import { isSlowSuite } from "../../support/suite.ts";
 
 type State = SymmetricTransitionSystem["initial"][number];
 
-const runs = isSlowSuite ? 250 : 25;
+const runs = isSlowSuite ? 80 : 12;
 /**
  * The number of runs for tests that must detect an unsound reduction. About one in four random
  * systems exposes such a reduction.

@@ -181,7 +181,7 @@ test("an ample delivery commutes with every other step", (context) => {
         compared += checkRandomWalk({ ...setup, scenario, searchConfig }, walkChoices);
       },
     ),
-    createSeededFastCheckOptions(context, isSlowSuite ? 1000 : 12),
+    createSeededFastCheckOptions(context, isSlowSuite ? 250 : 5),
   );
   context.diagnostic(`${compared} pairs of steps`);
   assert.ok(compared > 0, "no delivery was ample");

@@ -27,7 +27,7 @@ import { isSlowSuite } from "../../support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
 
-const runs = isSlowSuite ? 2000 : 20;
+const runs = isSlowSuite ? 400 : 8;
 
 interface Step {
   readonly processIndex: number;

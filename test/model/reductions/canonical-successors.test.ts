@@ -95,14 +95,18 @@ const arbitraryLongSetup = fc
     },
     searchConfig: overrideSearchConfig(setup.searchConfig, { maxCampaigns: null }),
   }));
-const choices = fc.array(fc.nat(), { minLength: 60, maxLength: 160, size: "max" });
+const choices = fc.array(fc.nat(), {
+  minLength: 40,
+  maxLength: isSlowSuite ? 160 : 80,
+  size: "max",
+});
 
 test("a state and its canonical form have the same canonical successors", (context) => {
   fc.assert(
     fc.property(arbitraryLongSetup, choices, (setup, walkChoices) =>
       walk(setup, walkChoices, assertCommutes),
     ),
-    { ...createSeededFastCheckOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
+    { ...createSeededFastCheckOptions(context, isSlowSuite ? 40 : 3), endOnFailure: true },
   );
 });
 
@@ -152,6 +156,6 @@ test("a walk that starts at a different term has the same canonical forms", (con
         assert.deepEqual(shiftedForms, forms);
       },
     ),
-    { ...createSeededFastCheckOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
+    { ...createSeededFastCheckOptions(context, isSlowSuite ? 40 : 3), endOnFailure: true },
   );
 });

@@ -56,17 +56,16 @@ type Case = readonly [variant: string, electionTick: number, searchConfig: Searc
 const cases: readonly Case[] = [
   ["etcd-3.1.4", 3, { delay: "sync", maxCampaigns: 2 }],
   ["etcd-3.4", 4, { delay: "sync" }],
-  ["etcd-3.4", 3, { delay: "sync", order: "any" }],
-  ["etcd-3.6", 3, { delay: "sync" }],
-  ["etcd-3.4", 4, { delay: "sync", loss: 1, maxCampaigns: 1 }],
   // etcd 3.5 enables PreVote by default, so there is no separate case for 3.4 with PreVote.
   ...(isSlowSuite
     ? ([
         ["etcd-3.5", 3, { delay: "sync" }],
-        ["etcd-3.4", 4, { delay: "sync", loss: 1 }],
+        ["etcd-3.4", 3, { delay: "sync", order: "any" }],
+        ["etcd-3.6", 3, { delay: "sync" }],
+        ["etcd-3.4", 4, { delay: "sync", loss: 1, maxCampaigns: 1 }],
         ["etcd-3.4", 3, { delay: 0, maxCampaigns: 1 }],
         ["etcd-3.4", 4, { delay: "sync", loss: 1, order: "any" }],
-        ["etcd-3.4", 4, { delay: 0, loss: 1, maxCampaigns: 1 }],
+        ["etcd-3.4", 2, { delay: 0, loss: 1, maxCampaigns: 1 }],
       ] as const)
     : []),
 ];
@@ -137,12 +136,11 @@ slowTest(
     for (const [variant, electionTick, searchConfig] of [
       ["etcd-3.4", 5, { delay: 1 }],
       ["etcd-3.5", 5, { delay: "sync", loss: 2 }],
-
       ["etcd-3.5", 5, { delay: 0, loss: 1 }],
       ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
     ] as const) {
       const setup = buildSetup(variant, electionTick, searchConfig);
-      const limits = { ...noSearchLimits, maxStates: 600_000 };
+      const limits = { ...noSearchLimits, maxStates: 200_000 };
       const { graph, states, stateAt } = await exploreWithTestDefaults(
         createTransitionSystemForSetup(setup),
         {

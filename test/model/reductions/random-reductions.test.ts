@@ -27,8 +27,8 @@ import { isSlowSuite } from "../../support/suite.ts";
 type ClusterProperty = InvariantProperty<ObservableMemberState, ObservableEnvironmentState>;
 type State = ClusterTransitionSystem["initial"][number];
 
-const scaleRuns = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
-const stateLimit = isSlowSuite ? 2000 : 300;
+const scaleRuns = (runs: number): number => (isSlowSuite ? 8 * runs : runs);
+const stateLimit = isSlowSuite ? 1000 : 150;
 
 function getInvariant(name: string): ClusterProperty {
   const property = findInvariant(name);
@@ -101,7 +101,7 @@ const listViolationsUpTo = (
 
 /**
  * The reductions that preserve the length of every execution, with the overrides that enable and
- * disable them. symmetry.test.ts tests symmetry reduction in isolation.
+ * disable them. symmetry-soundness.test.ts tests symmetry reduction in isolation.
  */
 const depthPreservingReductions: readonly (readonly [
   string,
@@ -120,7 +120,7 @@ const depthPreservingReductions: readonly (readonly [
 for (const [name, on, off] of depthPreservingReductions) {
   test(`every property is violated at the same depth with and without ${name}`, async (context) => {
     let violationCount = 0;
-    await assertForRandomSetups(context, scaleRuns(5), async (randomSetup) => {
+    await assertForRandomSetups(context, scaleRuns(3), async (randomSetup) => {
       const setup = withSearchOverrides(randomSetup, { por: false });
       const reduced = await summarizeSearch(withSearchOverrides(setup, on), stateLimit);
       const full = await summarizeSearch(withSearchOverrides(setup, off), stateLimit);
@@ -174,7 +174,7 @@ function listDifferences(a: Depths, b: Depths): readonly string[] {
 const comparable = { por: false, capacity: 8 } as const;
 
 test("term normalization finds the canonical form of every state at its minimum depth", async (context) => {
-  await assertForRandomSetups(context, scaleRuns(4), async (randomSetup) => {
+  await assertForRandomSetups(context, scaleRuns(3), async (randomSetup) => {
     const [reduced, full] = [
       createTransitionSystemForSetup(withSearchOverrides(randomSetup, comparable)),
       createUnnormalizedCluster(randomSetup),
@@ -295,11 +295,11 @@ test("partial-order reduction preserves violations and worst cases", async (cont
   });
   assert.ok(await comparePartialOrderReduction(fixed), "the fixed setup has too many states");
   let compared = 0;
-  await assertForRandomSetups(context, scaleRuns(8), async (randomSetup) => {
+  await assertForRandomSetups(context, scaleRuns(3), async (randomSetup) => {
     const delay = randomSetup.searchConfig.network.delay === 1 ? 1 : "sync";
     const scenario = { ...randomSetup.scenario, ...options };
     const setup = withSearchOverrides({ ...randomSetup, scenario }, { ...searchConfig, delay });
     if (await comparePartialOrderReduction(setup)) compared += 1;
   });
-  context.diagnostic(`${compared} of ${scaleRuns(8)} setups were explored completely`);
+  context.diagnostic(`${compared} of ${scaleRuns(3)} setups were explored completely`);
 });

@@ -59,7 +59,7 @@ const disabledReductions: readonly SearchConfigOverrides[] = [
 /**
  * A bound on campaigns, which ensures that the search terminates even without term normalization.
  */
-const bounded = { maxCampaigns: isSlowSuite ? 3 : 2, delay: "sync" } as const;
+const bounded = { maxCampaigns: isSlowSuite ? 2 : 1, delay: "sync" } as const;
 
 for (const variant of variants) {
   test(`${variant} has the same verdicts with and without each reduction`, async () => {

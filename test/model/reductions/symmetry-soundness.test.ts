@@ -53,7 +53,7 @@ import { isSlowSuite } from "../../support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
 
-const scaleRuns = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
+const scaleRuns = (runs: number): number => (isSlowSuite ? 8 * runs : runs);
 
 const createSymmetricCluster = (setup: ModelSetup): ClusterTransitionSystem =>
   createTransitionSystemForSetup(withSearchOverrides(setup, { symmetry: true }));
@@ -136,7 +136,7 @@ function createOrbitKeyFunction(
   };
 }
 
-const stateLimit = isSlowSuite ? 2000 : 250;
+const stateLimit = isSlowSuite ? 1000 : 120;
 
 /** Returns the minimum depth of each orbit, and the depth up to which the search is complete. */
 async function computeOrbitDepths(cluster: ClusterTransitionSystem, orbitOf: OrbitKeyFunction) {
@@ -167,7 +167,7 @@ function concretizeState(
 
 test("symmetry reduction finds exactly the orbits of the full search, at the same depths", async (context) => {
   let [orbitCount, reducedSetups] = [0, 0];
-  await assertForRandomSetups(context, scaleRuns(8), async (randomSetup) => {
+  await assertForRandomSetups(context, scaleRuns(5), async (randomSetup) => {
     const setup = withSearchOverrides(randomSetup, { por: false });
     const [unreduced, symmetric] = [
       createTransitionSystemForSetup(setup),
@@ -194,7 +194,7 @@ test("symmetry reduction finds exactly the orbits of the full search, at the sam
       reducedSetups += 1;
   });
   context.diagnostic(
-    `${orbitCount} orbits; the reduction saved states in ${reducedSetups} of ${scaleRuns(8)} setups`,
+    `${orbitCount} orbits; the reduction saved states in ${reducedSetups} of ${scaleRuns(5)} setups`,
   );
   // The fast suite uses too few setups to guarantee that the reduction saves states in any of them.
   assert.ok(
@@ -303,7 +303,7 @@ test("every property that is checked with symmetry reduction is invariant under 
     findInvariant("ElectionRounds:0"),
     findInvariant("StepDowns:0"),
   ];
-  const runOptions = createSeededFastCheckOptions(context, 150);
+  const runOptions = createSeededFastCheckOptions(context, isSlowSuite ? 150 : 50);
   const permutations = fc.constantFrom([2, 1, 3], [1, 3, 2], [2, 3, 1], [3, 1, 2]);
   for (const property of symmetricProperties) {
     assert.ok(

@@ -1,111 +1,38 @@
-/**
- * Provides assertions that compare the explorer with a simple reference implementation
- * (naive-search.ts), and each state-space reduction with the unreduced search.
- */
+/** Tests on random setups that disabling one reduction does not change the results. */
 
 import assert from "node:assert/strict";
+import test from "node:test";
 
-import { clusterStateKey } from "../../../model/cluster/cluster.ts";
-import { overrideSearchConfig } from "../../../model/cluster/config.ts";
+import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
-import { runNaiveSearch, computeReducedSuccessors } from "./naive-search.ts";
-import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import {
-  pickSearchCounts,
-  omitZeroCounts,
-  pickProgressVerdicts,
-  listOutgoingEdges,
   exploreWithTestDefaults,
-} from "./search-helpers.ts";
+  pickProgressVerdicts,
+} from "../../checker/explore/search-helpers.ts";
+import {
+  arbitraryModelSetup,
+  runComparisonOnGeneratedInputs,
+} from "../../support/random-config.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 type ClusterResult = SearchResult<Member, ClusterEnvironment>;
-
-const limitTo = (maxStates: number) => ({ limits: { ...noSearchLimits, maxStates } });
 
 const exploreWithGraph = (setup: ModelSetup, maxStates: number): Promise<ClusterResult> =>
   exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
     properties: safetyProperties,
     keepsGraph: true,
-    ...limitTo(maxStates),
+    limits: { ...noSearchLimits, maxStates },
   });
-
-/**
- * Asserts that the explorer finds the same graph as the naive search, with or without `keepsGraph`.
- * If the graph exceeds `maxStates`, only the edges of its first `maxStates / 4` states are compared
- * with the naive search.
- */
-export async function assertExplorerMatchesNaiveSearch(
-  setup: ModelSetup,
-  maxStates: number,
-): Promise<void> {
-  const system = createTransitionSystemForSetup(setup);
-  const first = await exploreWithGraph(setup, maxStates);
-  const isComplete = first.stopReason === null;
-  if (isComplete) {
-    const naive = runNaiveSearch(system);
-    assert.deepEqual(pickSearchCounts(first), pickSearchCounts(naive));
-    // The naive search does not count the bounds that canonicalization hits.
-    assert.deepEqual(omitZeroCounts({ ...first.boundHits, largeGap: 0 }), naive.refused);
-  }
-  assertEdgesMatchNaiveSuccessors(system, first, isComplete ? first.states : maxStates / 4);
-  const result = await exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
-    properties: safetyProperties,
-    ...limitTo(maxStates),
-  });
-  assert.deepEqual(
-    summarize(result),
-    summarize(first),
-    "the results must not depend on keepsGraph",
-  );
-}
-
-/** Returns the results that must not depend on whether the search keeps its graph. */
-function summarize(result: ClusterResult): unknown {
-  const { stopReason, frontier, boundHits, actions, relevant } = result;
-  const violations = result.violations.map((violation) =>
-    violation === null
-      ? null
-      : [violation.depth, violation.path().map((state) => clusterStateKey(state))],
-  );
-  return {
-    ...pickSearchCounts(result),
-    stopReason,
-    frontier,
-    boundHits,
-    actions,
-    relevant,
-    violations,
-  };
-}
-
-/** Asserts that the edges of the first `maxStates` states match the naive successor function. */
-export function assertEdgesMatchNaiveSuccessors(
-  system: ClusterTransitionSystem,
-  { graph, states, stateAt }: ClusterResult,
-  maxStates: number,
-): void {
-  assert.ok(graph !== null);
-  const keys = Array.from({ length: states }, (_, state) => clusterStateKey(stateAt(state)));
-  for (let state = 0; state < Math.min(graph.states, maxStates); state += 1) {
-    const actual: readonly unknown[] = listOutgoingEdges(graph, state).map(([to, edgeLabels]) => [
-      keys[to],
-      edgeLabels,
-    ]);
-    const expected = computeReducedSuccessors(system, stateAt(state)).steps.map(
-      ({ after, edgeLabels }) => [clusterStateKey(canonicalizeState(system, after)), edgeLabels],
-    );
-    assert.deepEqual(actual, expected, `${system.name}, state ${state}`);
-  }
-}
 
 const depthsOf = ({ violations }: ClusterResult): readonly (number | null)[] =>
   violations.map((violation) => violation?.depth ?? null);
@@ -125,7 +52,7 @@ const disabledReductions: readonly SearchConfigOverrides[] = [
  * number of reductions that were compared. A reduction is skipped if the graph is too large to
  * explore without it.
  */
-export async function assertReductionsPreserveResults(
+async function assertReductionsPreserveResults(
   setup: ModelSetup,
   maxStates: number,
 ): Promise<number> {
@@ -198,3 +125,8 @@ function assertSameCanonicalStates(
     );
   assert.deepEqual(keysOf(full), keysOf(reduced));
 }
+
+test("disabling a reduction does not change any result", (context) =>
+  runComparisonOnGeneratedInputs(context, arbitraryModelSetup, isSlowSuite ? 4 : 1, (setup) =>
+    assertReductionsPreserveResults(setup, isSlowSuite ? 1500 : 400),
+  ));
