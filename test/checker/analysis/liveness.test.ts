@@ -176,7 +176,7 @@ test("AG AF agrees with brute force", (context) => {
       assertValidWitness(graph, good, result);
       kinds[result.kind] += 1;
     }),
-    createSeededFastCheckOptions(context, isSlowSuite ? 1000 : 250),
+    createSeededFastCheckOptions(context, 1000),
   );
   assert.ok(Math.min(...Object.values(kinds)) > 50, JSON.stringify(kinds));
 });

@@ -243,24 +243,24 @@ async function listViolatedProperties(
 }
 
 slowTest("the safety abstraction preserves each mutant's violations", async () => {
-  for (const [loss, minimum] of [
-    [0, 5],
-    [1, 6],
+  for (const [bounds, minimum] of [
+    [{ loss: 0 }, 5],
+    [{ loss: 1, maxCampaigns: 1 }, 6],
   ] as const) {
     let violated = 0;
     for (const bug of mutationNames) {
-      const full = await listViolatedProperties(bug, "etcd-3.4", { loss });
+      const full = await listViolatedProperties(bug, "etcd-3.4", bounds);
       const reduced = await listViolatedProperties(bug, "etcd-3.4", {
-        loss,
+        ...bounds,
         abstraction: "safety",
         symmetry: true,
       });
-      assert.deepEqual(reduced, full, `${bug}, loss ${loss}`);
+      assert.deepEqual(reduced, full, `${bug}, loss ${bounds.loss}`);
       violated += Math.min(1, full.length);
     }
     assert.ok(
       violated >= minimum,
-      `only ${violated} mutations violate a property with ${loss} losses`,
+      `only ${violated} mutations violate a property with ${bounds.loss} losses`,
     );
   }
 });

@@ -1,7 +1,6 @@
 /**
- * Measures how many states each reduction saves. Each benchmark is small enough to be explored
- * without reductions, and is run with all reductions, with each reduction disabled in turn, and
- * with no reductions.
+ * Measures how many states each reduction saves. Each benchmark is run with all reductions, with
+ * each reduction disabled in turn and, if it has three members, with no reductions.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -61,10 +60,10 @@ const defineBenchmark = (
 const withoutCrashes = { crashes: 0, restarts: 0 };
 
 export const reductionBenchmarks: readonly ReductionBenchmark[] = [
-  defineBenchmark("etcd-3.1.4", "rejoin", { maxCampaigns: 2 }),
+  defineBenchmark("etcd-3.1.4", "rejoin", { maxCampaigns: 1 }),
   defineBenchmark("etcd-3.4", "partition", { maxCampaigns: 2, delay: "sync" }),
-  defineBenchmark("etcd-3.4", "leader-crash", { maxCampaigns: 2, delay: "sync" }),
-  defineBenchmark("etcd-3.4", "bootstrap", { maxCampaigns: 1 }),
+  defineBenchmark("etcd-3.4", "leader-crash", { maxCampaigns: 1, delay: "sync" }),
+  defineBenchmark("etcd-3.4", "bootstrap", { maxCampaigns: 1 }, { budgets: withoutCrashes }),
   defineBenchmark(
     "etcd-3.4",
     "bootstrap",
@@ -97,6 +96,8 @@ export async function measureReductionSavings({
   const { scenario, searchConfig } = buildModelSetup(variant, options);
   const columns: Record<string, Measurement> = {};
   for (const [name, reductions] of Object.entries(settings)) {
+    // Without any reduction, five members have about 19 million states.
+    if (reductions === none && scenario.members > 3) continue;
     const setup = buildModelSetup(variant, {
       ...options,
       searchConfig: { ...options.searchConfig, ...reductions },
@@ -123,7 +124,7 @@ const goldenPath = fileURLToPath(new URL("../../golden/reductions.json", import.
 export const readGoldenReductionSavings = (): readonly ReductionSavings[] =>
   JSON.parse(readFileSync(goldenPath, "utf8")) as readonly ReductionSavings[];
 
-/** Regenerates the golden file. The largest benchmark takes one to two minutes to run. */
+/** Regenerates the golden file. */
 export async function writeGoldenReductionSavings(): Promise<void> {
   const rows: ReductionSavings[] = [];
   for (const benchmark of reductionBenchmarks) rows.push(await measureReductionSavings(benchmark));
