@@ -7,21 +7,11 @@
  * Times are in ticks unless the field name gives a unit.
  */
 
-import type { FaultBudgets } from "../model/cluster/config.ts";
 import { builtInScenarios as namedScenarios } from "../model/cluster/scenarios.ts";
 import type { Explanation } from "../traces/format/explanation.ts";
-import type {
-  SearchStatistics,
-  RecoveryTimeOdds,
-  PropertyResult,
-  Trace,
-  LogValidationReport,
-  VariantFile,
-  CheckConfigurationSummary,
-} from "../traces/format/documents.ts";
-import type { InitialStateOptions, ModelOptions } from "../traces/format/options.ts";
+import type { Trace, LogValidationReport, VariantFile } from "../traces/format/documents.ts";
+import type { ModelOptions, SearchLimitOptions } from "../traces/format/options.ts";
 import {
-  oddsOptionSchemas,
   searchLimitOptionSchemas,
   modelOptionSchemas,
   nameOrDocumentSchema,
@@ -31,17 +21,13 @@ import type { LogHistory, MemberAlias } from "../traces/logs/history/history.ts"
 import { readHistoryFromFiles } from "../traces/logs/ingest/read-files.ts";
 import type { LogSource } from "../traces/logs/ingest/read-files.ts";
 import type { ModelClusterState } from "../traces/format/record.ts";
-import { planCheck, runCheck } from "./check/run-check.ts";
+import { check as checkQuestions } from "./check/check.ts";
+import { resolveQuestions } from "./check/questions.ts";
+import type { CheckResult } from "./check/results.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "./check/replay.ts";
-import { computeRecoveryTimeOdds, resolveOddsModel } from "./check/odds.ts";
 import { validateUserProperty, loadProperties, parseVariantDocument } from "./check/user-files.ts";
-import { resolveSearchLimits } from "./check/search-context.ts";
-import {
-  silentProgressReporter,
-  createSilentSearchContext,
-  allocateTimeShare,
-  startSearchClock,
-} from "./explore/search-context.ts";
+import { resolveSearchLimits } from "./check/limits.ts";
+import { silentProgressReporter, createSilentSearchContext } from "./explore/search-context.ts";
 import type { SearchContext } from "./explore/search-context.ts";
 import { resolveVariant, variantsAndMutants } from "./check/setup.ts";
 import { createOptionsValidator } from "./check/options-validator.ts";
@@ -76,7 +62,8 @@ export type {
 } from "../traces/format/documents.ts";
 export type { LogHistory, MemberAlias } from "../traces/logs/history/history.ts";
 export type { LogSource } from "../traces/logs/ingest/read-files.ts";
-export type { InitialStateOptions, ModelOptions } from "../traces/format/options.ts";
+export type { ModelOptions, SearchLimitOptions } from "../traces/format/options.ts";
+export type { CheckResult } from "./check/results.ts";
 export type { SearchProgress } from "./explore/explore.ts";
 export type {
   EnvironmentView,
@@ -115,7 +102,8 @@ export const variants: readonly CatalogEntry[] = variantsAndMutants.map(toCatalo
  */
 export const scenarios: readonly CatalogEntry[] = namedScenarios.map(toCatalogEntry);
 /**
- * The built-in properties. In a name, replace ":k" or ":t" with a number, as in "ElectionRounds:8".
+ * The built-in properties. In a name, replace ":k" or ":t" with a number and ":d" with a duration,
+ * as in "ElectionRounds:8" and "RecoveryTime:3s".
  */
 export const properties: readonly CatalogEntry[] = propertyCatalog.map(toCatalogEntry);
 /** The formats that {@link exportTrace} can produce. */
@@ -123,21 +111,12 @@ export const exportFormats: readonly CatalogEntry[] = traceExporters.map(toCatal
 
 /** The model to check: protocol rules, initial state, network, faults and bounds. */
 export interface ModelConfig extends ModelOptions {
-  /**
-   * The maximum log length for the additional safety check on any network (any delay,
-   * loss, duplication and reordering). That check runs only if no `scenario` is given. Default: 2.
-   */
-  readonly maxEntries?: number;
   /** A name from {@link variants}, the path of a module or JSON file, or the contents of either. */
   readonly variant: string | VariantFile | VariantModule;
 }
 
-/** Limits on a search. When one is reached, undecided properties get the verdict "unknown". */
-export interface SearchOptions {
-  /** The maximum number of states in each search. */
-  readonly maxStates?: number;
-  /** The maximum duration of the whole call, in seconds. */
-  readonly maxSeconds?: number;
+/** Limits on a check, and ways to observe or stop it. */
+export interface SearchOptions extends SearchLimitOptions {
   /**
    * An `AbortSignal` that stops the search. When it is aborted, the promise resolves with the
    * results found so far.
@@ -157,31 +136,11 @@ export interface CheckOptions extends SearchOptions {
   readonly properties?: readonly (string | UserProperty)[];
 }
 
-/** The result of {@link check}. */
-export interface CheckResult {
-  /**
-   * The assumptions and bounds of each model that was checked. A verdict is valid only within them.
-   */
-  readonly checks: readonly CheckConfigurationSummary[];
-  /**
-   * The verdicts, in the order in which the searches ran. A safety property has a separate verdict
-   * for each entry of `checks` that covers it.
-   */
-  readonly results: readonly PropertyResult[];
-  /**
-   * Maps each property name to its counterexample, or to an execution that attains its worst case.
-   */
-  readonly traces: Readonly<Record<string, Trace>>;
-  /** The size of each search, and why it stopped. */
-  readonly explorations: readonly SearchStatistics[];
-}
-
 const validateModelConfig = createOptionsValidator(
   "config",
   {
     variant: nameOrDocumentSchema,
     ...modelOptionSchemas,
-    maxEntries: searchLimitOptionSchemas.maxStates,
   },
   ["variant"],
 );
@@ -214,25 +173,8 @@ const validateCheckOptions = createOptionsValidator("options", {
 export async function check(config: ModelConfig, options: CheckOptions = {}): Promise<CheckResult> {
   const { variant, ...model } = validateModelConfig(config);
   const { properties: selected = [], ...search } = validateCheckOptions(options);
-  const requests = planCheck(toVariant(variant), model, await loadProperties(selected));
-  const context = startSearchClock(createContext(search));
-  const checks: CheckConfigurationSummary[] = [];
-  const results: PropertyResult[] = [];
-  const explorations: SearchStatistics[] = [];
-  const traces: Record<string, Trace> = {};
-  const collectTrace = (trace: Trace): null => {
-    traces[trace.property] = trace;
-    return null;
-  };
-  for (const [i, request] of requests.entries()) {
-    const share = allocateTimeShare(requests.length - i, context);
-    for (const section of await runCheck(request, share, collectTrace)) {
-      checks.push(section.summary);
-      results.push(...section.results);
-      explorations.push(...section.explorations);
-    }
-  }
-  return { checks, results, traces, explorations };
+  const questions = resolveQuestions(toVariant(variant), model, await loadProperties(selected));
+  return await checkQuestions(questions, createContext(search));
 }
 
 /**
@@ -264,52 +206,6 @@ function createContext({ signal, onProgress, ...limits }: SearchOptions): Search
     progress: { ...silentProgressReporter, show: (_label, progress) => onProgress?.(progress) },
     isInterrupted: () => signal?.aborted === true,
   };
-}
-
-/** The configuration of {@link odds}. */
-export interface OddsConfig
-  extends InitialStateOptions, Partial<FaultBudgets>, Pick<ModelConfig, "variant"> {
-  /**
-   * The durations, in seconds, for which to compute the probability that recovery takes at least
-   * that long. Default: [13], the length of the etcd 3.1.4 outage reported in etcd#9464.
-   */
-  readonly atLeastSeconds?: readonly number[];
-  /**
-   * The maximum number of states in each Markov chain. There is one chain for each order in which
-   * the members can tick.
-   */
-  readonly maxStates?: number;
-}
-
-const validateOddsConfig = createOptionsValidator(
-  "config",
-  {
-    variant: nameOrDocumentSchema,
-    ...oddsOptionSchemas,
-    atLeastSeconds: { type: "array", items: searchLimitOptionSchemas.maxSeconds },
-    maxStates: searchLimitOptionSchemas.maxStates,
-  },
-  ["variant"],
-);
-
-/**
- * Computes the distribution of the time to a stable leader on a synchronous network, like `quorate
- * odds`.
- *
- * @param config - The variant, initial state and timing. All fault budgets must be 0.
- * @returns The distribution in ticks, with its mean, percentiles and assumptions.
- * @throws {@link UsageError} if an option is unknown or invalid.
- * @example
- * ```ts
- * const { meanTicks, p99Ticks, tickMs } = odds({ variant: "etcd-3.4+prevote" });
- * ```
- */
-export function odds(config: OddsConfig): RecoveryTimeOdds {
-  const { variant, atLeastSeconds, maxStates, ...model } = validateOddsConfig(config);
-  return computeRecoveryTimeOdds(resolveOddsModel(toVariant(variant), model), {
-    atLeast: atLeastSeconds,
-    maxStates,
-  });
 }
 
 /** The options of {@link parseLogs}. */

@@ -1,7 +1,5 @@
 #!/usr/bin/env node
-/**
- * The command-line entry point. Commands are imported on demand, so that `--help` starts quickly.
- */
+/** The command-line entry point. Each command is declared and run by its file in commands/. */
 
 import { realpathSync, writeSync } from "node:fs";
 import { Socket } from "node:net";
@@ -12,18 +10,16 @@ import { Command, CommanderError, Help, Option } from "commander";
 import type { Argument } from "commander";
 
 import manifest from "../package.json" with { type: "json" };
-import { addCheckCommand } from "./commands/check-options.ts";
-import { addCompareCommand } from "./commands/compare-options.ts";
+import { addCheckCommand } from "./commands/check.ts";
 import { addExplainCommand } from "./commands/explain.ts";
 import { addExportCommand } from "./commands/export.ts";
 import { addReplayCommand } from "./commands/replay.ts";
-import { addIncidentCaseStudyCommand } from "./commands/incident-options.ts";
-import { addListCommand } from "./commands/list-options.ts";
-import { addOddsCommand } from "./commands/odds-options.ts";
-import { addSweepCommand, addSweepWorkerCommand } from "./commands/sweep-options.ts";
+import { addIncidentCaseStudyCommand } from "./commands/incident.ts";
+import { addListCommand } from "./commands/list.ts";
+import { addSweepCommand } from "./commands/sweep.ts";
 import { addValidateLogsCommand } from "./commands/validate.ts";
 import { describeSystemError } from "../traces/format/write.ts";
-import { escapeControlCharacters } from "./report/terminal.ts";
+import { escapeControlCharacters } from "./commands/output/terminal.ts";
 import { UsageError } from "./usage-error.ts";
 
 export interface OutputStreams {
@@ -62,19 +58,17 @@ function describeOption(option: Option): string {
   return isTrivial ? option.description : new Help().optionDescription(option);
 }
 
-/** The commands, grouped by heading, in the order in which `--help` lists them. */
-const commandGroups = {
-  "Main commands:": [
-    addIncidentCaseStudyCommand,
-    addCheckCommand,
-    addCompareCommand,
-    addValidateLogsCommand,
-    addExportCommand,
-  ],
-  "Logs and traces:": [addExplainCommand, addReplayCommand],
-  "Other analyses:": [addOddsCommand],
-  "Utilities:": [addListCommand, addSweepCommand, addSweepWorkerCommand],
-};
+/** The commands, in the order in which `--help` lists them. */
+const commands = [
+  addIncidentCaseStudyCommand,
+  addCheckCommand,
+  addValidateLogsCommand,
+  addExplainCommand,
+  addReplayCommand,
+  addExportCommand,
+  addSweepCommand,
+  addListCommand,
+];
 
 const formatArgument = (argument: Argument): string => {
   const text = `${argument.name()}${argument.variadic ? "..." : ""}`;
@@ -85,6 +79,7 @@ const examples = `
 Examples:
   quorate check etcd-3.1.4            find the election livelock
   quorate check etcd-3.1.4+prevote    verify that PreVote prevents the livelock
+  quorate check etcd-3.4 etcd-3.5     compare two variants
   quorate validate mn-0.log mn-1.log sn-2.log
 
 Exit codes: 0 success; 1 a property is violated; 2 invalid usage or input;
@@ -119,20 +114,12 @@ export async function runCli(
       visibleOptions: (command) =>
         command.parent === null ? [] : new Help().visibleOptions(command),
     })
-    .addHelpCommand(
-      new Command("help")
-        .argument("[command]")
-        .description("show the options of a command")
-        .helpGroup("Utilities:"),
-    )
+    .helpCommand("help [command]", "show the options of a command")
     .addHelpText("after", examples)
     .showHelpAfterError('Run "quorate --help" for usage.');
   let exitCode = 0;
   const context = { out, setExitCode: (code: number) => void (exitCode = code) };
-  for (const [heading, commands] of Object.entries(commandGroups)) {
-    quorate.commandsGroup(heading);
-    for (const addCommand of commands) addCommand(quorate, context);
-  }
+  for (const addCommand of commands) addCommand(quorate, context);
   quorate.commands.forEach(addJsonAlias);
   for (const command of quorate.commands)
     command.showHelpAfterError(`Run "quorate ${command.name()} --help" for usage.`);

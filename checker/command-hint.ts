@@ -1,4 +1,7 @@
-import { isRunningFromSource } from "./sweep/worker-entry.ts";
+/**
+ * Whether quorate is running from its TypeScript source under tsx, rather than from the package.
+ */
+export const isRunningFromSource = import.meta.url.endsWith(".ts");
 
 /**
  * Returns a command line that the user can copy. It starts quorate the same way as the current

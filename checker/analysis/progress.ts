@@ -1,19 +1,16 @@
 /**
- * Evaluates the progress properties of an explored cluster: exact worst cases and liveness, with
- * their witnesses. If a search bound may have excluded some executions, any property that is not
- * violated is reported as unknown.
+ * Analyzes the state graph of a cluster for progress properties: worst cases and liveness, with the
+ * executions that demonstrate them.
  */
 
 import { edgeLabelFlags, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
 import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
-import type { Member } from "../../model/cluster/member.ts";
-import type { SearchResult } from "../explore/explore.ts";
 import type { StateGraph } from "../explore/graph.ts";
 import { createEdgeLabelCountTable, findWorstCasePath } from "./worst-case.ts";
 import type { EdgeWeights, WorstCasePath } from "./worst-case.ts";
 import { checkAlwaysEventually, checkAlwaysReachable, findStableStates } from "./liveness.ts";
 import { unionOfEdgeLabels } from "./scc.ts";
-import { BfsPathFinder, emptyGraphPath, isGraphFullyExplored } from "./paths.ts";
+import { emptyGraphPath } from "./paths.ts";
 import type { Lasso, GraphPath } from "./paths.ts";
 import {
   hasLeaderWithQuorum,
@@ -21,14 +18,14 @@ import {
   isLeaderFollowedByAll,
   isLogReplicatedToAll,
 } from "../properties/invariants.ts";
-import { worstCaseMetrics } from "../properties/properties.ts";
+import { metricUnitNames } from "../properties/properties.ts";
 import type { LivenessPropertyName, WorstCaseMetric } from "../properties/properties.ts";
-import type { Verdict } from "../../traces/format/documents.ts";
+import { completeEvidence } from "../properties/evidence.ts";
+import type { Evidence } from "../properties/evidence.ts";
+import { listBoundGaps, listSearchGaps } from "./search-gaps.ts";
+import type { ClusterSearchResult } from "./search-gaps.ts";
 
-/** The result of exploring the state space of a Raft cluster. */
-export type ClusterSearchResult = SearchResult<Member, ClusterEnvironment>;
-
-/** The evidence for a finding: a worst-case execution or a lasso. */
+/** The execution that demonstrates a finding: a finite path or a lasso. */
 export type WorstCasePathOrLasso =
   | { readonly kind: "witness"; readonly path: GraphPath }
   | {
@@ -38,50 +35,22 @@ export type WorstCasePathOrLasso =
       readonly keepsLeader?: boolean;
     };
 
-/**
- * The verdict to report instead of "holds" when a complete search still does not establish the
- * property, and the reason why.
- */
-export interface WithheldVerdict {
-  readonly verdict: "vacuous" | "unknown";
-  readonly reason: string;
-}
-
-interface WorstCaseFinding {
-  readonly name: WorstCaseMetric;
-  /** The exact worst case, or null if the search was incomplete or hit a bound. */
-  readonly worst: number | "unbounded" | null;
-  /** A lower bound on the worst case if `worst` is null, and otherwise null. */
-  readonly atLeast: number | null;
-  readonly withheld?: WithheldVerdict;
-  readonly evidence: WorstCasePathOrLasso | null;
-}
-
-interface LivenessFinding {
-  readonly name: LivenessPropertyName;
-  readonly verdict: Verdict;
-  readonly reason: string | null;
-  readonly evidence: WorstCasePathOrLasso | null;
-}
-
-/** The worst cases and liveness verdicts that were computed from one state graph. */
-export interface ProgressFindings {
+/** What a state graph shows about one liveness property or worst-case metric. */
+export interface ProgressFinding extends Evidence {
+  readonly name: ProgressPropertyName;
   /**
-   * The number of times that each bound in {@link searchTruncatingBoundNames} was hit. Bounds
-   * without hits are omitted.
+   * The largest value of a metric in the graph, or null for a liveness property. A number is the
+   * exact worst case if there are no gaps, and otherwise a lower bound.
    */
-  readonly limitingBounds: Readonly<Record<string, number>>;
-  readonly worst: readonly WorstCaseFinding[];
-  readonly liveness: readonly LivenessFinding[];
-  readonly stableStates: number;
+  readonly largest: number | "unbounded" | null;
+  readonly execution: WorstCasePathOrLasso | null;
 }
 
-/**
- * The bounds that truncate a search, and can therefore exclude real executions. Any other bound
- * defines the scenario or the network, so hitting it does not weaken a verdict.
- */
-export const searchTruncatingBoundNames = ["capacity", "campaigns", "largeGap"] as const;
-export type SearchTruncatingBoundName = (typeof searchTruncatingBoundNames)[number];
+/** The part of a finding that does not depend on the extent of the search. */
+type GraphFinding = Partial<Omit<ProgressFinding, "name">>;
+
+export const describeUnboundedMetric = (metric: WorstCaseMetric): string =>
+  `the number of ${metricUnitNames[metric]}s is unbounded`;
 
 /** The violation message of each liveness property. Trace replay rejects any other text. */
 export const livenessViolationTexts: Readonly<Record<LivenessPropertyName, string>> = {
@@ -105,84 +74,44 @@ export const timeDeadlockViolationText =
 export type ProgressPropertyName = WorstCaseMetric | LivenessPropertyName;
 
 /**
- * The properties that are analyzed by default. The others are slow, because they decode every
- * state.
- */
-export const defaultProgressPropertyNames: readonly ProgressPropertyName[] = [
-  ...worstCaseMetrics,
-  "EventuallyStableLeader",
-  "StableLeaderReachable",
-];
-
-/**
- * Evaluates the requested properties. If the graph is partial, no verdict is "holds".
+ * Returns one finding for each of the distinct names, in order. The graph may be partial.
  *
  * @throws Error if the search did not record the state graph.
  */
 export function analyzeProgressProperties(
   explored: ClusterSearchResult,
-  requested: readonly ProgressPropertyName[] = defaultProgressPropertyNames,
-): ProgressFindings {
+  names: readonly ProgressPropertyName[],
+): ProgressFinding[] {
   const { graph } = explored;
   if (graph === null) throw new Error("the search did not record the state graph");
-  const limitingBounds = searchTruncatingBoundNames.flatMap((name): [string, number][] => {
-    const hits = explored.boundHits[name] ?? 0;
-    return hits > 0 ? [[name, hits]] : [];
-  });
-  const isComplete = explored.frontier === 0 && limitingBounds.length === 0;
   const hasLeader = flagStatesWithLeader(explored);
   const stable = flagStableStates(graph, hasLeader);
   // A cycle without a leader is a clearer counterexample than one with an unstable leader.
   const isLeaderless = (state: number): boolean => hasLeader[state] === 0;
-  const options = { isComplete, isPreferred: isLeaderless };
-  const liveness: LivenessFinding[] = [];
-  if (requested.includes("EventuallyStableLeader"))
-    liveness.push(checkEventually("EventuallyStableLeader", graph, stable, options));
-  if (requested.includes("StableLeaderReachable"))
-    liveness.push(checkStableLeaderReachable(graph, stable, options, limitingBounds.length > 0));
-  for (const goal of allMemberLivenessGoals) {
-    if (requested.includes(goal.name))
-      liveness.push(checkAllMemberGoal(goal, explored, graph, isComplete));
-  }
-  return {
-    limitingBounds: Object.fromEntries(limitingBounds),
-    worst: worstCaseMetrics
-      .filter((name) => requested.includes(name))
-      .map((name) =>
-        toWorstCaseFinding(
-          name,
-          findWorstCaseForMetric(name, graph, { stable, isLeaderless }, explored),
-          isComplete,
-        ),
-      ),
-    liveness,
-    stableStates: stable.reduce((count, flag) => count + flag, 0),
+  const flags = { stable, isLeaderless };
+
+  const analyze = (name: ProgressPropertyName): GraphFinding => {
+    switch (name) {
+      case "EventuallyStableLeader":
+        return checkEventually(name, graph, stable, isLeaderless);
+      case "StableLeaderReachable":
+        return checkStableLeaderReachable(graph, flags, listBoundGaps(explored).length > 0);
+      case "EventuallyFollowed":
+      case "EventuallyCaughtUp":
+        return checkEventually(name, graph, flagGoalStates(name, explored, graph));
+      default:
+        return toWorstCaseFinding(name, findWorstCaseForMetric(name, graph, flags, explored));
+    }
   };
+  return [...new Set(names)].map((name) => {
+    const finding = { name, ...completeEvidence, largest: null, execution: null, ...analyze(name) };
+    return { ...finding, gaps: [...listSearchGaps(explored), ...finding.gaps] };
+  });
 }
 
 /** Flags the states whose leader is stable in the absence of further faults. */
 const flagStableStates = (graph: StateGraph, hasLeader: Uint8Array): Uint8Array =>
   findStableStates(graph, hasLeader, { destabilizing, faults: edgeLabelFlags.fault });
-
-/**
- * Tests whether some execution reaches a stable state without an election, after all faults have
- * ended according to `haveFaultsEnded`. Returns null if no such execution was found but the graph
- * is incomplete.
- */
-export function canStabilizeWithoutElection(
-  explored: ClusterSearchResult,
-  haveFaultsEnded: (state: ReturnType<ClusterSearchResult["stateAt"]>) => boolean,
-): boolean | null {
-  const { graph, stateAt } = explored;
-  if (graph === null) throw new Error("the search did not record the state graph");
-  const stable = flagStableStates(graph, flagStatesWithLeader(explored));
-  const isGoal = (state: number): boolean => stable[state] === 1 && haveFaultsEnded(stateAt(state));
-  const path = new BfsPathFinder(graph).find(0, (edge, _source, target) => {
-    if ((graph.edgeLabels[edge]! & edgeLabelFlags.election) !== 0) return "ignore";
-    return target < graph.states && isGoal(target) ? "accept" : "follow";
-  });
-  return path !== null || (isGraphFullyExplored(graph) ? false : null);
-}
 
 /**
  * The label bits of edges that end stability. Campaigns are not included, because a failed campaign
@@ -279,116 +208,94 @@ function createDisruptionWeights(graph: StateGraph, explored: ClusterSearchResul
   };
 }
 
-function toWorstCaseFinding(
-  name: WorstCaseMetric,
-  result: WorstCasePath,
-  isComplete: boolean,
-): WorstCaseFinding {
-  if (result.kind === "unbounded") {
-    const evidence = { kind: "lasso", lasso: result.lasso } as const;
-    return { name, worst: "unbounded", atLeast: null, evidence };
-  }
-  const evidence = { kind: "witness", path: result.path } as const;
-  return isComplete
-    ? { name, worst: result.worst, atLeast: null, evidence }
-    : { name, worst: null, atLeast: result.worst, evidence };
-}
-
-interface AllMemberGoal {
-  readonly name: LivenessPropertyName;
-  readonly isSatisfied: (members: readonly Member[]) => boolean;
+function toWorstCaseFinding(name: WorstCaseMetric, result: WorstCasePath): GraphFinding {
+  if (result.kind !== "unbounded")
+    return { largest: result.worst, execution: { kind: "witness", path: result.path } };
+  return {
+    violation: describeUnboundedMetric(name),
+    largest: "unbounded",
+    execution: { kind: "lasso", lasso: result.lasso },
+  };
 }
 
 /**
  * The liveness conditions that must hold infinitely often for all members connected to the leader.
  */
-export const allMemberLivenessGoals: readonly AllMemberGoal[] = [
-  { name: "EventuallyFollowed", isSatisfied: isLeaderFollowedByAll },
-  { name: "EventuallyCaughtUp", isSatisfied: isLogReplicatedToAll },
-];
+export const allMemberLivenessGoals = {
+  EventuallyFollowed: isLeaderFollowedByAll,
+  EventuallyCaughtUp: isLogReplicatedToAll,
+};
 
-function checkAllMemberGoal(
-  { name, isSatisfied }: AllMemberGoal,
+const flagGoalStates = (
+  name: keyof typeof allMemberLivenessGoals,
   { stateAt }: ClusterSearchResult,
   graph: StateGraph,
-  isComplete: boolean,
-): LivenessFinding {
-  const good = Uint8Array.from({ length: graph.states }, (_, i) => {
+): Uint8Array =>
+  Uint8Array.from({ length: graph.states }, (_, i) => {
     if ((i & 0xffff) === 0) graph.throwIfAborted?.();
-    return isSatisfied(stateAt(i).localStates) ? 1 : 0;
+    return allMemberLivenessGoals[name](stateAt(i).localStates) ? 1 : 0;
   });
-  return checkEventually(name, graph, good, { isComplete });
-}
 
-interface LivenessOptions {
-  readonly isComplete: boolean;
-  /**
-   * Identifies the states without a leader. A lasso that passes through such a state is preferred.
-   */
-  readonly isPreferred?: (state: number) => boolean;
-}
-
+/**
+ * Looks for a fair cycle that avoids the `good` states.
+ *
+ * @param isPreferred - Identifies the states without a leader. A lasso that passes through such a
+ *   state is preferred.
+ */
 function checkEventually(
   name: LivenessPropertyName,
   graph: StateGraph,
   good: Uint8Array,
-  { isComplete, isPreferred }: LivenessOptions,
-): LivenessFinding {
+  isPreferred?: (state: number) => boolean,
+): GraphFinding {
   const result = checkAlwaysEventually(graph, good, {
     time: edgeLabelFlags.time,
     faults: edgeLabelFlags.fault,
     isPreferred,
   });
   switch (result.kind) {
-    case "holds": {
-      const verdict = isComplete ? "holds" : "unknown";
-      return { name, verdict, reason: null, evidence: null };
-    }
+    case "holds":
+      return {};
     case "violated": {
       const { lasso } = result;
       const keepsLeader =
         isPreferred !== undefined &&
         !lasso.cycle.states.some(isPreferred) &&
         lasso.cycle.edges.every((edge) => (graph.edgeLabels[edge]! & destabilizing) === 0);
-      const reason = keepsLeader ? leaderNeverStableViolationText : livenessViolationTexts[name];
-      return { name, verdict: "violated", reason, evidence: { kind: "lasso", lasso, keepsLeader } };
-    }
-    case "stuck": {
       return {
-        name,
-        verdict: "unknown",
-        reason: timeDeadlockViolationText,
-        evidence: { kind: "witness", path: result.path },
+        violation: keepsLeader ? leaderNeverStableViolationText : livenessViolationTexts[name],
+        execution: { kind: "lasso", lasso, keepsLeader },
       };
     }
+    case "stuck":
+      return {
+        gaps: [timeDeadlockViolationText],
+        execution: { kind: "witness", path: result.path },
+      };
   }
 }
 
 function checkStableLeaderReachable(
   graph: StateGraph,
-  stable: Uint8Array,
-  { isComplete, isPreferred }: LivenessOptions,
+  { stable, isLeaderless }: LeaderFlags,
   isBoundHit: boolean,
-): LivenessFinding {
+): GraphFinding {
+  // A step that a bound prevented might have led to a stable state, so a violation is certain only
+  // if no bound was hit. Unexplored states need no such check, because checkAlwaysReachable assumes
+  // that they can reach a stable state.
+  if (isBoundHit) return {};
   const result = checkAlwaysReachable(graph, stable, { excludedLabels: edgeLabelFlags.fault });
-  const name = "StableLeaderReachable";
-  if (result.kind === "holds") {
-    return { name, verdict: isComplete ? "holds" : "unknown", reason: null, evidence: null };
-  }
-  const reason = livenessViolationTexts[name];
-  // A step that a bound prevented might have led to a stable state, so the violation is certain
-  // only if no bound was hit. Unexplored states need no such check, because checkAlwaysReachable
-  // assumes that they can reach a stable state.
-  const verdict = isBoundHit ? "unknown" : "violated";
+  if (result.kind === "holds") return {};
+  const violation = livenessViolationTexts.StableLeaderReachable;
   // A state is trapped if it cannot reach a stable state. The path to the first trapped state may
   // be empty, so the witness continues into a cycle of trapped states. Such a cycle exists unless
   // time cannot pass, for example because every member is down.
   const trapped = checkAlwaysEventually(graph, result.canReach, {
     time: edgeLabelFlags.time,
     faults: edgeLabelFlags.fault,
-    isPreferred,
+    isPreferred: isLeaderless,
   });
   if (trapped.kind === "violated")
-    return { name, verdict, reason, evidence: { kind: "lasso", lasso: trapped.lasso } };
-  return { name, verdict, reason, evidence: { kind: "witness", path: result.path } };
+    return { violation, execution: { kind: "lasso", lasso: trapped.lasso } };
+  return { violation, execution: { kind: "witness", path: result.path } };
 }

@@ -3,6 +3,8 @@
  * property that the model cannot decide.
  */
 
+import { defaultSearchConfig } from "../../model/cluster/config.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type { FaultBudgets } from "../../model/cluster/config.ts";
 import {
   getScenarioClusterSettings,
@@ -14,21 +16,18 @@ import { knowsLeader, isLinkUp } from "../../model/cluster/member.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import { voterQuorumSize } from "../../model/raft/membership.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";
+import { listFaultsWithoutProbability } from "../analysis/markov/recovery-time.ts";
 import { UsageError } from "../usage-error.ts";
-import { toFlagName } from "./flags.ts";
-import type { RequestedProperties } from "../properties/properties.ts";
+import { toFlagName } from "../../traces/format/options.ts";
+import type { Property } from "../properties/properties.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.
- * Fault budgets inherited from a built-in scenario or a command's defaults are not checked. For
- * example, `--crashes 0` is valid even if it leaves the scenario's restart budget unusable.
+ * Fault budgets inherited from a built-in scenario are not checked. For example,
+ * `--crashes 0` is valid even if it leaves the scenario's restart budget unusable.
  */
-export function rejectIneffectiveOptions(
-  setup: ModelSetup,
-  given: ModelOptions,
-  defaults: ModelOptions,
-): void {
+export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions): void {
   const { scenario } = setup;
   const { budgets, targets, pauseTicks, flappingLinks = [], unlimitedFaults = false } = scenario;
   const reject = (name: string, problem: string): never => {
@@ -36,17 +35,14 @@ export function rejectIneffectiveOptions(
     throw new UsageError(`${location} has no effect: ${problem}.`);
   };
 
-  const inherited = {
-    ...builtInScenarios.find(({ name }) => name === scenario.start)?.budgets,
-    ...defaults,
-  };
+  const inherited = builtInScenarios.find(({ name }) => name === scenario.start)?.budgets;
   for (const [name, problem] of findUnusableBudgets(setup)) {
     const count = budgets[name] ?? 0;
     // The expiry and heartbeat budgets apply only when timers can fire at any time. When clocks
     // drive the timers, such a budget would be silently ignored, so reject it even if it is 0.
     const isTimerLimit =
       (name === "expiries" || name === "heartbeats") && budgets[name] !== undefined;
-    if ((count > 0 || isTimerLimit) && count !== inherited[name]) reject(name, problem);
+    if ((count > 0 || isTimerLimit) && count !== inherited?.[name]) reject(name, problem);
   }
   if (unlimitedFaults && flappingLinks.length > 0 && budgets.partitions > 0 && targets.length > 0) {
     throw new UsageError(
@@ -179,24 +175,37 @@ function canAnyMemberKnowLeader(
   });
 }
 
-/**
- * Throws `UsageError` if a read property is requested for a scenario without client reads, or if a
- * progress property (liveness or a worst-case bound) is requested with unbounded clock skew, where
- * the model has no notion of elapsed time.
- */
-export function rejectUndecidableProperties(
-  { scenario, searchConfig }: ModelSetup,
-  requested: RequestedProperties,
-): void {
-  const readProperty = requested.properties.find(({ kind }) => kind === "reads");
-  if (readProperty !== undefined && (scenario.budgets.reads ?? 0) === 0) {
-    throw new UsageError(`${readProperty.name}: this scenario has no client reads. Add --reads 2.`);
-  }
-  const [progressProperty] = requested.progress;
-  if (progressProperty !== undefined && searchConfig.network.skew === "async") {
+/** Throws `UsageError` if no method can decide the property in this model. */
+export function rejectUndecidableProperty(setup: ModelSetup, { kind, name }: Property): void {
+  const { scenario, searchConfig } = setup;
+  if (kind === "reads" && (scenario.budgets.reads ?? 0) === 0)
+    throw new UsageError(`${name}: this scenario has no client reads. Add --reads 2.`);
+  if (kind === "progress" && searchConfig.network.skew === "async") {
     throw new UsageError(
-      `${progressProperty.name} cannot be checked with unbounded clock skew, because the model then has no notion of elapsed time. ` +
+      `${name} cannot be checked with unbounded clock skew, because the model then has no notion of elapsed time. ` +
         "Use --network sync or --delay N, without --skew async.",
+    );
+  }
+  if (kind === "recovery") rejectModelWithoutProbabilities(setup, name);
+}
+
+/** Only timeouts have probabilities in the model. Faults and message delays have none. */
+function rejectModelWithoutProbabilities(
+  { scenario, searchConfig: { network, bounds } }: ModelSetup,
+  property: string,
+): void {
+  const alternative = "For the worst case, check TimeToStableLeader instead.";
+  const faults = listFaultsWithoutProbability(scenario);
+  if (faults.length > 0) {
+    throw new UsageError(
+      `${property}: scenario ${scenario.name} allows ${faults.join(", ")} at arbitrary times, but the model has no probabilities for faults. ` +
+        `Use a scenario that starts after the fault, such as rejoin or a scenario file with "condition": "down". ${alternative}`,
+    );
+  }
+  const isDefaultNetwork = isJsonEqual(network, { ...defaultSearchConfig.network, delay: "sync" });
+  if (!isDefaultNetwork || bounds.maxCampaigns !== null) {
+    throw new UsageError(
+      `${property} is computed on the synchronous network, without --delay, --order, --loss, --dup, --skew or --max-campaigns. ${alternative}`,
     );
   }
 }

@@ -17,6 +17,7 @@ import {
   timeDeadlockViolationText,
   leaderNeverStableViolationText,
   livenessViolationTexts,
+  describeUnboundedMetric,
 } from "../analysis/progress.ts";
 import { canonicalizeState } from "../explore/successors.ts";
 import { hasLeaderWithQuorum, isDisruptiveServer } from "../properties/invariants.ts";
@@ -35,7 +36,6 @@ import {
   listEnabledSteps,
   describeStepViolation,
 } from "../analysis/concretize.ts";
-import { describeUnboundedMetric } from "./progress.ts";
 import { variantsAndMutants } from "./setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
@@ -285,8 +285,8 @@ type CycleCheck = (cycle: readonly number[], states: readonly ModelClusterState[
 const neverSatisfies =
   (name: LivenessPropertyName): CycleCheck =>
   (_cycle, states) => {
-    const property = allMemberLivenessGoals.find((goal) => goal.name === name);
-    return states.every(({ localStates }) => property?.isSatisfied(localStates) === false);
+    if (name !== "EventuallyFollowed" && name !== "EventuallyCaughtUp") return false;
+    return !states.some(({ localStates }) => allMemberLivenessGoals[name](localStates));
   };
 
 /**

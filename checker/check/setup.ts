@@ -6,11 +6,7 @@ import {
   etcdVariants,
   withLeaseReads,
 } from "../../model/cluster/variants.ts";
-import {
-  defaultSearchConfig,
-  overrideSearchConfig,
-  defaultMaxCampaignsWithoutNormalization,
-} from "../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type {
   FaultBudgets,
   SearchConfigOverrides,
@@ -30,10 +26,14 @@ import type {
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/format/documents.ts";
-import type { InitialStateOptions, ModelOptions } from "../../traces/format/options.ts";
+import { budgetFieldSchemas } from "../../traces/format/model-schema.ts";
+import { modelOptionSchemas, pickDefined, toFlagName } from "../../traces/format/options.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { UsageError } from "../usage-error.ts";
+import { rejectIneffectiveOptions } from "./ineffective-options.ts";
+import { createOptionsValidator } from "./options-validator.ts";
 import {
   isJsonFile,
   parseNetworkLink,
@@ -46,33 +46,41 @@ import {
 } from "./user-files.ts";
 import { isModuleOrLibraryVariantName, loadModuleOrEtcdLibraryVariant } from "../variants/load.ts";
 
-/**
- * The model options, with the fault budgets and the search configuration in nested objects. Omitted
- * values come from the scenario or from `defaultSearchConfig`.
- */
-export interface ModelSetupOptions
-  extends
-    InitialStateOptions,
-    Pick<ModelOptions, "targets" | "broken" | "flapping" | "pauseTicks" | "changes"> {
-  readonly budgets?: Partial<FaultBudgets>;
-  readonly searchConfig?: SearchConfigOverrides;
-}
-
 export const variantsAndMutants: readonly RaftVariant[] = [...etcdVariants, ...mutantVariants];
+
+const validateModelOptions = createOptionsValidator(
+  "options",
+  modelOptionSchemas,
+  [],
+  (name) => `--${toFlagName(name)}`,
+);
+
+/**
+ * Validates the options and applies them to the variant and the scenario.
+ *
+ * @param variant - A variant name, the path or contents of a variant file, or a resolved variant.
+ * @throws UsageError if an option is unknown, malformed, contradictory or without effect.
+ */
+export function resolveModelOptions(
+  variant: string | VariantFile | RaftVariant,
+  options: ModelOptions,
+  defaultScenario = "rejoin",
+): ModelSetup {
+  const given = validateModelOptions(options);
+  const setup = buildModel(variant, { scenario: defaultScenario, ...given });
+  rejectIneffectiveOptions(setup, given);
+  return setup;
+}
 
 /**
  * Applies trusted options to a variant and a scenario. User input must go through
- * `resolveModelOptions`, which also validates it.
+ * {@link resolveModelOptions}, which also validates it.
  *
- * @param given - A variant name, the path or contents of a variant file, or a resolved variant.
- * @param defaultDelay - The message delay to use if neither the options nor the scenario select a
- *   network.
- * @throws UsageError if a name is unknown or the options contradict the scenario.
+ * @throws UsageError if a name is unknown or the options contradict each other or the scenario.
  */
-export function buildModelSetup(
+export function buildModel(
   given: string | VariantFile | RaftVariant,
-  options: ModelSetupOptions = {},
-  defaultDelay = defaultSearchConfig.network.delay,
+  options: ModelOptions = {},
 ): ModelSetup {
   const variant = withPreVote(toVariant(given), options.preVote);
   const scenario = toScenario(options.scenario ?? "rejoin");
@@ -88,9 +96,8 @@ export function buildModelSetup(
         `(${ticks} ticks of ${tickMs} ms). Specify only one of them.`,
     );
   }
-  const budgets = { ...scenario.budgets, ...options.budgets };
-  const delay = scenario.defaultNetwork ?? defaultDelay;
-  const searchConfig = buildSearchConfig({ delay, ...options.searchConfig }, budgets);
+  const budgets = { ...scenario.budgets, ...pickDefined(options, budgetNames) };
+  const searchConfig = buildSearchConfig(options, { ...scenario, budgets });
   const names = defaultMemberIdentities(members).map(({ name }) => name);
   const targets =
     options.targets?.map((name) => parseMemberNameOrNumber(name, names, "--targets")) ??
@@ -118,7 +125,7 @@ export function buildModelSetup(
 }
 
 function parseFaultOptions(
-  { broken, flapping, pauseTicks }: ModelSetupOptions,
+  { broken, flapping, pauseTicks }: ModelOptions,
   members: number,
 ): LinkAndPauseFaultConfig {
   const names = defaultMemberIdentities(members).map(({ name }) => name);
@@ -188,7 +195,7 @@ function withPreVote(variant: RaftVariant, preVote: boolean | undefined): RaftVa
 
 function validateScenarioOptions(
   scenario: Scenario,
-  given: ModelSetupOptions,
+  given: ModelOptions,
   { members, term, electionTick }: Pick<Scenario, "members" | "term" | "electionTick">,
 ): void {
   const reject = (message: string): never => {
@@ -239,26 +246,27 @@ function validateScenarioOptions(
   }
 }
 
-function buildSearchConfig(given: SearchConfigOverrides, { expiries }: FaultBudgets): SearchConfig {
-  const maxCampaigns =
-    given.termNormalization === false ? defaultMaxCampaignsWithoutNormalization : null;
-  const skew = given.skew ?? (given.delay === "async" ? "async" : 1);
-  const config = overrideSearchConfig(defaultSearchConfig, { maxCampaigns, ...given, skew });
+const budgetNames = Object.keys(budgetFieldSchemas) as (keyof FaultBudgets)[];
+
+function buildSearchConfig(
+  options: ModelOptions,
+  { defaultNetwork, budgets }: Scenario,
+): SearchConfig {
+  const { network, delay = network ?? defaultNetwork ?? "sync" } = options;
+  if (network !== undefined && network !== delay) {
+    throw new UsageError(
+      `--network ${network} conflicts with --delay ${delay}. Specify only one of them.`,
+    );
+  }
+  const { skew = delay === "async" ? "async" : 1 } = options;
+  const overrides: SearchConfigOverrides = {
+    ...pickDefined(options, ["order", "loss", "dup", "capacity", "maxCampaigns"]),
+    ...pickDefined(options, ["timeouts", "termNormalization", "por", "symmetry"]),
+    ...(options.abstraction === false && { abstraction: "none" }),
+  };
+  const config = overrideSearchConfig(defaultSearchConfig, { ...overrides, delay, skew });
   // With `timers: "free"`, a timer may expire at any time and only the `expiries` budget limits how
   // often. That mode is therefore selected only if the budget is set.
-  const hasFreeTimers = given.delay === "async" && skew === "async" && expiries !== undefined;
+  const hasFreeTimers = delay === "async" && skew === "async" && budgets.expiries !== undefined;
   return hasFreeTimers ? overrideSearchConfig(config, { timers: "free" }) : config;
-}
-
-/** Returns a short label for a network, such as "sync, fifo, loss 1". */
-export function formatNetworkModelLabel({
-  network: { delay, order, loss, dup, skew },
-}: SearchConfig): string {
-  return [
-    typeof delay === "number" ? `delay ${delay}` : delay,
-    order,
-    ...(loss > 0 ? [`loss ${loss}`] : []),
-    ...(dup > 0 ? [`dup ${dup}`] : []),
-    ...(skew === 1 ? [] : [`skew ${skew}`]),
-  ].join(", ");
 }

@@ -38,17 +38,15 @@ import {
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { describeSystemError } from "../../traces/format/write.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
-import type { ClusterInvariant } from "../properties/invariants.ts";
 import {
   propertyCatalog,
   livenessGroupPropertyNames,
-  findProgressProperty,
-  findInvariant,
+  findProperty,
   safetyProperties,
 } from "../properties/properties.ts";
 import { adaptUserProperty } from "../properties/user-property.ts";
 import type { AdaptedUserProperty, UserProperty } from "../properties/user-property.ts";
-import type { RequestedProperties } from "../properties/properties.ts";
+import type { Property } from "../properties/properties.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
 
@@ -338,12 +336,11 @@ function rejectBuiltInName(
 
 /**
  * Loads the properties to check. Each element of `given` is the name of a built-in property or
- * group, the path of a module, or a property object. Returns null if `given` is empty.
+ * group, the path of a module, or a property object.
  */
 export async function loadProperties(
   given: readonly (string | UserProperty)[],
-): Promise<RequestedProperties | null> {
-  if (given.length === 0) return null;
+): Promise<Property[]> {
   const names: string[] = [];
   const userProperties: AdaptedUserProperty[] = [];
   for (const [i, entry] of given.entries()) {
@@ -364,40 +361,31 @@ export async function loadProperties(
       `${duplicate.origin}: name: "${duplicate.name}" is defined twice; property names must be unique.`,
     );
   }
-  return resolveProperties(names, userProperties);
+  return [...resolveProperties(names), ...userProperties];
 }
 
-/** Looks up built-in properties and groups by name, and appends the user-defined properties. */
-export function resolveProperties(
-  given: readonly string[],
-  userProperties: readonly AdaptedUserProperty[] = [],
-): RequestedProperties {
-  const names = [
-    ...new Set(
-      given.flatMap((name) => (name === "liveness" ? livenessGroupPropertyNames : [name])),
-    ),
-  ];
-  const unknown = names.find(
-    (name) =>
-      name !== "safety" && findInvariant(name) === null && findProgressProperty(name) === null,
-  );
-  if (unknown !== undefined) {
-    const text = formatUnknownNameError("property", unknown, [
-      "safety",
-      "liveness",
-      ...propertyCatalog.map((property) => property.name),
-    ]);
+const propertyGroups = new Map([
+  ["safety", safetyProperties.map(({ name }) => name)],
+  ["liveness", livenessGroupPropertyNames],
+]);
+
+/**
+ * Looks up built-in properties and groups by name, and omits duplicates.
+ *
+ * @throws UsageError if a name is unknown.
+ */
+export function resolveProperties(given: readonly string[]): Property[] {
+  const names = new Set(given.flatMap((name) => propertyGroups.get(name) ?? [name]));
+  return [...names].map((name) => {
+    const property = findProperty(name);
+    if (property !== null) return property;
+    if (name.startsWith("RecoveryTime:"))
+      throw new UsageError(`${name}: expected a duration with a unit, as in RecoveryTime:3s.`);
+    const known = [...propertyGroups.keys(), ...propertyCatalog.map((entry) => entry.name)];
     throw new UsageError(
-      `${text} Run "quorate list properties" to see the built-in properties. To use a custom property, specify a .ts or .js file.`,
+      `${formatUnknownNameError("property", name, known)} Run "quorate list properties" to see the built-in properties. To use a custom property, specify a .ts or .js file.`,
     );
-  }
-  const builtIn = names.flatMap((name): readonly (ClusterInvariant | null)[] =>
-    name === "safety" ? safetyProperties : [findInvariant(name)],
-  );
-  return {
-    properties: [...new Set(builtIn.filter((property) => property !== null)), ...userProperties],
-    progress: names.map(findProgressProperty).filter((property) => property !== null),
-  };
+  });
 }
 
 const isModulePath = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);
@@ -468,10 +456,7 @@ function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknow
   }
   if (checkState === undefined && checkTransition === undefined)
     return `${name}: expected checkState or checkTransition`;
-  const isTaken =
-    name === "safety" ||
-    name === "liveness" ||
-    (findInvariant(name) ?? findProgressProperty(name)) !== null;
+  const isTaken = propertyGroups.has(name) || findProperty(name) !== null;
   return isTaken || propertyCatalog.some((property) => property.name === name)
     ? `name: "${name}" is a built-in property. Choose another name`
     : null;

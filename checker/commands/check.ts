@@ -1,36 +1,44 @@
 /** `quorate check`: checks properties on each variant and prints the report. */
 
 import { availableParallelism } from "node:os";
-import { sumBy } from "es-toolkit";
 
-import type { CheckReport, PropertyResult } from "../../traces/format/documents.ts";
-import type { ModelOptions } from "../../traces/format/options.ts";
-import { planCheck, runCheck } from "../check/run-check.ts";
-import type { PlannedCheck } from "../check/run-check.ts";
-import type { SearchRunner } from "../check/evaluate.ts";
-import { createSearchPool, isSmallModel } from "../check/search-pool.ts";
-import { pickModelOptions } from "../check/resolve.ts";
-import { loadProperties } from "../check/user-files.ts";
-import { mapWithSharedTimeBudget, runInterruptibleSearch } from "../check/search-context.ts";
-import type { SearchLimitOptions, TraceWriter } from "../check/search-context.ts";
-import type { SearchContext } from "../explore/search-context.ts";
-import { assertDistinctModuleNames } from "../variants/load.ts";
-import type { RequestedProperties } from "../properties/properties.ts";
-import { formatCheckReport } from "../report/check.ts";
-import type { CheckResultsForConfiguration } from "../report/check.ts";
+import type { Command } from "commander";
+
+import type { CheckReport } from "../../traces/format/documents.ts";
+import { modelOptionSchemas, pickDefined } from "../../traces/format/options.ts";
+import type { ModelOptions, SearchLimitOptions } from "../../traces/format/options.ts";
+import { check } from "../check/check.ts";
 import {
   attachExpectedVerdicts,
   computeCheckExitCode,
   parseExpectedVerdicts,
-} from "../report/expectations.ts";
-import { formatGithubAnnotations } from "../report/github.ts";
-import { formatJunitReport } from "../report/junit.ts";
-import { TraceFileSaver } from "../report/trace-files.ts";
+} from "../check/expectations.ts";
+import { validateSearchLimits } from "../check/limits.ts";
+import type { Question } from "../check/methods/method.ts";
+import { resolveQuestions } from "../check/questions.ts";
+import { buildCheckReport } from "../check/results.ts";
+import type { CheckResult } from "../check/results.ts";
+import { loadProperties } from "../check/user-files.ts";
+import { createCheckJob } from "../sweep/job.ts";
+import { WorkerPool } from "../sweep/worker-pool.ts";
 import { UsageError } from "../usage-error.ts";
+import { assertDistinctVariantNames } from "../variants/load.ts";
+import {
+  addCheckOptions,
+  addQuietOption,
+  collectRepeatedOption,
+  createFormatOption,
+  createIntegerParser,
+} from "./options.ts";
+import type { CommandContext } from "./options.ts";
+import { formatCheckReport } from "./output/check-report.ts";
+import { formatGithubAnnotations } from "./output/github.ts";
+import { formatJunitReport } from "./output/junit.ts";
+import { runInterruptibleSearch } from "./output/progress.ts";
+import { TraceFileSaver } from "./output/trace-files.ts";
 
-export interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
+interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
   readonly property: readonly string[];
-  readonly maxEntries?: number;
   readonly jobs?: number;
   readonly expect: readonly string[];
   /** The directory in which to save traces, or false to disable saving them. */
@@ -41,9 +49,48 @@ export interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
   readonly quiet: boolean;
 }
 
-/** Runs `quorate check` on the named variants, prints the report, and returns the exit code. */
-export async function runCheckCommand(
-  names: readonly string[],
+export function addCheckCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  const command = program
+    .command("check")
+    .description("check safety, liveness and election rounds")
+    .argument(
+      "[variant...]",
+      'variant names (see "quorate list variants"), .json files or .ts/.mjs modules; each is a column of the report',
+      ["etcd-3.1.4"],
+    )
+    .option(
+      "--property <names>",
+      'comma-separated property names (see "quorate list properties") or a .ts or .js file; default: safety, EventuallyStableLeader, ElectionRounds',
+      collectRepeatedOption,
+      [],
+    )
+    .option(
+      "--expect <name=verdict>",
+      "a property's expected verdict, such as ElectionSafety=violated; may be repeated",
+      collectRepeatedOption,
+      [],
+    )
+    .option(
+      "--jobs <n>",
+      "number of variants to check in parallel; default: one per core",
+      createIntegerParser(1),
+    );
+  addQuietOption(addCheckOptions(command).optionsGroup("Output:"))
+    .option(
+      "--out <dir>",
+      "directory for counterexamples and worst-case traces; by default, only counterexamples are saved, in traces-out",
+    )
+    .option("--no-out", "do not save traces")
+    .addOption(createFormatOption("text", "json", "junit", "github"))
+    .option("--verbose", "print every invariant, every counterexample and search statistics", false)
+    .action(async (variants: string[], options: CheckCommandOptions) => {
+      setExitCode(await runCheckCommand(variants, options, out));
+    });
+}
+
+/** Checks the variants, saves their traces, prints the report, and returns the exit code. */
+async function runCheckCommand(
+  variants: readonly string[],
   options: CheckCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
@@ -53,116 +100,94 @@ export async function runCheckCommand(
     );
   }
   const properties = await loadProperties(options.property);
-  const checks = names.flatMap((name) =>
-    planCheck(name, { ...pickModelOptions(options), maxEntries: options.maxEntries }, properties),
+  const modelOptions = pickDefined(
+    options,
+    Object.keys(modelOptionSchemas) as (keyof ModelOptions)[],
   );
-  assertDistinctModuleNames(checks.map(({ setup }) => setup.variant));
-  const checkedProperties = checks.flatMap((check) => [
-    ...check.requested.properties,
-    ...check.requested.progress,
-  ]);
-  const expectations = parseExpectedVerdicts(
-    options.expect,
-    checkedProperties.map(({ name }) => name),
-  );
-  const files = new TraceFileSaver(options.out);
+  const checks = variants.map((variant) => resolveQuestions(variant, modelOptions, properties));
+  assertDistinctVariantNames(checks.map(([question]) => question!.setup.variant));
+  const names = checks.flat().flatMap((question) => question.properties.map(({ name }) => name));
+  const expectations = parseExpectedVerdicts(options.expect, names);
+
   const startMs = performance.now();
-  const checked = await runInterruptibleSearch(options, (context, signal) => {
-    const workers = countWorkers(checks, options);
-    const pool = workers === 0 ? undefined : createSearchPool(workers, signal);
-    return mapWithSharedTimeBudget(checks, Math.max(1, workers), context, (check, share) =>
-      checkVariant(check, options, share, files, pool),
-    );
-  });
-  const sections = checked.flat().map((section) => ({
-    ...section,
-    results: attachExpectedVerdicts(section.results, expectations),
-  }));
-  const { directory } = files;
-  const report = buildReport(sections, directory, Math.round(performance.now() - startMs));
+  const files = new TraceFileSaver(options.out);
+  const outcomes = await checkVariants(checks, options, files);
+  const finished = outcomes.flatMap((outcome) => ("value" in outcome ? [outcome.value] : []));
+
+  const combined = buildCheckReport(finished);
+  const report: CheckReport = {
+    ...combined,
+    results: attachExpectedVerdicts(combined.results, expectations),
+    ...(files.directory !== null && { traceDirectory: files.directory }),
+    run: { elapsedMs: Math.round(performance.now() - startMs) },
+  };
+  const traces = finished.flatMap((result) => Object.values(result.traces));
   const formatters = {
     json: () => JSON.stringify(report, null, 1),
     junit: () => formatJunitReport(report),
     github: () => formatGithubAnnotations(report),
-    text: () => formatCheckReport(sections, { directory, verbose: options.verbose }).join("\n"),
+    text: () => formatCheckReport(report, traces, options.verbose).join("\n"),
   };
-  out(formatters[options.format]());
+  // Print what was computed before reporting that a variant or a file failed.
+  if (finished.length > 0) out(formatters[options.format]());
+  for (const outcome of outcomes) if ("reason" in outcome) throw outcome.reason;
   files.throwIfFailed();
   return computeCheckExitCode(report.results);
 }
 
 /**
- * Returns the number of worker threads to use, or 0 if all searches should run on the main thread.
+ * Runs `check` once for each variant, either on this thread or on worker threads. A variant's
+ * traces are saved as soon as its check ends.
  */
-function countWorkers(
-  checks: readonly PlannedCheck[],
-  { jobs, maxStates = Infinity }: CheckCommandOptions,
-): number {
-  if (jobs !== undefined) return jobs === 1 ? 0 : jobs;
-  const isSmall =
-    maxStates <= 10_000 ||
-    (checks.length === 1 && checks.every(({ setup }) => isSmallModel(setup)));
-  return isSmall ? 0 : availableParallelism();
-}
-
-/**
- * Checks one variant and saves its counterexamples. If `--out` is given, worst-case executions are
- * saved too.
- */
-async function checkVariant(
-  check: PlannedCheck,
+function checkVariants(
+  checks: readonly (readonly Question[])[],
   options: CheckCommandOptions,
-  context: SearchContext,
   files: TraceFileSaver,
-  pool: SearchRunner | undefined,
-): Promise<CheckResultsForConfiguration[]> {
-  const save: TraceWriter = (trace, verdict) =>
-    verdict === "violated" || options.out !== undefined ? files.saveJson(trace) : null;
-  const onViolation = createViolationReporter(check.setup.variant.name, check.requested, context);
-  const sections: CheckResultsForConfiguration[] = [];
-  for (const section of await runCheck(check, { ...context, onViolation }, save, pool)) {
-    const results: PropertyResult[] = [];
-    for (const result of section.results) {
-      const trace = section.counterexamples.find(({ property }) => property === result.property);
-      const html = trace === undefined ? null : await files.saveHtml(trace);
-      results.push(html === null ? result : { ...result, html });
+): Promise<PromiseSettledResult<CheckResult>[]> {
+  const limits = validateSearchLimits(pickDefined(options, ["maxStates", "maxSeconds"]));
+  const saveTraces = (result: CheckResult) => files.saveTraces(result);
+  return runInterruptibleSearch({ ...limits, quiet: options.quiet }, async (context, signal) => {
+    if (!needsWorkers(checks, options)) {
+      const outcomes: PromiseSettledResult<CheckResult>[] = [];
+      for (const questions of checks)
+        outcomes.push(...(await Promise.allSettled([check(questions, context).then(saveTraces)])));
+      return outcomes;
     }
-    sections.push({ ...section, results });
-  }
-  return sections;
-}
-
-function buildReport(
-  sections: readonly CheckResultsForConfiguration[],
-  directory: string | null,
-  elapsedMs: number,
-): CheckReport {
-  const explorations = sections.flatMap((section) => section.explorations);
-  const states = sumBy(explorations, (exploration) => exploration.states);
-  return {
-    format: "quorate-report",
-    version: 2,
-    checks: sections.map(({ summary }) => summary),
-    ...(directory !== null && { traceDirectory: directory }),
-    results: sections.flatMap(({ results }) => results),
-    explorations,
-    run: { elapsedMs, statesPerSecond: Math.round((1000 * states) / Math.max(1, elapsedMs)) },
-  };
+    const size = Math.min(checks.length, options.jobs ?? availableParallelism());
+    const pool = new WorkerPool(size, signal, context.progress);
+    const running = checks.map((questions) =>
+      pool.run(createCheckJob(questions, limits)).then(saveTraces),
+    );
+    return await Promise.allSettled(running).finally(() => pool.close());
+  });
 }
 
 /**
- * Creates a callback that reports a violation immediately, while the search continues for the other
- * properties.
+ * Tests whether worker threads are worth the second or two that they take to start. Besides using
+ * several cores, a worker has a larger heap than the main thread, and can be interrupted even
+ * during a synchronous analysis.
  */
-function createViolationReporter(
-  name: string,
-  { properties }: RequestedProperties,
-  { progress }: SearchContext,
-): NonNullable<SearchContext["onViolation"]> {
-  return (property) => {
-    if (properties.length > 1)
-      progress.print(
-        `${name}: ${property} is violated. The search continues. Press Ctrl-C to stop and print the report.`,
-      );
-  };
+function needsWorkers(
+  checks: readonly (readonly Question[])[],
+  { jobs, maxStates = Infinity }: CheckCommandOptions,
+): boolean {
+  const questions = checks.flat();
+  // A user-defined property is a function, which cannot be sent to a worker.
+  if (questions.some(({ properties }) => properties.some(({ kind }) => kind === "user"))) {
+    if (jobs === undefined || jobs === 1) return false;
+    throw new UsageError(`--jobs ${jobs} has no effect: a property file runs on the main thread.`);
+  }
+  if (jobs !== undefined) return jobs > 1;
+  return maxStates > 10_000 && (checks.length > 1 || !questions.every(isSmall));
+}
+
+/** Tests whether a question is expected to be answered within a second or two. */
+function isSmall({ setup: { scenario, searchConfig }, anyNetwork }: Question): boolean {
+  const { members, electionTick, budgets, broken, flappingLinks } = scenario;
+  if (anyNetwork !== null) return members <= 3;
+  const { delay, skew, loss, dup } = searchConfig.network;
+  const faults = [loss, dup, broken?.length, flappingLinks?.length, ...Object.values(budgets)];
+  return (
+    delay === "sync" && skew === 1 && members <= 3 && electionTick <= 5 && !faults.some(Boolean)
+  );
 }

@@ -6,22 +6,35 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { wrapText } from "../../traces/util/format.ts";
-import { readHistoryFromFiles } from "../../traces/logs/ingest/read-files.ts";
-import type { VerdictCellData } from "../../traces/render/html/incident-report.tsx";
-import { runInterruptibleSearch } from "../check/search-context.ts";
-import { isRunningFromSource } from "../sweep/worker-entry.ts";
-import { reproduceAndCheckRejoinIncident } from "../incident/analyze.ts";
-import type { IncidentCaseStudyAnalysis } from "../incident/analyze.ts";
-import { isDisruptionPrevented, summarizeIncidentCaseStudy } from "../incident/summarize.ts";
-import type { IncidentCaseStudySummary } from "../incident/summarize.ts";
-import { unwrapOrThrowUsageError } from "../usage-error.ts";
-import { terminalColors } from "../report/terminal.ts";
+import type { Command } from "commander";
 
-export interface IncidentCaseStudyCommandOptions {
+import { wrapText } from "../../traces/util/format.ts";
+import type { VerdictCellData } from "../../traces/render/html/incident-report.tsx";
+import { isRunningFromSource } from "../command-hint.ts";
+import type { IncidentCaseStudyAnalysis } from "../histories/incident-analysis.ts";
+import type { IncidentCaseStudySummary } from "../histories/incident-summary.ts";
+import { unwrapOrThrowUsageError } from "../usage-error.ts";
+import { addQuietOption } from "./options.ts";
+import type { CommandContext } from "./options.ts";
+import { runInterruptibleSearch } from "./output/progress.ts";
+import { terminalColors } from "./output/terminal.ts";
+
+interface IncidentCaseStudyCommandOptions {
   /** The directory for the HTML report and the traces. */
   readonly out: string;
   readonly quiet: boolean;
+}
+
+export function addIncidentCaseStudyCommand(
+  program: Command,
+  { out, setExitCode }: CommandContext,
+): void {
+  addQuietOption(program.command("incident"))
+    .description("reproduce incident etcd#9464 and verify the fix")
+    .option("--out <dir>", "directory for traces and HTML reports", join("traces-out", "incident"))
+    .action(async (options: IncidentCaseStudyCommandOptions) => {
+      setExitCode(await runIncidentCaseStudyCommand(options, out));
+    });
 }
 
 /**
@@ -41,13 +54,18 @@ const incidentLogPath = fileURLToPath(
  * @returns The exit code: 0 if the log was reproduced and the fix verified, 1 if the fix violates a
  *   property or does not prevent the disruption, and 3 if a search was incomplete.
  */
-export async function runIncidentCaseStudyCommand(
+async function runIncidentCaseStudyCommand(
   options: IncidentCaseStudyCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
+  // Other commands need no log parser, so these modules are loaded on demand.
+  const { readHistoryFromFiles } = await import("../../traces/logs/ingest/read-files.ts");
+  const { reproduceAndCheckRejoinIncident } = await import("../histories/incident-analysis.ts");
+  const { isDisruptionPrevented, summarizeIncidentCaseStudy } =
+    await import("../histories/incident-summary.ts");
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles([incidentLogPath]));
-  const analysis = await runInterruptibleSearch(options, (context, signal) =>
-    reproduceAndCheckRejoinIncident(history, context, signal),
+  const analysis = await runInterruptibleSearch(options, (context) =>
+    reproduceAndCheckRejoinIncident(history, context),
   );
   const summary = summarizeIncidentCaseStudy(analysis);
   out(formatSummary(summary));
@@ -62,22 +80,20 @@ export async function runIncidentCaseStudyCommand(
   );
   if (summary.matching !== null)
     out(`Trace   ${join(options.out, `${summary.matching.name}.trace.json`)}`);
-  return computeExitCode(analysis);
+  return computeExitCode(analysis, isDisruptionPrevented(analysis.prevention));
 }
 
-function computeExitCode({
-  reproduction,
-  withoutPreVote,
-  withPreVote,
-  prevention,
-}: IncidentCaseStudyAnalysis): number {
+function computeExitCode(
+  { reproduction, withoutPreVote, withPreVote, prevention }: IncidentCaseStudyAnalysis,
+  isPrevented: boolean,
+): number {
   const fixResults = [...withPreVote.results, ...prevention.results];
   if (fixResults.some(({ verdict }) => verdict === "violated")) return 1;
   const isIncomplete = [...withoutPreVote.results, ...fixResults].some(
     ({ verdict }) => verdict === "unknown",
   );
   if (isIncomplete || reproduction.match.stopReason !== null) return 3;
-  return isDisruptionPrevented(prevention) ? 0 : 1;
+  return isPrevented ? 0 : 1;
 }
 
 const screenWidth = 79;

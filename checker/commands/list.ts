@@ -1,20 +1,29 @@
 /** `quorate list`: prints the names that other commands accept. */
 
+import type { Command } from "commander";
+
 import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
-import { searchOptionDescriptions } from "../../model/cluster/config.ts";
 import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
 import type { RaftRuleDefinition } from "../../model/raft/rules.ts";
 import { reductionRegistry } from "../../model/reductions/registry.ts";
-import { toFlagName } from "../check/flags.ts";
+import { toFlagName } from "../../traces/format/options.ts";
 import { propertyCatalog, livenessGroupPropertyNames } from "../properties/properties.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { UsageError } from "../usage-error.ts";
 import { traceExporters } from "./export.ts";
+import type { CommandContext } from "./options.ts";
+
+export function addListCommand(program: Command, { out }: CommandContext): void {
+  program
+    .command("list")
+    .description("list variants, scenarios and properties")
+    .argument("[topic]")
+    .action((topic: string | undefined) => runListCommand(topic, out));
+}
 
 /** Variants that modify an etcd release with an option or a patch, such as etcd-3.1.4+prevote. */
 const combinations = etcdVariants.filter(({ name }) => name.includes("+"));
-const reductionFlags = ["termNormalization", "por", "symmetry", "abstraction"];
 
 const topics = {
   variants: [
@@ -38,21 +47,6 @@ const topics = {
     description: `${description} Values: ${values.join(", ")}.`,
   })),
   scenarios: builtInScenarios,
-  options: [
-    {
-      name: "--network",
-      description:
-        "sync (the default): every message arrives before the next tick of any member; async: unbounded delay",
-    },
-    ...Object.entries(searchOptionDescriptions).map(([name, description]) =>
-      reductionFlags.includes(name)
-        ? {
-            name: `--no-${toFlagName(name)}`,
-            description: `disable a reduction (${description})`,
-          }
-        : { name: `--${toFlagName(name)}`, description },
-    ),
-  ],
   properties: [
     { name: "safety", description: "All safety invariants, from ElectionSafety to NoPanic." },
     { name: "liveness", description: `${livenessGroupPropertyNames.join(", ")}.` },
@@ -72,7 +66,7 @@ const combinationsHint =
  * Describes the entries of one topic, or lists the names of the variants, scenarios and properties
  * if no topic is given.
  */
-export function runListCommand(topic: string | undefined, out: (line: string) => void): void {
+function runListCommand(topic: string | undefined, out: (line: string) => void): void {
   const printRow = (label: string, width: number, text: string): void => {
     for (const line of wrapText(text, label.padEnd(width), " ".repeat(width), 80)) out(line);
   };

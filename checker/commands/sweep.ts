@@ -1,55 +1,91 @@
-/** `quorate sweep`: runs the uncached jobs of a plan and prints all results. */
+/**
+ * `quorate sweep`: runs the uncached jobs of a plan and prints all results. With `--worker`, it
+ * runs the jobs that other sweeps have queued.
+ */
 
+import { availableParallelism } from "node:os";
+
+import { Option } from "commander";
+import type { Command } from "commander";
 import { partition, sumBy, uniq } from "es-toolkit";
 
-import type { PropertyResult } from "../../traces/format/documents.ts";
-import type { SweepReport, SweepJobResult, SweepCell } from "../../traces/format/sweep.ts";
-import { createProgressReporter } from "../check/search-context.ts";
-import { hasInconclusiveCell } from "../check/comparison.ts";
-import { areOddsExact } from "../check/odds.ts";
-import { describeBoundsAndFaults, formatTableAssumptions } from "../report/assumptions.ts";
-import { combineVerdicts, computeCheckExitCode, isSafetyResult } from "../report/expectations.ts";
-import { readSweepPlan } from "../sweep/jobs.ts";
-import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
-import { jobStopReasonOf, getQuorateSourceHash, openResultCache } from "../sweep/store.ts";
-import { createThreadPoolExecutor } from "../sweep/threads.ts";
-import type { JobOutcome } from "../sweep/threads.ts";
+import type { CheckReport, PropertyResult } from "../../traces/format/documents.ts";
+import type { SweepReport, SweepCell } from "../../traces/format/sweep.ts";
 import {
-  comparisonColumns,
-  formatCsvTable,
-  oddsColumns,
+  formatCountWithNoun,
+  formatMarkdownTable,
   formatProbability,
-  formatTerminalTable,
-} from "../report/table.ts";
-import { formatCountWithNoun, formatMarkdownTable } from "../../traces/util/format.ts";
-import type { TextTable } from "../report/table.ts";
+} from "../../traces/util/format.ts";
+import { combineVerdicts, computeCheckExitCode, isSafetyResult } from "../check/expectations.ts";
 import { resolveVariant } from "../check/setup.ts";
+import { createThreadPoolExecutor } from "../sweep/executor.ts";
+import type { JobOutcome } from "../sweep/executor.ts";
+import { readSweepPlan } from "../sweep/plan.ts";
+import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
+import { getQuorateSourceHash, openResultCache } from "../sweep/store.ts";
 import { UsageError } from "../usage-error.ts";
+import { addQuietOption, createFormatOption, createIntegerParser } from "./options.ts";
+import type { CommandContext } from "./options.ts";
+import { formatFields, listAssumptions } from "./output/bounds.ts";
+import { createProgressReporter } from "./output/progress.ts";
+import { formatCsvTable, formatTerminalTable } from "./output/table.ts";
+import type { TextTable } from "./output/table.ts";
 
-export interface SweepCommandOptions {
+interface SweepCommandOptions {
   readonly jobs: number;
   /** The Redis URL. If it is absent, jobs run on local threads. */
   readonly queue?: string;
   readonly store?: string;
   readonly format: "text" | "json" | "csv" | "md";
   readonly quiet: boolean;
-}
-
-const logToStderr = (text: string): void => void process.stderr.write(`quorate: ${text}\n`);
-
-export interface SweepWorkerCommandOptions {
-  readonly queue: string;
-  readonly jobs: number;
-  /** The variant modules to load. A job that needs any other module fails. */
+  readonly worker?: true;
+  /** The variant modules that a worker loads. A job that needs any other module fails. */
   readonly variant?: readonly string[];
 }
 
-/** `quorate worker`: runs the jobs of sweeps until it is stopped. */
-export async function runSweepQueueWorkerCommand({
-  queue: url,
-  jobs,
-  variant = [],
-}: SweepWorkerCommandOptions): Promise<void> {
+export function addSweepCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  addQuietOption(program.command("sweep"))
+    .description("run a matrix of checks, on one machine or several")
+    .argument("[plan]", "JSON file that lists the checks to run")
+    .option(
+      "--jobs <n>",
+      "number of checks to run in parallel",
+      createIntegerParser(1),
+      availableParallelism(),
+    )
+    .addOption(
+      new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env("QUORATE_QUEUE"),
+    )
+    .option("--store <dir>", "directory of cached results; defaults to the user's cache directory")
+    .addOption(createFormatOption("text", "json", "csv", "md"))
+    .addOption(
+      new Option("--worker", "run jobs from the queue until stopped, instead of a plan").conflicts([
+        "store",
+        "format",
+      ]),
+    )
+    .option(
+      "--variant <file...>",
+      "with --worker, variant modules that jobs may use (code is never loaded from the queue)",
+    )
+    .action(async (path: string | undefined, options: SweepCommandOptions) => {
+      if (options.worker === undefined && path !== undefined)
+        setExitCode(await runSweepCommand(path, options, out));
+      else if (options.worker && path === undefined) await runWorkerCommand(options);
+      else throw new UsageError("sweep: expected either a plan file or --worker.");
+    });
+}
+
+const createLogger =
+  (isQuiet: boolean) =>
+  (text: string): void => {
+    if (!isQuiet) process.stderr.write(`quorate: ${text}\n`);
+  };
+
+/** Runs the jobs of other sweeps until the process is stopped. */
+async function runWorkerCommand(options: SweepCommandOptions): Promise<void> {
+  const { queue: url, jobs, variant = [], quiet } = options;
+  if (url === undefined) throw new UsageError("--worker requires --queue or QUORATE_QUEUE.");
   for (const name of variant) {
     if (resolveVariant(name).rules.module === undefined) {
       throw new UsageError(
@@ -58,7 +94,7 @@ export async function runSweepQueueWorkerCommand({
     }
   }
   await runRedisQueueWorker(
-    { url, sourceVersion: getQuorateSourceHash(), log: logToStderr },
+    { url, sourceVersion: getQuorateSourceHash(), log: createLogger(quiet) },
     jobs,
     createShutdownSignal(),
   );
@@ -79,11 +115,13 @@ function createShutdownSignal(): AbortSignal {
  * with a usage error, 1 if a property is violated, 3 if a result is missing or unknown, and 0
  * otherwise.
  */
-export async function runSweepCommand(
+async function runSweepCommand(
   path: string,
   options: SweepCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
+  if (options.variant !== undefined)
+    throw new UsageError("--variant has no effect without --worker. List variants in the plan.");
   const { found: report, hasUsageError } = await runSweepJobs(path, options);
   const table = buildSweepTable(report);
   const formatters = {
@@ -93,7 +131,7 @@ export async function runSweepCommand(
       [formatMarkdownTable(table), "", "```", ...formatSweepBounds(report), "```"].join("\n"),
     text: () =>
       [
-        formatTerminalTable(table),
+        ...formatTerminalTable(table),
         "",
         ...formatSweepBounds(report),
         "",
@@ -102,9 +140,10 @@ export async function runSweepCommand(
   };
   out(formatters[options.format]());
   if (hasUsageError) return 2;
-  const results = report.cells.map(({ result }) => result);
-  if (results.some((result) => result !== null && isViolated(result))) return 1;
-  return results.some((result) => result === null || isUndecided(result)) ? 3 : 0;
+  const codes = report.cells.map(({ result }) =>
+    result === null ? 3 : computeCheckExitCode(result.results),
+  );
+  return [1, 3].find((code) => codes.some((found) => found === code)) ?? 0;
 }
 
 async function runSweepJobs(
@@ -128,7 +167,7 @@ async function runSweepJobs(
       : createRedisQueueExecutor({
           url: queue,
           sourceVersion,
-          log: quiet ? () => undefined : logToStderr,
+          log: createLogger(quiet),
         });
   let hasUsageError = false;
   const onOutcome: Parameters<typeof execute>[1] = (
@@ -169,24 +208,6 @@ function formatFooter({ cells, run = {} }: SweepReport): readonly string[] {
   ];
 }
 
-const isViolated = (result: SweepJobResult): boolean =>
-  result.format === "quorate-comparison"
-    ? result.rows.some(({ safety }) => safety === "violated")
-    : result.format === "quorate-report" &&
-      result.results.some(({ verdict }) => verdict === "violated");
-
-/** Tests whether a result is inconclusive, so that the equivalent command would exit with 3. */
-function isUndecided(result: SweepJobResult): boolean {
-  switch (result.format) {
-    case "quorate-comparison":
-      return result.rows.some(hasInconclusiveCell);
-    case "quorate-report":
-      return computeCheckExitCode(result.results) === 3;
-    case "quorate-odds":
-      return !areOddsExact(result);
-  }
-}
-
 /**
  * Lists the parameters whose values differ between the cells of a sweep. A cell is one combination
  * of parameter values.
@@ -205,25 +226,23 @@ function listVariedParameters({ cells }: SweepReport): (keyof SweepCell["paramet
 function formatSweepBounds(report: SweepReport): string[] {
   const varied = listVariedParameters(report);
   const entries = report.cells.flatMap(({ parameters, result }) => {
-    if (result === null || result.format === "quorate-odds") return [];
     const label = varied.flatMap((name) => parameters[name] ?? []).join("/");
-    const models = result.format === "quorate-report" ? (result.checks ?? []) : result.rows;
-    return models.map(({ scenario, assumptions }) => ({
-      label: models.length > 1 ? `${label} (${scenario})`.trim() : label,
-      fields: {
-        Scenario: scenario,
-        Network: assumptions.network,
-        ...describeBoundsAndFaults(assumptions),
-      },
+    return (result?.checks ?? []).map((summary) => ({
+      label,
+      isAnyNetwork: summary.maxEntries !== undefined,
+      fields: listAssumptions(summary),
     }));
   });
-  return formatTableAssumptions(entries);
+  const [anyNetwork, scenarios] = partition(entries, ({ isAnyNetwork }) => isAnyNetwork);
+  return Object.entries({ "Safety on any network": anyNetwork, Scenarios: scenarios }).flatMap(
+    ([title, group]) => (group.length === 0 ? [] : [title, ...formatFields(group)]),
+  );
 }
 
 type Measurements = Readonly<Record<string, string>>;
 
 /** Builds a table with the parameters and the result of each job. */
-export function buildSweepTable(report: SweepReport): TextTable {
+function buildSweepTable(report: SweepReport): TextTable {
   const { cells } = report;
   const measurements = cells.map(({ result, error }): Measurements =>
     result === null
@@ -241,40 +260,32 @@ export function buildSweepTable(report: SweepReport): TextTable {
   };
 }
 
-function listMeasurements(result: SweepJobResult): Measurements {
-  switch (result.format) {
-    case "quorate-comparison": {
-      const [row] = result.rows;
-      const columns = [...comparisonColumns, ...oddsColumns].filter(
-        ({ title }) => title !== "variant",
-      );
-      return row === undefined
-        ? {}
-        : Object.fromEntries(columns.map(({ title, cell }) => [title, cell(row)]));
-    }
-    case "quorate-report": {
-      const [safety, others] = partition(result.results, isSafetyResult);
-      const states = sumBy(result.explorations, (exploration) => exploration.states);
-
-      return {
-        ...(safety.length === 0 ? {} : { safety: combineVerdicts(safety) }),
-        ...Object.fromEntries(others.map((result) => [result.property, formatResultCell(result)])),
-        states: `${states.toLocaleString("en")}${jobStopReasonOf(result) === null ? "" : " (incomplete)"}`,
-      };
-    }
-    case "quorate-odds": {
-      const approximationMark = jobStopReasonOf(result) === null ? "" : "~";
-      const seconds = (ticks: number | null): string =>
-        ticks === null ? "–" : approximationMark + ((ticks * result.tickMs) / 1000).toFixed(2);
-      return {
-        "mean s": seconds(result.meanTicks),
-        "p99 s": seconds(result.p99Ticks),
-        "P(≥ 13 s)":
-          approximationMark + formatProbability(result.atLeast?.[0]?.probability ?? null),
-      };
-    }
-  }
+function listMeasurements({ results, explorations }: CheckReport): Measurements {
+  const [safety, others] = partition(results, isSafetyResult);
+  const states = sumBy(explorations, (search) => search.states).toLocaleString("en");
+  const isStopped = explorations.some(({ stopReason }) => stopReason !== null);
+  return {
+    ...(safety.length > 0 && { safety: combineVerdicts(safety) }),
+    ...Object.fromEntries(others.flatMap(listResultCells)),
+    states: isStopped ? `${states} (incomplete)` : states,
+  };
 }
 
-const formatResultCell = ({ verdict, worst }: PropertyResult): string =>
-  verdict === "unknown" || worst === undefined ? verdict : String(worst);
+/** Returns the title and text of each column of a result. An exact value replaces the verdict. */
+function listResultCells({
+  property,
+  verdict,
+  worst,
+  recovery,
+}: PropertyResult): [string, string][] {
+  if (recovery === undefined) return [[property, String(worst ?? verdict)]];
+  const format = (value: number | null, toText: (value: number) => string): string =>
+    verdict === "holds" && value !== null ? toText(value) : verdict;
+  const toSeconds = (ticks: number): string => ((ticks * recovery.tickMs) / 1000).toFixed(2);
+  const [tail] = recovery.atLeast;
+  if (tail !== undefined) return [[property, format(tail.probability, formatProbability)]];
+  return [
+    ["mean s", format(recovery.meanTicks, toSeconds)],
+    ["p99 s", format(recovery.p99Ticks, toSeconds)],
+  ];
+}

@@ -26,7 +26,7 @@ import type { LogLineToReproduce } from "../histories/expected-lines.ts";
 import type { LogEpisode } from "../histories/episodes.ts";
 import type { EpisodeReproduction } from "../histories/reproduce.ts";
 import { formatWithThousandsSeparators, wrapText } from "../../traces/util/format.ts";
-import { describeNetworkModel } from "../check/describe-network.ts";
+import { describeNetworkModel } from "../histories/describe-network.ts";
 import {
   collectRepeatedOption,
   createFormatOption,

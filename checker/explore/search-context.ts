@@ -13,8 +13,6 @@ export interface SearchContext {
   readonly progress: ProgressReporter;
   readonly nowMs: () => number;
   readonly isInterrupted: () => boolean;
-  /** Called as soon as a violation is found, while the search is still running. */
-  readonly onViolation?: (property: string, depth: number) => void;
 }
 
 /**
@@ -29,6 +27,20 @@ export interface ProgressReporter {
   readonly print: (text: string) => void;
   /** Clears the progress line. */
   readonly done: () => void;
+}
+
+export function formatSearchProgress({
+  states,
+  statesPerSecond,
+  depth,
+  frontier,
+  bytes,
+}: SearchProgress): string {
+  const formatRounded = (value: number): string => Math.round(value).toLocaleString("en");
+  return (
+    `${formatRounded(states)} states, ${formatRounded(statesPerSecond)} states/s, depth ${depth}, ` +
+    `${formatRounded(frontier)} queued, ${Math.round(bytes / 2 ** 20)} MiB`
+  );
 }
 
 const ignore = (): void => undefined;
@@ -69,3 +81,12 @@ export const allocateTimeShare = (count: number, context: SearchContext): Search
   startMs: context.nowMs(),
   limits: splitRemainingSearchTime(context, count),
 });
+
+/** Thrown to abandon a synchronous analysis when its time is up or the check is interrupted. */
+export class AnalysisAborted extends Error {}
+
+/** @throws AnalysisAborted if no time remains or the check was interrupted. */
+export function throwIfOutOfTime(context: SearchContext): void {
+  if (context.isInterrupted() || splitRemainingSearchTime(context).maxSeconds === 0)
+    throw new AnalysisAborted();
+}

@@ -44,8 +44,8 @@ import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
 import { incrementTerm, asNodeId } from "../../model/raft/ids.ts";
-import { searchTruncatingBoundNames } from "../analysis/progress.ts";
-import type { ClusterSearchResult } from "../analysis/progress.ts";
+import { listSearchGaps } from "../analysis/search-gaps.ts";
+import type { ClusterSearchResult } from "../analysis/search-gaps.ts";
 import { startSearchClock, splitRemainingSearchTime } from "../explore/search-context.ts";
 import type { SearchContext } from "../explore/search-context.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
@@ -136,10 +136,7 @@ export async function verifyAbsentMemberCannotDisrupt(
     onProgress: (progress) => run.progress.show(label, progress),
   });
   run.progress.done();
-  const hitsBound = searchTruncatingBoundNames.some(
-    (bound) => (explored.boundHits[bound] ?? 0) > 0,
-  );
-  if (explored.violations[0] !== null || explored.stopReason !== null || hitsBound) return null;
+  if (explored.violations[0] !== null || listSearchGaps(explored).length > 0) return null;
   return { memberName: exact.members[absent - 1]!.name, automaton, explored };
 }
 
@@ -147,10 +144,9 @@ export async function verifyAbsentMemberCannotDisrupt(
  * Tests whether the proof applies: only one member is a fault target, delay and clock skew are
  * bounded, and there are no link faults, leader transfers or reads.
  */
-function hasOneFaultyMember({ scenario, searchConfig: { network } }: ModelSetup): boolean {
+export function hasOneFaultyMember({ scenario, searchConfig: { network } }: ModelSetup): boolean {
   const { targets, members, broken, flappingLinks, budgets } = scenario;
-  const isTimed =
-    network.delay !== "async" && network.delay !== "lockstep" && network.skew !== "async";
+  const isTimed = network.delay !== "async" && network.skew !== "async";
   const hasOtherEvents =
     broken !== undefined ||
     flappingLinks !== undefined ||

@@ -40,11 +40,6 @@ export interface AsyncSafetyRequest {
 }
 
 export interface AsyncSafetyOutcome {
-  /**
-   * Whether the search finished without a suspected violation or a broken assumption. It is always
-   * false for a user-supplied variant module.
-   */
-  readonly isVerified: boolean;
   readonly counterexamples: ReadonlyMap<ClusterInvariant, Trace>;
   /** The invariants that are violated in the abstraction, with or without a counterexample. */
   readonly suspected: readonly ClusterInvariant[];
@@ -128,13 +123,10 @@ export async function checkAsyncSafety(
   }
   run.progress.done();
 
-  const { brokenAssumption, transitions, protocol } = local;
+  const { brokenAssumption, transitions } = local;
   const { states, depth, frontier } = search;
   const suspected = [...attempts.keys()];
-  const isVerified =
-    protocol.isBuiltIn && frontier === 0 && suspected.length === 0 && brokenAssumption === null;
   return {
-    isVerified,
     counterexamples,
     suspected,
     vacuous: termByTermInvariants.filter((_, i) => (local.exercised & (1 << i)) === 0),

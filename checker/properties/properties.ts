@@ -1,6 +1,7 @@
-/** The catalog of built-in properties: invariants, bounds on counters, and progress properties. */
+/** The catalog of built-in properties: invariants, progress properties and recovery times. */
 
 import type { NetworkModel } from "../../model/cluster/config.ts";
+import { parseDurationMs } from "../../traces/util/duration.ts";
 import * as invariants from "./invariants.ts";
 import type { ClusterInvariant } from "./invariants.ts";
 
@@ -141,6 +142,7 @@ export const selectDefaultPropertyNames = ({ delay, skew }: NetworkModel): reado
 
 /** A liveness or worst-case property, which is evaluated on the whole state graph. */
 export interface ProgressProperty {
+  readonly kind: "progress";
   readonly name: string;
   readonly description: string;
   /**
@@ -157,6 +159,7 @@ const defineProgressProperty = (
   analysis: ProgressProperty["analysis"],
   description: string,
 ): ProgressProperty => ({
+  kind: "progress",
   name: analysis,
   description,
   analysis,
@@ -201,6 +204,7 @@ const progressProperties: readonly ProgressProperty[] = [
     "Every running member that can reach the leader eventually catches up with its log.",
   ),
   {
+    kind: "progress",
     name: "NoDisruption",
     description: "No member with a stale log deposes a leader that has a quorum.",
     analysis: "Disruptions",
@@ -215,6 +219,7 @@ export function findProgressProperty(name: string): ProgressProperty | null {
   const { family, max = 0 } = parseParameterizedName(name) ?? {};
   if (family === "TimeToStableLeader")
     return {
+      kind: "progress",
       name,
       description: timeLimitDescription.replace(" t ", ` ${max} `),
       analysis: "TimeToStableLeader",
@@ -223,8 +228,43 @@ export function findProgressProperty(name: string): ProgressProperty | null {
   return progressProperties.find((property) => property.name === name) ?? null;
 }
 
+/** The distribution of the time to a stable leader when timeouts are drawn at random. */
+export interface RecoveryTimeProperty {
+  readonly kind: "recovery";
+  readonly name: string;
+  readonly description: string;
+  /** The duration whose probability of being reached is reported, or null for none. */
+  readonly atLeastSeconds: number | null;
+}
+
+const recoveryTimeDescription =
+  "With random timeouts, a stable leader is elected with probability 1. Reports the distribution of the time that it takes.";
+
+const recoveryTailDescription =
+  "As RecoveryTime, and also reports the probability that recovery takes d or more. The duration needs a unit, as in 500ms.";
+
+/** Returns the property for a name such as "RecoveryTime" or "RecoveryTime:3s", or null. */
+function findRecoveryTimeProperty(name: string): RecoveryTimeProperty | null {
+  if (name === "RecoveryTime")
+    return { kind: "recovery", name, description: recoveryTimeDescription, atLeastSeconds: null };
+  // The unit is required, because the parameter of TimeToStableLeader is in ticks.
+  const [, duration] = /^RecoveryTime:(.+[hms])$/.exec(name) ?? [];
+  const durationMs = duration === undefined ? null : parseDurationMs(duration, "s");
+  if (durationMs === null) return null;
+  const description = recoveryTailDescription.replace(" d ", ` ${duration} `);
+  return { kind: "recovery", name, description, atLeastSeconds: durationMs / 1000 };
+}
+
+/** Anything that can be checked. Its `kind` determines which methods can decide it. */
+export type Property = ClusterInvariant | ProgressProperty | RecoveryTimeProperty;
+
+/** Returns the built-in property with the given name, or null if there is none. */
+export const findProperty = (name: string): Property | null =>
+  findInvariant(name) ?? findProgressProperty(name) ?? findRecoveryTimeProperty(name);
+
 /**
- * The name and description of every built-in property. In a name, k and t are numeric parameters.
+ * The name and description of every built-in property. In a name, k and t are numeric parameters,
+ * and d is a duration.
  */
 export const propertyCatalog: readonly { readonly name: string; readonly description: string }[] = [
   ...safetyProperties,
@@ -232,11 +272,6 @@ export const propertyCatalog: readonly { readonly name: string; readonly descrip
   ...counterFamilies.map(({ name, description }) => ({ name: `${name}:k`, description })),
   ...progressProperties,
   { name: "TimeToStableLeader:t", description: timeLimitDescription },
+  { name: "RecoveryTime", description: recoveryTimeDescription },
+  { name: "RecoveryTime:d", description: recoveryTailDescription },
 ];
-
-/** The properties to check, split into invariants and progress properties. */
-export interface RequestedProperties {
-  readonly properties: readonly ClusterInvariant[];
-  /** The properties that are evaluated on the whole state graph. */
-  readonly progress: readonly ProgressProperty[];
-}

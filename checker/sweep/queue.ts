@@ -9,13 +9,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { hostname } from "node:os";
 
 import type * as BullMQ from "bullmq";
+import { uniq } from "es-toolkit";
 
-import type { SweepJobResult } from "../../traces/format/sweep.ts";
 import { UsageError } from "../usage-error.ts";
-import type { ModelAnalysisJob } from "./jobs.ts";
+import type { SweepJob } from "./plan.ts";
 import { isCacheableJobResult, parseJobResult } from "./store.ts";
-import { createJobThread } from "./threads.ts";
-import type { JobExecutor, JobOutcome } from "./threads.ts";
+import { runSweepJob } from "./executor.ts";
+import { WorkerPool } from "./worker-pool.ts";
+import type { JobExecutor, JobOutcome } from "./executor.ts";
 
 interface QueueOptions {
   /** The Redis URL, such as redis://:PASSWORD@HOST:PORT/DB. */
@@ -44,7 +45,7 @@ export const createRedisQueueExecutor =
   ({ url, sourceVersion, log }: QueueOptions): JobExecutor =>
   async (jobs, onOutcome, signal) => {
     const { Queue } = await loadBullMq(url);
-    const queue = new Queue<ModelAnalysisJob, JobOutcome>(sourceVersion, connectionOptions(url));
+    const queue = new Queue<SweepJob, JobOutcome>(sourceVersion, connectionOptions(url));
     logConnectionChanges(queue, log);
     let hasNoWorker = false;
     /**
@@ -52,34 +53,32 @@ export const createRedisQueueExecutor =
      * this set, its result comes from an earlier sweep. Such a job is run again if it failed, or if
      * it stopped early for a reason other than the state limit.
      */
-    const seenUnfinished = new Set<ModelAnalysisJob>();
-    const poll = async (
-      waiting: readonly ModelAnalysisJob[],
-    ): Promise<readonly ModelAnalysisJob[]> => {
+    const seenUnfinished = new Set<SweepJob>();
+    const poll = async (waiting: readonly SweepJob[]): Promise<readonly SweepJob[]> => {
       const queued = await Promise.all(waiting.map(({ id }) => queue.getJob(id)));
       const missing = waiting.filter((_, i) => queued[i] === undefined);
       await queue.addBulk(
         missing.map((data) => ({ name: "job", data, opts: { ...retention, jobId: data.id } })),
       );
-      const done: ModelAnalysisJob[] = [];
+      const done: SweepJob[] = [];
       for (const [i, job] of waiting.entries()) {
         const queuedJob = queued[i];
         if (queuedJob?.finishedOn === undefined) seenUnfinished.add(job);
         if (queuedJob?.finishedOn === undefined || signal.aborted) continue;
-        const { processedOn = queuedJob.finishedOn, returnvalue, failedReason } = queuedJob;
+        const { returnvalue, failedReason } = queuedJob;
         const outcome = validateJobOutcome(job, returnvalue ?? { error: failedReason });
         if (outcome.result === null || !isCacheableJobResult(outcome.result)) {
           await queuedJob.remove().catch(() => undefined);
           if (!seenUnfinished.has(job)) continue;
         }
         done.push(job);
-        onOutcome(job, outcome, queuedJob.finishedOn - processedOn);
+        onOutcome(job, outcome);
       }
       const hadNoWorker = hasNoWorker;
       hasNoWorker = done.length === 0 && (await queue.getWorkersCount()) === 0;
       if (hasNoWorker && !hadNoWorker)
         log(
-          `waiting for a worker to connect. Run "quorate worker" with the same source version (${sourceVersion}).`,
+          `waiting for a worker to connect. Run "quorate sweep --worker" with the same source version (${sourceVersion}).`,
         );
       return done;
     };
@@ -104,7 +103,7 @@ export const createRedisQueueExecutor =
  * different variant than the job, an error outcome is returned.
  */
 export function validateJobOutcome(
-  { setup }: Pick<ModelAnalysisJob, "setup">,
+  { questions }: Pick<SweepJob, "questions">,
   returned: unknown,
 ): JobOutcome {
   const { result = null, error, isUsageError } = Object(returned) as Record<string, unknown>;
@@ -118,18 +117,12 @@ export function validateJobOutcome(
       ...(isUsageError === true ? { isUsageError } : {}),
     };
   const parsed = parseJobResult(JSON.stringify(result));
-  const matchesJob =
-    parsed !== null && listVariantNames(parsed).every((name) => name === setup.variant.name);
+  const variants = uniq(parsed?.results.map(({ variant }) => variant) ?? []);
+  const matchesJob = variants.length === 1 && variants[0] === questions[0]?.setup.variant.name;
   return matchesJob
     ? { result: parsed }
     : { result: null, error: "Redis returned an invalid result" };
 }
-
-const listVariantNames = (result: SweepJobResult): readonly string[] => {
-  if (result.format === "quorate-odds") return [result.variant];
-  const rows = result.format === "quorate-report" ? result.explorations : result.rows;
-  return rows.map(({ variant }) => variant);
-};
 
 /**
  * Runs queued jobs until `signal` is aborted. Unfinished jobs are then reassigned to other workers.
@@ -140,22 +133,14 @@ export async function runRedisQueueWorker(
   signal: AbortSignal,
 ): Promise<void> {
   const { Worker } = await loadBullMq(url);
-  const idle = Array.from({ length: threadCount }, () =>
-    createJobThread({ memoryFraction: 1 / threadCount }),
-  );
-  const threads = [...idle];
-  const processJob = async ({
-    data,
-  }: BullMQ.Job<ModelAnalysisJob, JobOutcome>): Promise<JobOutcome> => {
-    const thread = idle.pop();
-    if (thread === undefined) throw new Error("more jobs than threads");
-    const outcome = await thread.run(data);
-    idle.push(thread);
+  const pool = new WorkerPool(threadCount, signal);
+  const processJob = async ({ data }: BullMQ.Job<SweepJob, JobOutcome>): Promise<JobOutcome> => {
+    const outcome = await runSweepJob(pool, data);
     // If the shutdown interrupted the job, never report its result. The job's lock then expires,
     // and BullMQ reassigns the job.
     return signal.aborted ? new Promise(() => undefined) : outcome;
   };
-  const worker = new Worker<ModelAnalysisJob, JobOutcome>(sourceVersion, processJob, {
+  const worker = new Worker<SweepJob, JobOutcome>(sourceVersion, processJob, {
     ...connectionOptions(url),
     name: `${hostname()}:${process.pid}`,
     concurrency: threadCount,
@@ -166,7 +151,7 @@ export async function runRedisQueueWorker(
   });
   logConnectionChanges(worker, log);
   await waitForAbort(signal);
-  await Promise.all(threads.map((thread) => thread.end()));
+  await pool.close();
   await Promise.race([worker.close(true), sleep(closeTimeoutMs)]);
 }
 

@@ -8,16 +8,16 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import type { SweepJobResult } from "../../traces/format/sweep.ts";
+import type { CheckReport } from "../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../traces/format/read.ts";
 import { writeFileAtomic } from "../../traces/format/write.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 
 interface ResultCache {
   /** Returns the cached result of a job, or null if it is missing or unreadable. */
-  readonly get: (id: string) => SweepJobResult | null;
+  readonly get: (id: string) => CheckReport | null;
   /** Stores a result, unless its search was stopped by a time limit, a memory limit or a signal. */
-  readonly put: (id: string, result: SweepJobResult) => void;
+  readonly put: (id: string, result: CheckReport) => void;
 }
 
 /** Returns the default directory of the result cache, inside the user's cache directory. */
@@ -51,37 +51,18 @@ export function openResultCache(
   };
 }
 
-/** Parses an untrusted job result. Returns null if it matches no result schema. */
-export function parseJobResult(text: string): SweepJobResult | null {
-  for (const format of ["quorate-comparison", "quorate-report", "quorate-odds"] as const) {
-    const parsed = parseQuorateDocument(format, text);
-    if (parsed.ok) return parsed.value;
-  }
-  return null;
+/** Parses an untrusted job result. Returns null if it is not a valid report. */
+export function parseJobResult(text: string): CheckReport | null {
+  const parsed = parseQuorateDocument("quorate-report", text);
+  return parsed.ok ? parsed.value : null;
 }
 
 /**
  * Tests whether a rerun would give the same result, which requires that no search was stopped by a
  * time limit, a memory limit or a signal.
  */
-export function isCacheableJobResult(result: SweepJobResult): boolean {
-  if (result.format === "quorate-odds") return true;
-  const searches = result.format === "quorate-report" ? result.explorations : result.rows;
-  return searches.every(({ stopReason }) => stopReason === null || stopReason === "states");
-}
-
-/** Returns the reason why a result is incomplete, or null if it is complete. */
-export function jobStopReasonOf(result: SweepJobResult): string | null {
-  switch (result.format) {
-    case "quorate-comparison":
-      return result.rows[0]?.stopReason ?? null;
-    case "quorate-report":
-      return result.explorations.find(({ stopReason }) => stopReason !== null)?.stopReason ?? null;
-    case "quorate-odds":
-      if ((result.approximations ?? []).length > 0) return "approximate";
-      return result.truncatedProbability <= 1e-9 ? null : "states";
-  }
-}
+export const isCacheableJobResult = ({ explorations }: CheckReport): boolean =>
+  explorations.every(({ stopReason }) => stopReason === null || stopReason === "states");
 
 /** Serializes a value as JSON with sorted keys, so that equal values have equal hashes. */
 export const toCanonicalJson = (value: unknown): string =>

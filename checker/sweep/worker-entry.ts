@@ -5,14 +5,11 @@
  * each one directly into `dist/`.
  */
 
+import { isRunningFromSource } from "../command-hint.ts";
+
 type WorkerName = `${string}-worker`;
 
-/**
- * Whether quorate is running from its TypeScript source under tsx, rather than from the package.
- */
-export const isRunningFromSource = import.meta.url.endsWith(".ts");
-
-/** Returns the URL to pass to `new Worker`, for a name such as "sweep/sweep-worker". */
+/** Returns the URL to pass to `new Worker`, for a name such as "sweep/job-worker". */
 export function resolveWorkerUrl(name: WorkerName): URL {
   return isRunningFromSource
     ? createTsxLoaderUrl(name)

@@ -157,15 +157,15 @@ export function assertNotVariantModule(variant: RaftVariant, feature: string): R
 }
 
 /**
- * Throws a `UsageError` if a module has the same name as another variant, because their traces
- * would overwrite each other.
+ * Throws a `UsageError` if two variants have the same name, because a report could not tell them
+ * apart and their traces would overwrite each other.
  */
-export function assertDistinctModuleNames(variants: readonly RaftVariant[]): void {
-  const hashByName = new Map(variants.map(({ name, rules }) => [name, rules.module]));
-  const clash = variants.find(({ name, rules }) => hashByName.get(name) !== rules.module);
+export function assertDistinctVariantNames(variants: readonly RaftVariant[]): void {
+  const names = variants.map(({ name }) => name);
+  const clash = names.find((name, i) => names.indexOf(name) !== i);
   if (clash === undefined) return;
   throw new UsageError(
-    `two different variants are named ${clash.name}; rename the module's file or set variant.name.`,
+    `two variants are named ${clash}; remove one, rename its file or set its name.`,
   );
 }
 

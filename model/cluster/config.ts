@@ -5,11 +5,10 @@ export interface NetworkModel {
   /**
    * When messages arrive:
    * - "sync": before the next tick of any member;
-   * - "lockstep": after exactly one tick, with members ticking in turn;
    * - a number: after at most that many ticks of the receiver;
    * - "async": at any time.
    */
-  readonly delay: "sync" | "lockstep" | "async" | number;
+  readonly delay: "sync" | "async" | number;
   /** Delivery order within the channel from one member to another. */
   readonly order: "fifo" | "any";
   /** The number of messages that may be lost. */
@@ -126,29 +125,12 @@ export function overrideSearchConfig(
  */
 export function getMaxMessageDelayTicks({ delay }: NetworkModel): number | null {
   if (delay === "sync") return 0;
-  if (delay === "lockstep") return 1;
   return delay === "async" ? null : delay;
 }
 
 /** Tests whether channels are FIFO and lose no messages. */
 export const isLosslessFifo = ({ network: { loss, order } }: SearchConfig): boolean =>
   loss === 0 && order === "fifo";
-
-/** One line of help for each option that users can set. */
-export const searchOptionDescriptions = {
-  delay: "bounded delay: the receiver may tick this many times before a message arrives",
-  order: "delivery order on each link",
-  loss: "number of messages that may be lost",
-  dup: "number of messages that may be delivered twice",
-  skew: "maximum clock difference between running members, in ticks (async for no limit)",
-  capacity: "maximum number of messages in flight on each link",
-  maxCampaigns: "maximum number of campaigns (election rounds) per execution",
-  timeouts: "when a random timeout is drawn: lazy (when first needed) or eager (at every reset)",
-  termNormalization: "merge states that differ only in the numbering of terms and log indexes",
-  por: "partial-order reduction: explore only one order of independent deliveries",
-  symmetry: "merge states that differ only by a permutation of members",
-  abstraction: "merge states that are equivalent for the checked properties",
-};
 
 /** Help texts for the budgets that every scenario has. */
 export const faultBudgetDescriptions = {

@@ -182,8 +182,7 @@ export function applySharedEffect(
   if (searchConfig.network.delay === "sync" && waits && environment.inFlight > 0) {
     return { shared: null, refusedBy: "delay" };
   }
-  const mayTick = isInTurn(environment, sharedEffect, searchConfig);
-  const clocks = mayTick ? clocksAfter(environment.clocks, sharedEffect, searchConfig) : null;
+  const clocks = clocksAfter(environment.clocks, sharedEffect, searchConfig);
   if (clocks === null) return { shared: null, refusedBy: "skew" };
   const remainingBudget =
     spends === null
@@ -233,19 +232,6 @@ function clientsAfter(
         : null,
   };
 }
-
-/**
- * Tests whether the tick order allows an effect. In lockstep, members tick in the order of their
- * numbers.
- */
-const isInTurn = (
-  { clocks }: ClusterEnvironment,
-  { processIndex, clock }: SharedEffect,
-  { network }: SearchConfig,
-): boolean =>
-  network.delay !== "lockstep" ||
-  clock !== "ticks" ||
-  clocks.slice(0, processIndex).every((ticks) => ticks !== 0);
 
 interface Clocks {
   readonly relative: readonly number[];

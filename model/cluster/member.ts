@@ -365,19 +365,17 @@ export function canTickWithinDelayBound(member: Member, { network }: SearchConfi
 
 /**
  * Returns the inbox positions that can be delivered next: the head of each channel if channels are
- * FIFO, and otherwise each distinct message. On the lockstep network, a message is deliverable only
- * after the receiver has ticked.
+ * FIFO, and otherwise each distinct message.
  */
 export function findDeliverableInboxPositions(
   { inbox }: Member,
-  { network: { order, delay } }: SearchConfig,
+  { network: { order } }: SearchConfig,
 ): readonly number[] {
   const byGroup = order === "fifo" ? bySender : bySenderAndKey;
   const positions: number[] = [];
   // The inbox is sorted, so equal messages are adjacent.
   inbox.forEach((envelope, position) => {
     const before = inbox[position - 1];
-    if (delay === "lockstep" && envelope.age === 0) return;
     if (before === undefined || byGroup(before, envelope) !== 0) positions.push(position);
   });
   return positions;

@@ -9,10 +9,4 @@ export interface ModelSetup {
   readonly variant: RaftVariant;
   readonly scenario: Scenario;
   readonly searchConfig: SearchConfig;
-  /**
-   * Whether the user explicitly enabled term normalization for a variant module. If so, a module
-   * that violates the assumptions of term normalization causes an error. Otherwise, the checker
-   * falls back to a search without term normalization.
-   */
-  readonly requiresTermNormalization?: true;
 }

@@ -19,8 +19,6 @@ type ModelFeature =
   | "faults"
   /** Membership changes or learners, with which logs refer to specific members. */
   | "membership"
-  /** The "lockstep" network, on which members tick in order of ID. */
-  | "lockstep"
   /** Timers that may expire at any time (cluster/free-timers.ts). */
   | "freeTimers"
   /** A budget of periodic heartbeats. */
@@ -31,13 +29,13 @@ const uncoveredFeatures = {
   /** See canonical.ts. For a variant module, the assumptions are checked on every transition. */
   renumbering: ["orderBreakingMutation"],
   /** See symmetry.ts. */
-  symmetry: ["variantModule", "lockstep", "membership"],
+  symmetry: ["variantModule", "membership"],
   /** See partial-order.ts. */
-  partialOrder: ["variantModule", "lockstep", "freeTimers", "countedHeartbeats"],
+  partialOrder: ["variantModule", "freeTimers", "countedHeartbeats"],
   /** See stable-leader.ts. */
-  stableTimers: ["variantModule", "lockstep", "freeTimers", "mutation", "faults", "membership"],
+  stableTimers: ["variantModule", "freeTimers", "mutation", "faults", "membership"],
   /** See dead-messages.ts. */
-  deadMessages: ["variantModule", "lockstep", "orderBreakingMutation"],
+  deadMessages: ["variantModule", "orderBreakingMutation"],
 } satisfies Record<string, readonly ModelFeature[]>;
 
 export type SoundnessArgumentName = keyof typeof uncoveredFeatures;
@@ -64,7 +62,6 @@ export function isReductionApplicable(
       scenario.unlimitedFaults === true ||
       Object.values(scenario.budgets).some((budget) => budget > 0),
     membership: scenarioHasMembershipChanges(scenario) || scenario.voters !== undefined,
-    lockstep: network.delay === "lockstep",
     freeTimers: network.timers === "free",
     countedHeartbeats: (scenario.budgets.heartbeats ?? 0) > 0,
   };

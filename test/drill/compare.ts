@@ -4,8 +4,8 @@ import { join } from "node:path";
 
 import { mean, sumBy } from "es-toolkit";
 
-import { computeRecoveryTimeOdds } from "../../checker/check/odds.ts";
-import { buildModelSetup } from "../../checker/check/setup.ts";
+import { computeRecoveryTimeOdds } from "../../checker/analysis/markov/recovery-time.ts";
+import { buildModelSetup } from "../support/model.ts";
 import { selectVariantForEtcdVersion } from "../../traces/logs/history/versions.ts";
 import type { LogValidationReport } from "../../traces/format/documents.ts";
 import { runQuorate } from "../checker/commands/in-process.ts";

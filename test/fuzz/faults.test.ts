@@ -11,7 +11,7 @@ import test from "node:test";
 
 import { ensureDirectory, writeFileAtomic } from "../../traces/format/write.ts";
 import { parseQuorateDocument } from "../../traces/format/read.ts";
-import { repositoryRoot } from "../support/figures.ts";
+import { repositoryRoot } from "../support/repository.ts";
 import { runQuorate } from "../checker/commands/in-process.ts";
 import {
   bundledCliCommand,

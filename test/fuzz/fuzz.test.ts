@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import test from "node:test";
 
-import { formatGithubAnnotations } from "../../checker/report/github.ts";
-import { escapeControlCharacters } from "../../checker/report/terminal.ts";
+import { formatGithubAnnotations } from "../../checker/commands/output/github.ts";
+import { escapeControlCharacters } from "../../checker/commands/output/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { findJsonDepthOrProtoKeyError } from "../../traces/format/parse-json.ts";
 import { explainLogHistory } from "../../traces/logs/explain.ts";
@@ -90,12 +90,11 @@ test("rejects deeply nested JSON and reports the path of the offending value", (
 test("escapes workflow commands in GitHub annotations", () => {
   const result = {
     variant: "v\n::error::x",
-    scenario: "s",
+    scope: "s",
     property: "p,a:b",
     verdict: "violated",
-    network: {},
   };
-  const report = { results: [result], explorations: [] } as unknown as Parameters<
+  const report = { results: [result], checks: [], explorations: [] } as unknown as Parameters<
     typeof formatGithubAnnotations
   >[0];
   const lines = formatGithubAnnotations(report).split("\n");

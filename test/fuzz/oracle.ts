@@ -1,6 +1,6 @@
 /** Checks the conditions that a command's output must satisfy for any input. */
 
-import { escapeControlCharacters } from "../../checker/report/terminal.ts";
+import { escapeControlCharacters } from "../../checker/commands/output/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { htmlInjectionPayload } from "./mutate.ts";
 

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 import { createUnreducedStateMachine } from "../../checker/analysis/concretize.ts";
-import { buildModelSetup } from "../../checker/check/setup.ts";
+import { buildModelSetup } from "../support/model.ts";
 import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import { generateRandomWalk } from "../support/random-walks.ts";
 import { formatTraceAsLogLines } from "../../traces/render/text-export.ts";
@@ -113,10 +113,10 @@ export const fuzzSeedSweepPlan: string = JSON.stringify({
     electionTick: ["3..5", 9],
     loss: [0, 1],
     delay: ["sync"],
-    analysis: ["compare", "safety"],
+    property: ["liveness", "safety"],
   },
-  exclude: [{ loss: 1, analysis: "compare" }],
-  include: [{ variant: "raft-basic", analysis: "odds" }],
+  exclude: [{ loss: 1, property: "liveness" }],
+  include: [{ variant: "raft-basic", property: "RecoveryTime" }],
   limits: { maxStates: 100 },
   overrides: [{ match: { variant: ["etcd-3.4"] }, limits: { maxStates: 200 } }],
 });

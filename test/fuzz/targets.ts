@@ -12,17 +12,17 @@ import { runExplainCommand } from "../../checker/commands/explain.ts";
 import { traceExporters, verifyAndExportTrace } from "../../checker/commands/export.ts";
 import { runReplayCommand, readTraceFile } from "../../checker/commands/replay.ts";
 import { runValidateLogsCommand } from "../../checker/commands/validate.ts";
-import { escapeControlCharacters } from "../../checker/report/terminal.ts";
+import { escapeControlCharacters } from "../../checker/commands/output/terminal.ts";
 import { readScenarioFile, readVariantFile } from "../../checker/check/user-files.ts";
 import type { SeededRandom } from "../support/random-walks.ts";
-import { readSweepPlan } from "../../checker/sweep/jobs.ts";
-import { formatPropertyResult, formatSavedTracePaths } from "../../checker/report/check.ts";
-import { formatGithubAnnotations } from "../../checker/report/github.ts";
-import { formatJunitReport } from "../../checker/report/junit.ts";
+import { readSweepPlan } from "../../checker/sweep/plan.ts";
+import { formatGithubAnnotations } from "../../checker/commands/output/github.ts";
+import { formatJunitReport } from "../../checker/commands/output/junit.ts";
 import type { CheckReport } from "../../traces/format/documents.ts";
 import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";
 import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
 import * as seeds from "./seeds.ts";
+import { formatCheckReport } from "../../checker/commands/output/check-report.ts";
 
 /**
  * Writes an input to `directory` and runs a command on it. Returns a description of the failure, or
@@ -234,18 +234,19 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
     pickRandomElement(random, injectionStrings) + pickRandomElement(random, injectionStrings);
   const result = {
     variant: text(),
-    scenario: text(),
+    scope: text(),
     property: text(),
     reason: text(),
     verdict: "violated",
     trace: text(),
     depth: 3,
     notes: [text()],
-    network: { delay: 0, order: "fifo", loss: 0, dup: 0, skew: 1 },
   };
   const report = {
     format: "quorate-report",
     version: 2,
+    traceDirectory: text(),
+    checks: [],
     explorations: [],
     results: [result],
   } as unknown as CheckReport;
@@ -261,12 +262,7 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
   );
   const plain = {
     exit: 0,
-    out: escapeControlCharacters(
-      [
-        ...report.results.flatMap(formatPropertyResult),
-        ...formatSavedTracePaths(report.results, text()),
-      ].join("\n"),
-    ),
+    out: escapeControlCharacters(formatCheckReport(report, [], false).join("\n")),
     error: "",
   };
   return xml ?? findCliOutcomeProblem(plain, [0], "terminal");

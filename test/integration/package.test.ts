@@ -8,7 +8,7 @@ import { join } from "node:path";
 import test, { after, before } from "node:test";
 
 import { buildPackage } from "../../.ci/build.ts";
-import { repositoryRoot } from "../support/figures.ts";
+import { repositoryRoot } from "../support/repository.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
 after(() => rmSync(directory, { recursive: true }));
@@ -107,7 +107,7 @@ test("the installed CLI finds its bundled assets and reports missing optional pa
     quorate("export", join(repositoryRoot, "traces/examples/incident.trace.json"), "--to", "html"),
     /^exit 0\n<!doctype html>/i,
   );
-  const matrix = { variant: ["etcd-3.4"], electionTick: [2, 3], analysis: ["odds"] };
+  const matrix = { variant: ["etcd-3.4"], electionTick: [2, 3], property: ["RecoveryTime"] };
   const plan = { format: "quorate-sweep-plan", version: 2, name: "two", matrix };
   writeFileSync(join(directory, "plan.json"), JSON.stringify(plan));
   assert.match(
@@ -115,7 +115,7 @@ test("the installed CLI finds its bundled assets and reports missing optional pa
     /^exit 0\nelectionTick,.*\n2,.*\n3,.*\n$/,
   );
   assert.match(
-    quorate("worker", "--queue", "redis://127.0.0.1"),
+    quorate("sweep", "--worker", "--queue", "redis://127.0.0.1"),
     /^exit 2\nquorate: .*"npm install bullmq ioredis" to install it\.\n$/,
   );
 });

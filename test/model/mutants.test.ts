@@ -11,7 +11,7 @@ import { canonicalizeState } from "../../checker/explore/successors.ts";
 import { computeReducedSuccessors } from "../checker/explore/naive-search.ts";
 import type { InvariantProperty } from "../../checker/explore/system.ts";
 import { findInvariant, safetyProperties } from "../../checker/properties/properties.ts";
-import { buildModelSetup } from "../../checker/check/setup.ts";
+import { buildModelSetup } from "../support/model.ts";
 import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { clusterStateKey } from "../../model/cluster/cluster.ts";

@@ -6,15 +6,15 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { describeStepViolation, listEnabledSteps } from "../../checker/analysis/concretize.ts";
-import { planSearches } from "../../checker/check/plan.ts";
-import { resolveCheckRequests } from "../../checker/check/resolve.ts";
-import { buildModelSetup } from "../../checker/check/setup.ts";
+import { buildModelSetup } from "../support/model.ts";
 import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
-import { resolveProperties } from "../../checker/check/user-files.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import { addReadRequest, receiveReadAck } from "../../model/raft/read-only.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
+import { withInvariantReductions } from "../../checker/check/methods/reductions.ts";
+import { linearizableReadsInvariant } from "../../checker/properties/invariants.ts";
+import { buildModel } from "../../checker/check/setup.ts";
 
 const [voter, learner, leader] = [1, 2, 3] as [NodeId, NodeId, NodeId];
 
@@ -82,12 +82,8 @@ const describeAction = (action: ClusterAction): string =>
  * lead to a stale read.
  */
 function reachesStaleRead(variant: string): boolean {
-  const { setup, requested } = resolveCheckRequests(
-    variant,
-    {},
-    resolveProperties(["LinearizableReads"]),
-  )[0]!;
-  const { searchConfig } = planSearches(requested, setup.searchConfig)[0]!;
+  const setup = buildModel(variant, { scenario: "reads" });
+  const searchConfig = withInvariantReductions(setup.searchConfig, linearizableReadsInvariant);
   const cluster = createTransitionSystemForSetup({ ...setup, searchConfig });
   let states = [...cluster.initial];
   for (const expected of staleReadSteps) {
@@ -97,7 +93,7 @@ function reachesStaleRead(variant: string): boolean {
       .map(({ step }) => step.after);
   }
   return states.some(
-    (state) => describeStepViolation(cluster, requested.properties[0]!, state, state) !== null,
+    (state) => describeStepViolation(cluster, linearizableReadsInvariant, state, state) !== null,
   );
 }
 

@@ -5,9 +5,7 @@ import test from "node:test";
 
 import { check, replay } from "../../checker/api.ts";
 import type { ModelConfig, CheckResult } from "../../checker/api.ts";
-import { buildModelSetup } from "../../checker/check/setup.ts";
-import { runCompareReadsCommand } from "../../checker/commands/compare-reads.ts";
-import { UsageError } from "../../checker/usage-error.ts";
+import { buildModelSetup } from "../support/model.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { fastTest, isSlowSuite, slowTest } from "../support/suite.ts";
 
@@ -60,30 +58,24 @@ slowTest(
   },
 );
 
-slowTest(
-  "prints a table that compares quorum reads and lease reads on each network model",
-  async () => {
-    const lines: string[] = [];
-    const options = { property: "LinearizableReads", format: "md", quiet: true } as const;
-    const exit = await runCompareReadsCommand(["etcd-3.1.1"], options, (text) => lines.push(text));
-    assert.equal(exit, 1);
-    const [table = "", ...footer] = lines.join("\n").split("\n\n");
-    assert.match(footer.join("\n"), /^Bounds .*8 messages per\s+channel/m);
-    const rows = table.split("\n").slice(2);
-    assert.deepEqual(rows, [
-      "| etcd-3.1.1 | quorum | vacuous | vacuous | stale (15 steps) | stale (8 steps) |",
-      "| etcd-3.1.1 | lease | vacuous | vacuous | stale (11 steps) | stale (4 steps) |",
-    ]);
-    await assert.rejects(
-      runCompareReadsCommand([], { ...options, property: "TimeToStableLeader" }, () => undefined),
-      UsageError,
-    );
-    await assert.rejects(
-      runCompareReadsCommand([], { ...options, ...{ members: 5 } }, () => undefined),
-      UsageError,
-    );
-  },
-);
+slowTest("lease reads go stale in fewer steps than quorum reads on each network", async () => {
+  // The networks that count ticks have far more states, so they get one read and a short timeout.
+  const timed = { electionTick: 3, reads: 1, readRetries: 0 } as const;
+  const networks = [
+    { ...timed, delay: "sync" },
+    { ...timed, delay: 0 },
+    { ...timed, delay: "sync", broken: ["mn-0--sn-2", "mn-1--sn-2"] },
+    { delay: "async" },
+  ] as const;
+  for (const [variant, expected] of [
+    ["etcd-3.1.1", ["vacuous", "vacuous", "violated 15", "violated 8"]],
+    ["etcd-3.1.1+lease-reads", ["vacuous", "vacuous", "violated 11", "violated 4"]],
+  ] as const) {
+    const verdicts = [];
+    for (const network of networks) verdicts.push(verdictOf(await checkReads(variant, network)));
+    assert.deepEqual(verdicts, expected);
+  }
+});
 
 test("lease-based reads can be stale once the clock skew reaches half an election timeout", async () => {
   const start = { variant: "etcd-3.4.42+lease-reads", reads: 1, readRetries: 0 };

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 
-import { repositoryRoot } from "./figures.ts";
+import { repositoryRoot } from "./repository.ts";
 import { closeBrowser, openHtmlInBrowser } from "../integration/viewer/browser.ts";
 import { generateIncidentCaseStudyFiles } from "../traces/render/report.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { createUnreducedStateMachine } from "../../checker/analysis/concretize.ts";
-import { buildModelSetup } from "../../checker/check/setup.ts";
+import { buildModelSetup } from "./model.ts";
 import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { ClusterStepWithOutputs } from "../../traces/format/record.ts";

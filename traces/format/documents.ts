@@ -149,36 +149,98 @@ export type Trace = InferReadonly<typeof traceSchema>;
 
 export type Verdict = Static<typeof verdictSchema>;
 
-const worstCaseSchema = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
-  description: 'a non-negative integer, "unbounded", or null if the search was incomplete',
+/** The probability distribution of the number of ticks until a stable leader is elected. */
+const recoveryTimeOddsSchema = strictObject({
+  tickMs: countSchema,
+  /**
+   * The probability of each recovery time, as [ticks, probability] pairs in ascending order of
+   * ticks.
+   */
+  distribution: Type.Array(
+    Type.Unsafe<[ticks: number, probability: number]>({
+      description: "a pair of a tick count and its probability",
+      type: "array",
+      prefixItems: [countSchema, probabilitySchema],
+      minItems: 2,
+      items: false,
+    }),
+  ),
+  /**
+   * The mean recovery time. This field and the quantiles below are null if they are infinite
+   * because some executions never stabilize, or if `truncatedProbability` is too high to
+   * determine them.
+   */
+  meanTicks: nullableNumberSchema,
+  medianTicks: nullableNumberSchema,
+  p90Ticks: nullableNumberSchema,
+  p99Ticks: nullableNumberSchema,
+  expectedCampaigns: nullableNumberSchema,
+  expectedStepDowns: nullableNumberSchema,
+  /** The total probability of the executions that the analysis did not follow to the end. */
+  truncatedProbability: probabilitySchema,
+  /**
+   * The probability that the cluster never becomes stable. It does not include
+   * `truncatedProbability`.
+   */
+  neverStableProbability: probabilitySchema,
+  /**
+   * The probability that recovery takes at least as long as each given duration. Each probability
+   * includes `truncatedProbability`.
+   */
+  atLeast: Type.Array(
+    strictObject({
+      seconds: Type.Number({ minimum: 0 }),
+      ticks: countSchema,
+      probability: probabilitySchema,
+    }),
+  ),
+  /** The total number of states in all Markov chains. */
+  states: countSchema,
+  assumptions: Type.Array(singleLineTextSchema),
+  /**
+   * The approximations that the analysis made. If there are none, the results are exact to within
+   * `truncatedProbability`.
+   */
+  approximations: Type.Array(singleLineTextSchema),
 });
-/**
- * The worst case over all executions. It is null if the search was incomplete, or if a bound may
- * have cut off a worse execution.
- */
-export type WorstCaseValue = Static<typeof worstCaseSchema>;
+export type RecoveryTimeOdds = InferReadonly<typeof recoveryTimeOddsSchema>;
 
-/**
- * The over-approximation that produced a result (see checker/proofs/README.md). The field is
- * absent if the model's states were searched directly.
- */
-const methodSchema = optional(
-  Type.Union([Type.Literal("term-by-term"), Type.Literal("absent-member")]),
+/** The methods that decide properties (see checker/check/methods). */
+const methodNameSchema = stringEnum(
+  "term-by-term",
+  "absent-member",
+  "stricter-network",
+  "exact",
+  "markov-chain",
 );
+export type MethodName = Static<typeof methodNameSchema>;
 
-const resultFields = {
+/** The fields that identify an entry of a report's `checks`. */
+const subjectFields = {
   variant: nameSchema,
-  scenario: nameSchema,
-  ...searchConfigFieldSchemas,
-  method: methodSchema,
+  /** A short name for the executions that were checked, such as "any network" or "rejoin, sync". */
+  scope: singleLineTextSchema,
+};
+
+const propertyResultSchema = strictObject({
+  ...subjectFields,
+  /** The method that produced the result. It is absent if the property was not checked. */
+  method: optional(methodNameSchema),
   property: nameSchema,
   verdict: verdictSchema,
+  /** Why the verdict is not "holds". */
   reason: optional(singleLineTextSchema),
+  /** The exact worst case of a metric over all executions in the scope. */
   worst: optional(
     Type.Union([countSchema, Type.Literal("unbounded")], {
       description: 'a non-negative integer, or "unbounded"',
     }),
   ),
+  /** The largest value that was found, if the exact worst case is unknown. */
+  atLeast: optional(countSchema),
+  /** The distribution that `RecoveryTime` computed. */
+  recovery: optional(recoveryTimeOddsSchema),
+  /** The number of steps in the trace. */
   depth: optional(countSchema),
   /** The name of the trace file. */
   trace: optional(nameSchema),
@@ -186,39 +248,35 @@ const resultFields = {
   html: optional(nameSchema),
   /** The verdict given with `--expect`. */
   expected: optional(verdictSchema),
-  /** Caveats, such as a bound that was hit or a property that no execution exercised. */
+  /** Further reasons for the verdict, and remarks that do not affect it. */
   notes: optional(Type.Array(singleLineTextSchema)),
-};
-const propertyResultSchema = strictObject(resultFields);
+});
 export type PropertyResult = InferReadonly<typeof propertyResultSchema>;
 
+/** The size of one search. A field is absent if it has no meaning for the method. */
 const searchStatisticsSchema = strictObject({
-  variant: nameSchema,
-  scenario: optional(nameSchema),
+  ...subjectFields,
+  method: methodNameSchema,
   states: countSchema,
-  transitions: countSchema,
-  depth: countSchema,
+  transitions: optional(countSchema),
+  depth: optional(countSchema),
   /** The reductions that were applied (`quorate list reductions`). */
   reductions: optional(Type.Array(nameSchema)),
   /** How often each bound disabled a step. */
-  boundHits: countsByNameSchema,
+  boundHits: optional(countsByNameSchema),
   /** How often each kind of action was taken. */
-  actions: countsByNameSchema,
+  actions: optional(countsByNameSchema),
   /** The number of states that were found but not explored. It is 0 after a complete search. */
   frontier: optional(countSchema),
-  /** True if the search stopped because every property was already violated. */
-  endedEarly: optional(Type.Boolean()),
-  /** The limit that was reached, if `stopReason` is "memory". */
-  memoryLimit: optional(stringEnum("machine", "heap")),
   /**
-   * The limit or interrupt that stopped the search. It is null if the search was complete or
-   * `endedEarly` is true.
+   * The limit or interrupt that stopped the search. It is null if the search was complete, or
+   * stopped at a counterexample.
    */
-  stopReason: nullableTextSchema,
+  stopReason: Type.Union([stringEnum("states", "time", "interrupted", "memory"), Type.Null()]),
 });
 export type SearchStatistics = InferReadonly<typeof searchStatisticsSchema>;
 
-/** The assumptions of a check, worded as in the header of the text report. */
+/** The assumptions of a check, worded as in the text report. */
 const assumptionsSchema = strictObject({
   model: singleLineTextSchema,
   scenario: singleLineTextSchema,
@@ -234,27 +292,20 @@ const assumptionsSchema = strictObject({
 export type CheckAssumptions = InferReadonly<typeof assumptionsSchema>;
 
 const checkSummarySchema = strictObject({
-  variant: nameSchema,
-  scenario: nameSchema,
+  ...subjectFields,
   /** The scenario's cluster size, timer settings, fault budgets and fault targets. */
   scenarioSettings: scenarioSchema,
   network: searchConfigFieldSchemas.network,
   bounds: searchConfigFieldSchemas.bounds,
   /**
-   * If this is set, the check covers more executions than `scenarioSettings`, `network` and
-   * `bounds` allow. `assumptions` describes the executions that it covers.
-   */
-  method: methodSchema,
-  /**
-   * The maximum number of entries in a member's Raft log. If `method` is "term-by-term", this is
-   * the only bound on the search.
+   * The maximum number of entries in a member's Raft log. It is present only in the scope "any
+   * network", where it replaces the budgets and bounds in the fields above.
    */
   maxEntries: optional(countSchema),
-  /** Explanations of anything that was skipped or could not be verified. */
-  notes: optional(Type.Array(singleLineTextSchema)),
   assumptions: assumptionsSchema,
   /** Whether every search visited every state within the bounds. */
   complete: Type.Boolean(),
+  notes: Type.Array(singleLineTextSchema),
 });
 export type CheckConfigurationSummary = InferReadonly<typeof checkSummarySchema>;
 
@@ -263,10 +314,8 @@ export const checkReportSchema = createDocumentSchema(
   "report",
   "The results of quorate check.",
   {
-    /**
-     * One summary for each combination of variant, scenario and network that the results refer to.
-     */
-    checks: optional(Type.Array(checkSummarySchema)),
+    /** The assumptions and bounds of each variant and scope that was checked. */
+    checks: Type.Array(checkSummarySchema),
     /** The directory that contains the files named by the results. */
     traceDirectory: optional(singleLineTextSchema),
     results: Type.Array(propertyResultSchema),
@@ -291,161 +340,6 @@ export const variantFileSchema = createDocumentSchema(
 export type VariantFile = Omit<InferReadonly<typeof variantFileSchema>, "rules"> & {
   readonly rules: Partial<Omit<Trace["rules"], "bug">>;
 };
-
-const comparisonRowSchema = strictObject({
-  variant: nameSchema,
-  safety: verdictSchema,
-  rounds: worstCaseSchema,
-  elections: worstCaseSchema,
-  stepDowns: worstCaseSchema,
-  ticks: worstCaseSchema,
-  eventuallyStableLeader: verdictSchema,
-  stableLeaderReachable: verdictSchema,
-  meanSeconds: nullableNumberSchema,
-  p99Seconds: nullableNumberSchema,
-  /**
-   * The probability that recovery takes 13 seconds or more, as it did in the etcd 3.1.4 outage in
-   * etcd#9464 (see test/traces/logs/samples/incident.txt).
-   */
-  probabilityAtLeast13s: Type.Unsafe<number | null>({
-    description: "a probability from 0 to 1, or null",
-    type: ["number", "null"],
-    minimum: 0,
-    maximum: 1,
-  }),
-  states: countSchema,
-  scenario: nameSchema,
-  ...searchConfigFieldSchemas,
-  electionTick: countSchema,
-  tickMs: countSchema,
-  /** The membership changes that replace a member, separated by commas. */
-  steps: optional(singleLineTextSchema),
-  /**
-   * The worst-case number of times that a member with a stale Raft log deposes a leader that has a
-   * quorum.
-   */
-  disruptions: worstCaseSchema,
-  /**
-   * The names of the metrics that have no worst case because the event that they count never
-   * occurs.
-   */
-  vacuous: Type.Array(nameSchema),
-  /**
-   * The reductions that were applied in the liveness search (`progress`) and in the safety search.
-   * A field is absent if that search did not run.
-   */
-  appliedReductions: strictObject({
-    progress: optional(Type.Array(nameSchema)),
-    safety: optional(Type.Array(nameSchema)),
-  }),
-  /**
-   * Caveats about the results, such as the reason why a verdict is unknown although the search
-   * completed.
-   */
-  notes: Type.Array(singleLineTextSchema),
-  /** The largest value that was found for each metric whose exact worst case is unknown. */
-  lowerBounds: countsByNameSchema,
-  /**
-   * The number of times that each bound disabled a step, for the bounds that may have affected the
-   * results.
-   */
-  limitingBounds: countsByNameSchema,
-  members: countSchema,
-  /** The bounds and faults under which the row was computed. */
-  assumptions: assumptionsSchema,
-  stableStates: countSchema,
-  transitions: countSchema,
-  depth: countSchema,
-  /** The limit or interrupt that stopped one of the row's searches, or null if none did. */
-  stopReason: nullableTextSchema,
-  /** The name of the trace file for each finding. */
-  traces: Type.Record(Type.String(), nameSchema),
-});
-/** The results of `quorate compare` for one variant in one scenario. */
-export type VariantComparisonRow = InferReadonly<typeof comparisonRowSchema>;
-
-export const variantComparisonSchema = createDocumentSchema(
-  "quorate-comparison",
-  "comparison",
-  "Verdicts, worst cases and recovery times for several variants.",
-  {
-    rows: Type.Array(comparisonRowSchema),
-    run: optional(runTimingsSchema),
-  },
-);
-export type VariantComparison = InferReadonly<typeof variantComparisonSchema>;
-
-export const recoveryTimeOddsSchema = createDocumentSchema(
-  "quorate-odds",
-  "odds",
-  "The distribution of the number of ticks until a stable leader is elected.",
-  {
-    variant: nameSchema,
-    scenario: optional(nameSchema),
-    members: optional(countSchema),
-    term: optional(countSchema),
-    electionTick: countSchema,
-    tickMs: countSchema,
-    /**
-     * The probability of each recovery time, as [ticks, probability] pairs in ascending order of
-     * ticks.
-     */
-    distribution: Type.Array(
-      Type.Unsafe<[ticks: number, probability: number]>({
-        description: "a pair of a tick count and its probability",
-        type: "array",
-        prefixItems: [countSchema, probabilitySchema],
-        minItems: 2,
-        items: false,
-      }),
-    ),
-    /**
-     * The mean recovery time. This field and the quantiles below are null if they are infinite
-     * because some executions never stabilize, or if `truncatedProbability` is too high to
-     * determine them.
-     */
-    meanTicks: nullableNumberSchema,
-    medianTicks: nullableNumberSchema,
-    p90Ticks: nullableNumberSchema,
-    p99Ticks: nullableNumberSchema,
-    expectedCampaigns: nullableNumberSchema,
-    expectedStepDowns: nullableNumberSchema,
-    /** The total probability of the executions that the analysis did not follow to the end. */
-    truncatedProbability: probabilitySchema,
-    /** The probability that the cluster never becomes stable. */
-    neverStableProbability: optional(probabilitySchema),
-    /**
-     * The probability that recovery takes at least as long as each given duration. Each probability
-     * includes `truncatedProbability`.
-     */
-    atLeast: optional(
-      Type.Array(
-        Type.Object(
-          {
-            seconds: Type.Number({ minimum: 0 }),
-            ticks: countSchema,
-            probability: probabilitySchema,
-          },
-          {
-            ...noAdditionalProperties,
-            description: "a duration in seconds and ticks, with its tail probability",
-          },
-        ),
-      ),
-    ),
-    /** The total number of states in all Markov chains. */
-    states: optional(countSchema),
-    assumptions: optional(Type.Array(singleLineTextSchema)),
-    /**
-     * The approximations that the analysis made. If there are none, the results are exact to within
-     * `truncatedProbability`.
-     */
-    approximations: optional(Type.Array(singleLineTextSchema)),
-    run: optional(runTimingsSchema),
-  },
-);
-/** The probability distribution of the recovery time, as computed by `quorate odds`. */
-export type RecoveryTimeOdds = InferReadonly<typeof recoveryTimeOddsSchema>;
 
 const citedLineSchema = strictObject({
   member: nameSchema,

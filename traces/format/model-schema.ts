@@ -67,8 +67,8 @@ const memberNumber = createIntegerSchema(
 /** The schemas of the fields that record the search configuration in traces and results. */
 export const searchConfigFieldSchemas = {
   network: exactObject<SearchConfig["network"]>({
-    delay: Type.Union([countSchema, Type.Unsafe({ enum: ["sync", "lockstep", "async"] })], {
-      description: 'a number of ticks, "sync", "lockstep" or "async"',
+    delay: Type.Union([countSchema, Type.Unsafe({ enum: ["sync", "async"] })], {
+      description: 'a number of ticks, "sync" or "async"',
     }),
     order: exactEnum({ fifo: true, any: true }),
     loss: countSchema,

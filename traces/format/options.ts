@@ -1,15 +1,21 @@
 /**
  * Defines the options of a model check, which are shared by the command line, the library and sweep
- * plans. The name of each option is the camelCase form of its command-line flag.
+ * plans. One table gives each option its schema and its flag. The name of an option is the
+ * camelCase form of that flag.
  */
 
+import { mapValues, pickBy } from "es-toolkit";
 import Type from "typebox";
 import type { TSchema } from "typebox";
 
+import {
+  faultBudgetDescriptions,
+  memberReplacementStepNames,
+  readAndExpiryBudgetDescriptions,
+} from "../../model/cluster/config.ts";
 import type { FaultBudgets, MemberReplacementStep } from "../../model/cluster/config.ts";
 import type { ScenarioFile } from "./documents.ts";
 import {
-  budgetFieldSchemas,
   clusterSizeSchema,
   electionTickSchema,
   pauseTicksSchema,
@@ -18,8 +24,11 @@ import {
 } from "./model-schema.ts";
 import { countSchema, createIntegerSchema, nameSchema, stringEnum } from "./shared-types.ts";
 
-/** Options that select the initial state and the timing. Omitted values come from the scenario. */
-export interface InitialStateOptions {
+/**
+ * The options that define a model. Omitted values come from the scenario. A fault budget, such as
+ * `crashes`, is the maximum number of faults of that kind in one execution.
+ */
+export interface ModelOptions extends Partial<FaultBudgets> {
   /**
    * The name of a built-in scenario, the path of a scenario file, or the parsed contents of such a
    * file. Default: "rejoin".
@@ -39,13 +48,6 @@ export interface InitialStateOptions {
   readonly electionTick?: number;
   /** The base election timeout, in milliseconds. It is rounded down to whole ticks, as in etcd. */
   readonly electionTimeout?: number;
-}
-
-/**
- * All options of a model check. A fault budget, such as `crashes`, is the maximum number of faults
- * of that kind in one execution.
- */
-export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets> {
   /**
    * The network model. With "sync", every message arrives before any member's next tick. With
    * "async", messages can be delayed indefinitely. Default: "sync", or "async" in the "reads"
@@ -86,22 +88,45 @@ export interface ModelOptions extends InitialStateOptions, Partial<FaultBudgets>
   /** The maximum number of campaigns. Default: unlimited, or 4 without term normalization. */
   readonly maxCampaigns?: number;
   /**
+   * The maximum length of a log in the check of safety on any network. That check runs only if no
+   * `scenario` is given. Default: 2.
+   */
+  readonly maxEntries?: number;
+  /**
    * Selects when a randomized election timeout is chosen. With "eager", it is chosen when the timer
    * is reset, which enlarges the state space. With "lazy", the choice is deferred until the timer
    * can expire. Default: "lazy".
    */
   readonly timeouts?: "lazy" | "eager";
-  /**
-   * Controls term normalization: false disables it and true requires it. By default, it is used
-   * wherever it is sound.
-   */
+  /** Whether to use term normalization wherever it is sound. Default: true. */
   readonly termNormalization?: boolean;
-  /** Controls partial-order reduction, in the same way as `termNormalization`. */
+  /** Whether to use partial-order reduction wherever it is sound. Default: true. */
   readonly por?: boolean;
-  /** Controls symmetry reduction, in the same way as `termNormalization`. */
+  /** Whether to use symmetry reduction wherever it is sound. Default: true. */
   readonly symmetry?: boolean;
-  /** Controls property-specific state abstraction, in the same way as `termNormalization`. */
+  /** Whether to use property-specific state abstraction wherever it is sound. Default: true. */
   readonly abstraction?: boolean;
+}
+
+/** Limits on a check. When one is reached, undecided properties get the verdict "unknown". */
+export interface SearchLimitOptions {
+  /** The maximum number of states in each search. */
+  readonly maxStates?: number;
+  /** The maximum duration of the whole check of one variant, in seconds. */
+  readonly maxSeconds?: number;
+}
+
+/** The schema of an option, and how it is written on the command line. */
+export interface OptionDefinition {
+  readonly schema: TSchema;
+  readonly help: string;
+  /**
+   * The form of the flag's argument. A "switch" has none, and is negated with `--no-`. A
+   * "negation" has only the negated form.
+   */
+  readonly syntax: "n" | "name" | "list" | "milliseconds" | "seconds" | "switch" | "negation";
+  /** A second flag with the same meaning, such as etcd's name for the option. */
+  readonly alias?: string;
 }
 
 const positiveInteger = createIntegerSchema("a positive integer", 1);
@@ -123,59 +148,183 @@ export const nameOrDocumentSchema = Type.Unsafe({
   description: "a name, a file path, or the contents of a file",
 });
 
-const initialStateOptionSchemas: Record<keyof InitialStateOptions, TSchema> = {
-  scenario: nameOrDocumentSchema,
-  members: clusterSizeSchema,
-  term: countSchema,
-  preVote: Type.Boolean(),
-  tickMs: tickMsSchema,
-  electionTick: electionTickSchema,
-  electionTimeout: createIntegerSchema("a positive integer (milliseconds)", 1),
+const defineCount = (help: string, schema: TSchema = countSchema): OptionDefinition => ({
+  schema,
+  syntax: "n",
+  help,
+});
+
+const defineReduction = (help: string): OptionDefinition => ({
+  schema: Type.Boolean(),
+  syntax: "negation",
+  help,
+});
+
+const initialStateOptions = {
+  scenario: {
+    schema: nameOrDocumentSchema,
+    syntax: "name",
+    help: 'a name from "quorate list scenarios" or a .json file; default: rejoin',
+  },
+  members: {
+    ...defineCount("cluster size: 3 or 5, or 2 to 7 when a member is replaced", clusterSizeSchema),
+    alias: "nodes",
+  },
+  term: defineCount("initial term"),
+  preVote: {
+    schema: Type.Boolean(),
+    syntax: "switch",
+    help: "PreVote; default: the variant's setting",
+  },
+  tickMs: {
+    schema: tickMsSchema,
+    syntax: "milliseconds",
+    help: "length of a tick, such as 100ms",
+    alias: "heartbeat-interval",
+  },
+  electionTimeout: {
+    schema: createIntegerSchema("a positive integer (milliseconds)", 1),
+    syntax: "milliseconds",
+    help: "election timeout, such as 1s",
+  },
+  electionTick: defineCount("election timeout in ticks", electionTickSchema),
+} as const;
+
+const networkOptions = {
+  network: {
+    schema: stringEnum("sync", "async"),
+    syntax: "name",
+    help: "sync (every message arrives before the next tick of any member) or async (unbounded delay); default: sync",
+  },
+  delay: defineCount(
+    "bounded delay: the receiver may tick this many times before a message arrives",
+    Type.Union([countSchema, stringEnum("sync", "async")], {
+      description: 'a number of ticks, "sync" or "async"',
+    }),
+  ),
+  order: {
+    schema: stringEnum("fifo", "any"),
+    syntax: "name",
+    help: "delivery order on each link: fifo or any",
+  },
+  loss: defineCount("number of messages that may be lost"),
+  dup: defineCount("number of messages that may be delivered twice"),
+  skew: defineCount(
+    "maximum clock difference between running members, in ticks (async for no limit)",
+    Type.Union([positiveInteger, stringEnum("async")], {
+      description: 'a positive number of ticks or "async"',
+    }),
+  ),
+} as const;
+
+const faultOptions = {
+  ...mapValues({ ...faultBudgetDescriptions, ...readAndExpiryBudgetDescriptions }, (help) =>
+    defineCount(help),
+  ),
+  targets: {
+    schema: listOf(nameSchema, "members"),
+    syntax: "list",
+    help: "members that may fail, by name or number; default: all, unless the scenario names some",
+  },
+  pauseTicks: defineCount(
+    "pause a member for this many ticks instead of isolating it",
+    pauseTicksSchema,
+  ),
+  broken: {
+    schema: listOf(nameSchema, "links"),
+    syntax: "list",
+    help: "broken links: 1--2 (both directions) or '1->2' (one direction)",
+  },
+  flapping: {
+    schema: listOf(nameSchema, "links"),
+    syntax: "list",
+    help: "links that break and heal repeatedly",
+  },
+  changes: {
+    schema: listOf(replacementStepSchema, "steps"),
+    syntax: "list",
+    help: `steps that replace a member: ${memberReplacementStepNames.join(", ")}`,
+  },
+} as const;
+
+const boundOptions = {
+  capacity: defineCount("maximum number of messages in flight on each link", positiveInteger),
+  maxCampaigns: defineCount("maximum number of campaigns (election rounds) per execution"),
+  maxEntries: defineCount(
+    "maximum log length when checking safety on any network; default: 2",
+    positiveInteger,
+  ),
+} as const;
+
+const reductionOptions = {
+  timeouts: {
+    schema: stringEnum("lazy", "eager"),
+    syntax: "name",
+    help: "when a random timeout is drawn: lazy (when first needed) or eager (at every reset)",
+  },
+  termNormalization: defineReduction("keep states apart that differ only in terms and log indexes"),
+  por: defineReduction("explore every order of independent deliveries"),
+  symmetry: defineReduction("keep states apart that differ only by a permutation of members"),
+  abstraction: defineReduction("keep states apart that are equivalent for the checked properties"),
+} as const;
+
+const limitOptions: Record<keyof SearchLimitOptions, OptionDefinition> = {
+  maxStates: defineCount("stop each search after this many states", positiveInteger),
+  maxSeconds: {
+    schema: Type.Number({ description: "a positive number of seconds", exclusiveMinimum: 0 }),
+    syntax: "seconds",
+    help: "stop checking a variant after this time, such as 90s or 10m",
+  },
 };
 
-const reductionOptionSchemas = {
-  timeouts: stringEnum("lazy", "eager"),
-  termNormalization: Type.Boolean(),
-  por: Type.Boolean(),
-  symmetry: Type.Boolean(),
-  abstraction: Type.Boolean(),
+/** The options of `quorate check` that affect its results, under the headings of its help. */
+export const optionGroups: Readonly<Record<string, Readonly<Record<string, OptionDefinition>>>> = {
+  "Initial state and timing:": initialStateOptions,
+  "Network and clocks:": networkOptions,
+  "Faults and client requests (maximum per execution):": faultOptions,
+  "Bounds:": boundOptions,
+  "Reductions of the exact search (each is used wherever it is sound):": reductionOptions,
+  "Search limits (undecided properties are reported as unknown):": limitOptions,
 };
+
+const modelOptions: Record<keyof ModelOptions, OptionDefinition> = {
+  ...initialStateOptions,
+  ...networkOptions,
+  ...faultOptions,
+  ...boundOptions,
+  ...reductionOptions,
+};
+
+export const modelOptionSchemas = mapValues(modelOptions, ({ schema }) => schema);
+export const searchLimitOptionSchemas = mapValues(limitOptions, ({ schema }) => schema);
 
 /** The options that take a single value. A sweep can vary any of them. */
-export const scalarOptionSchemas = {
-  ...initialStateOptionSchemas,
-  network: stringEnum("sync", "async"),
-  delay: Type.Union([countSchema, stringEnum("sync", "async")], {
-    description: 'a number of ticks, "sync" or "async"',
-  }),
-  order: stringEnum("fifo", "any"),
-  loss: countSchema,
-  dup: countSchema,
-  skew: Type.Union([positiveInteger, stringEnum("async")], {
-    description: 'a positive number of ticks or "async"',
-  }),
-  ...budgetFieldSchemas,
-  pauseTicks: pauseTicksSchema,
-  capacity: positiveInteger,
-  maxCampaigns: countSchema,
-  ...reductionOptionSchemas,
-};
+export const scalarOptionSchemas = pickBy(
+  modelOptionSchemas,
+  (_schema, name) => modelOptions[name].syntax !== "list",
+);
 
-export const modelOptionSchemas: Record<keyof ModelOptions, TSchema> = {
-  ...scalarOptionSchemas,
-  targets: listOf(nameSchema, "members"),
-  broken: listOf(nameSchema, "links"),
-  flapping: listOf(nameSchema, "links"),
-  changes: listOf(replacementStepSchema, "steps"),
-};
+/** Returns the fields of `options` that are among `names` and have a value. */
+export const pickDefined = <Options extends object, Name extends keyof Options>(
+  options: Options,
+  names: readonly Name[],
+): Pick<Options, Name> =>
+  Object.fromEntries(
+    Object.entries(options).filter(
+      ([name, value]) => names.includes(name as Name) && value !== undefined,
+    ),
+  ) as Pick<Options, Name>;
 
-/**
- * The options of `quorate odds`. That command does not model faults. It accepts fault budgets only
- * so that the user can set a scenario's budgets to 0.
- */
-export const oddsOptionSchemas = { ...initialStateOptionSchemas, ...budgetFieldSchemas };
+/** Converts a name such as `soloCampaigns` to `solo-campaigns`. */
+export const toFlagName = (name: string): string =>
+  name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
-export const searchLimitOptionSchemas = {
-  maxStates: positiveInteger,
-  maxSeconds: Type.Number({ description: "a positive number of seconds", exclusiveMinimum: 0 }),
-};
+/** Returns the command-line arguments that are equivalent to an options object. */
+export const toCliArguments = (options: object): readonly string[] =>
+  Object.entries(options).flatMap(([name, value]): readonly string[] => {
+    const flag = name === "delay" && typeof value === "string" ? "network" : toFlagName(name);
+    if (value === undefined || (value === true && name in reductionOptions)) return [];
+    return typeof value === "boolean"
+      ? [value ? `--${flag}` : `--no-${flag}`]
+      : [`--${flag}`, String(value)];
+  });

@@ -6,8 +6,6 @@ import type { ErrorObject, ValidateFunction } from "ajv/dist/2020.js";
 import { explanationSchema } from "./explanation.ts";
 import type { Explanation } from "./explanation.ts";
 import {
-  variantComparisonSchema,
-  recoveryTimeOddsSchema,
   checkReportSchema,
   scenarioFileSchema,
   traceSchema,
@@ -15,8 +13,6 @@ import {
   variantFileSchema,
 } from "./documents.ts";
 import type {
-  VariantComparison,
-  RecoveryTimeOdds,
   CheckReport,
   ScenarioFile,
   Trace,
@@ -38,8 +34,6 @@ export type QuorateDocument =
   | CheckReport
   | VariantFile
   | ScenarioFile
-  | VariantComparison
-  | RecoveryTimeOdds
   | LogValidationReport
   | SweepPlan
   | SweepReport
@@ -54,8 +48,6 @@ export const schemasByFormat: Readonly<Record<Format, object>> = {
   "quorate-report": checkReportSchema,
   "quorate-variant": variantFileSchema,
   "quorate-scenario": scenarioFileSchema,
-  "quorate-comparison": variantComparisonSchema,
-  "quorate-odds": recoveryTimeOddsSchema,
   "quorate-validation": logValidationReportSchema,
   "quorate-sweep-plan": sweepPlanSchema,
   "quorate-sweep": sweepReportSchema,

@@ -7,8 +7,8 @@ import Type from "typebox";
 import type { TSchema } from "typebox";
 
 import { searchLimitOptionSchemas, scalarOptionSchemas } from "./options.ts";
-import { variantComparisonSchema, recoveryTimeOddsSchema, checkReportSchema } from "./documents.ts";
-import type { VariantComparison, RecoveryTimeOdds, CheckReport } from "./documents.ts";
+import type { SearchLimitOptions } from "./options.ts";
+import { checkReportSchema } from "./documents.ts";
 import {
   noAdditionalProperties,
   createDocumentSchema,
@@ -24,8 +24,8 @@ const parameterSchemas = {
   ...scalarOptionSchemas,
   variant: nameSchema,
   scenario: nameSchema,
-  analysis: Type.String({
-    description: '"compare", "odds", or a comma-separated list of properties',
+  property: Type.String({
+    description: "a comma-separated list of properties",
     minLength: 1,
     maxLength: 1000,
   }),
@@ -37,7 +37,7 @@ export type SweepParameterValue = string | number | boolean;
 const cellParameters = Type.Unsafe<
   Partial<
     Record<SweepParameterName, SweepParameterValue> &
-      Record<"variant" | "scenario" | "analysis", string>
+      Record<"variant" | "scenario" | "property", string>
   >
 >(Type.Partial(Type.Object(parameterSchemas), noAdditionalProperties));
 export type SweepParameters = InferReadonly<typeof cellParameters>;
@@ -80,7 +80,9 @@ const cellFilter = Type.Unsafe<
 );
 export type SweepCellFilter = InferReadonly<typeof cellFilter>;
 
-const limits = Type.Partial(Type.Object(searchLimitOptionSchemas), noAdditionalProperties);
+const limits = Type.Unsafe<SearchLimitOptions>(
+  Type.Partial(Type.Object(searchLimitOptionSchemas), noAdditionalProperties),
+);
 
 export const sweepPlanSchema = createDocumentSchema(
   "quorate-sweep-plan",
@@ -108,14 +110,6 @@ export const sweepPlanSchema = createDocumentSchema(
 );
 export type SweepPlan = InferReadonly<typeof sweepPlanSchema>;
 
-/** The output of a cell's command with `--format json`, without timing statistics. */
-export type SweepJobResult = VariantComparison | CheckReport | RecoveryTimeOdds;
-
-const jobResult = Type.Unsafe<SweepJobResult>({
-  description: "the output of quorate compare, quorate check or quorate odds",
-  anyOf: [variantComparisonSchema, checkReportSchema, recoveryTimeOddsSchema],
-});
-
 export const sweepReportSchema = createDocumentSchema(
   "quorate-sweep",
   "sweep",
@@ -127,14 +121,14 @@ export const sweepReportSchema = createDocumentSchema(
     sourceVersion: singleLineTextSchema,
     cells: Type.Array(
       strictObject({
-        /** A hash that identifies the analysis and configuration of this cell. */
+        /** A hash that identifies the properties and configuration of this cell. */
         id: nameSchema,
         /** The parameters that the plan sets for this cell. */
         parameters: cellParameters,
         /** The equivalent command line. */
         command: Type.String(),
-        /** The result, or null if the cell has not run or has failed. */
-        result: Type.Union([jobResult, Type.Null()]),
+        /** What the command prints with `--json`, or null if the cell has not run or has failed. */
+        result: Type.Union([checkReportSchema, Type.Null()]),
         /** The error message, if the cell failed. */
         error: Type.Optional(Type.String()),
       }),

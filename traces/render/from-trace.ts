@@ -284,7 +284,7 @@ export function describeTraceConfiguration({
   const timing =
     typeof delay === "number"
       ? `bounded delay (${formatCountWithNoun(delay, "tick")})`
-      : { sync: "synchronous", async: "asynchronous", lockstep: "lockstep" }[delay];
+      : { sync: "synchronous", async: "asynchronous" }[delay];
   const formatLimit = (limit: number, noun: string): string =>
     limit === 0 ? "none" : `up to ${formatCountWithNoun(limit, noun)}`;
   return {

@@ -23,3 +23,17 @@ const unitMs: Readonly<Record<string, number>> = {
   μs: 0.001,
   ns: 0.000001,
 };
+
+/**
+ * Parses a duration in Go's notation, such as "300ms" or "1m30s".
+ *
+ * @param defaultUnit - Applied when `text` is a bare number.
+ * @returns Milliseconds, or null if `text` is malformed or not positive.
+ */
+export function parseDurationMs(text: string, defaultUnit: "ms" | "s"): number | null {
+  const duration = /^[\d.]+$/.test(text)
+    ? text + defaultUnit
+    : text.replace(/ (?=[hms])/, "").replace("min", "m");
+  if (!/^(\d{1,15}(\.\d{1,15})?(ms|[hms]))+$/.test(duration)) return null;
+  return parseGoDurationMs(duration) || null;
+}

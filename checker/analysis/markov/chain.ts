@@ -32,10 +32,13 @@ export interface MarkovChainBuilder {
 /**
  * Creates a builder that expands at most `maxStates` states per chain. The outcomes of each tick
  * are cached and shared between the chains.
+ *
+ * @param throwIfAborted - Called before each state is expanded.
  */
 export function createMarkovChainBuilder(
   cluster: ClusterTransitionSystem,
   maxStates: number,
+  throwIfAborted?: () => void,
 ): MarkovChainBuilder {
   const states = createCanonicalStateTable(cluster);
   let firstPanic: string | null = null;
@@ -78,7 +81,10 @@ export function createMarkovChainBuilder(
   const hasLeader = (state: number): boolean => hasLeaderWithQuorum(states.membersOf(state));
   return {
     build: (order) =>
-      buildChain(initial, maxStates, hasLeader, (state) => listRoundTransitions(state, order)),
+      buildChain(initial, maxStates, hasLeader, (state) => {
+        throwIfAborted?.();
+        return listRoundTransitions(state, order);
+      }),
     boundHits: states.boundHits,
     firstPanic: () => firstPanic,
   };

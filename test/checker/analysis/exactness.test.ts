@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 
-import { areOddsExact, computeRecoveryTimeOdds } from "../../../checker/check/odds.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { areOddsExact, buildModelSetup } from "../../support/model.ts";
+import { computeRecoveryTimeOdds } from "../../../checker/analysis/markov/recovery-time.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ScenarioFile } from "../../../traces/format/documents.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
@@ -15,31 +15,23 @@ import {
   sampleRecoveryTicks,
 } from "../verdicts/sample-recovery.ts";
 
-fastTest("the odds command rejects a scenario that allows faults", async () => {
-  for (const [scenario, fault] of [
-    ["leader-crash", /crashes/],
-    ["partition", /partitions/],
-    ["replace-dead-member", /membership changes/],
+const checkRecovery = (options: string) =>
+  runQuorate("check", "etcd-3.5", "--property", "RecoveryTime:3s", ...options.split(" "));
+
+fastTest("RecoveryTime rejects faults and networks that have no probabilities", async () => {
+  for (const [options, problem] of [
+    ["--scenario leader-crash", /crashes/],
+    ["--scenario partition", /partitions/],
+    ["--scenario replace-dead-member", /membership changes/],
+    ["--loss 1", /synchronous network, without .*--loss/],
+    ["--delay 0", /synchronous network, without --delay/],
+    ["--max-campaigns 2", /without .*--max-campaigns/],
   ] as const) {
-    const { code, err } = await runQuorate("odds", "etcd-3.5", "--scenario", scenario);
+    const { code, err } = await checkRecovery(options);
     assert.equal(code, 2);
-    assert.match(err, fault);
+    assert.match(err, problem);
   }
-  assert.equal(
-    (
-      await runQuorate(
-        "odds",
-        "etcd-3.5",
-        "--scenario",
-        "bootstrap",
-        "--crashes",
-        "0",
-        "--restarts",
-        "0",
-      )
-    ).code,
-    0,
-  );
+  assert.equal((await checkRecovery("--scenario bootstrap --crashes 0 --restarts 0")).code, 0);
 });
 
 fastTest("after the leader's crash, the next election takes at least one timeout", () => {
@@ -52,14 +44,21 @@ fastTest("after the leader's crash, the next election takes at least one timeout
 });
 
 fastTest(
-  "the odds command marks an inexact result as approximate and exits with code 3",
+  "an inexact distribution is marked as approximate, and its verdict is unknown",
   async () => {
-    const { code, out } = await runQuorate("odds", "etcd-3.5", "--scenario", "figure-8");
+    const { code, out } = await checkRecovery("--scenario figure-8");
     assert.equal(code, 3);
-    assert.match(out, /approximate probability that .* is ~0 %\.\n {2}The result is not exact\. /);
+    assert.match(out, /^RecoveryTime:3s +figure-8, sync +unknown$/m);
+    assert.match(out, /takes at least 3 s is ~0 %\./);
     assert.match(out, /^seconds +~0\.00/m);
   },
 );
+
+fastTest("RecoveryTime is violated if the cluster may never have a stable leader", async () => {
+  const { code, out } = await checkRecovery("--election-tick 2 --broken 1--2,1--3,2--3");
+  assert.equal(code, 1);
+  assert.match(out, /the probability that no leader becomes stable is 100\.0 %/);
+});
 
 slowTest(
   "the distribution is exact with oneEntryPerAppend and differs from the one with batched appends",

@@ -16,10 +16,13 @@ import {
   tickAndDeliverAll,
 } from "../../../checker/analysis/markov/schedule.ts";
 import type { TickOutcome } from "../../../checker/analysis/markov/schedule.ts";
-import { computeRecoveryTimeOdds, listPermutations } from "../../../checker/check/odds.ts";
+import {
+  computeRecoveryTimeOdds,
+  listPermutations,
+} from "../../../checker/analysis/markov/recovery-time.ts";
 import { createSeededRandom } from "../../support/random-walks.ts";
 import type { SeededRandom } from "../../support/random-walks.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { noIndex } from "../../../model/raft/ids.ts";

@@ -1,14 +1,15 @@
-/** Tests the recovery time distributions that `quorate odds` computes, and its reports. */
+/** Tests the recovery time distributions that `RecoveryTime` computes, and its reports. */
 
 import assert from "node:assert/strict";
 
 import { range, sum, sumBy } from "es-toolkit";
 
-import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { computeRecoveryTimeOdds, listPermutations } from "../../../checker/check/odds.ts";
-import type { OddsOptions } from "../../../checker/check/odds.ts";
-import { runOddsCommand } from "../../../checker/commands/odds.ts";
-import type { OddsCommandOptions } from "../../../checker/commands/odds.ts";
+import { overrideSearchConfig, zeroFaultBudgets } from "../../../model/cluster/config.ts";
+import {
+  computeRecoveryTimeOdds,
+  listPermutations,
+} from "../../../checker/analysis/markov/recovery-time.ts";
+import type { OddsOptions } from "../../../checker/analysis/markov/recovery-time.ts";
 import {
   flagStatesReachingTargets,
   computeLastElectionDistribution,
@@ -25,14 +26,14 @@ import type {
   MarkovTransition,
 } from "../../../checker/analysis/markov/distribution.ts";
 import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
-import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { crashMember } from "../../../model/cluster/member-transition.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { RecoveryTimeOdds } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
+import { runQuorate } from "../commands/in-process.ts";
 
 function computeOddsFor(
   variant: string,
@@ -130,53 +131,40 @@ fastTest("reports no mean when the state limit truncates the chain", () => {
   assertNear(sumProbabilities(odds), 1, "total including the truncated probability");
 });
 
-function runOdds(options: Partial<OddsCommandOptions>): {
-  readonly text: string;
-  readonly exitCode: number;
-} {
-  const lines: string[] = [];
-  const exitCode = runOddsCommand(
-    "etcd-3.1.4",
-    { electionTick: 3, atLeast: [], format: "text", ...options },
-    (line) => lines.push(line),
-  );
-  return { text: lines.join("\n"), exitCode };
-}
+const checkRejoin = (options: string) =>
+  runQuorate("check", "etcd-3.1.4", "--election-tick", "2", ...options.split(" "));
 
-fastTest("the text report starts with the requested probabilities and fits on a screen", () => {
-  const { text, exitCode } = runOdds({ atLeast: [3, 13] });
-  const lines = text.split("\n");
-  assert.equal(exitCode, 0);
-  assert.equal(
-    lines[0],
-    "etcd-3.1.4, rejoin, synchronous network, heartbeat 300 ms, timeout 900 ms",
+fastTest("the text report starts with the requested probabilities", async () => {
+  const { out, code } = await checkRejoin(
+    "--property RecoveryTime,RecoveryTime:3s,RecoveryTime:9s",
   );
-  assert.match(
-    lines[1] ?? "",
-    /^ {2}The probability that recovery takes at least 3 s is \d+\.\d+ % \(1 in \d+/,
-  );
-  assert.match(lines[2] ?? "", /^ {2}The probability that recovery takes at least 13 s is /);
-  assert.ok(lines.length <= 36, `${lines.length} lines`);
-  for (const line of lines) assert.ok(line.length <= 100, line);
+  const lines = out.split("\n");
+  assert.equal(code, 0);
+  assert.match(lines[1]!, /^RecoveryTime +rejoin, sync +mean \d\.\d+ s, p99 \d\.\d+ s$/);
+  assert.match(lines[2]!, /^RecoveryTime:3s +rejoin, sync +\d+\.\d+ % take 3 s or more$/);
+  assert.match(out, /^The probability that recovery takes at least 9 s is [\d.]+ % \(1 in \d+/m);
+  assert.equal(out.match(/^Recovery time of/gm)?.length, 1);
+  for (const line of lines) assert.ok(line.length <= 80, line);
 });
 
-fastTest("odds reports truncation and exits with 3 when it reaches the state limit", () => {
-  const { text, exitCode } = runOdds({ maxStates: 5 });
-  assert.equal(exitCode, 3);
-  assert.match(text, /takes at least 13 s is at most /);
-  assert.match(text, /not analyzed to the end have a total probability of \d/);
+fastTest("reports truncation and exits with 3 at the state limit", async () => {
+  const { out, code } = await checkRejoin("--property RecoveryTime:3s --max-states 5");
+  assert.equal(code, 3);
+  assert.match(out, /a total probability of [\d.]+ % were not\s+analyzed to the end/);
+  assert.doesNotMatch(out, /takes at least 3 s is \d/);
 });
 
-fastTest("the JSON report is deterministic and matches its schema", () => {
-  const [first, second] = [
-    runOdds({ format: "json", electionTick: 2 }),
-    runOdds({ format: "json", electionTick: 2 }),
-  ];
-  assert.equal(first.text, second.text);
-  const parsed = parseQuorateDocument("quorate-odds", first.text);
-  assert.ok(parsed.ok);
+fastTest("the JSON report is deterministic and matches its schema", async () => {
+  const readResults = async () => {
+    const { out } = await checkRejoin("--property RecoveryTime:13s --json");
+    const parsed = parseQuorateDocument("quorate-report", out);
+    assert.ok(parsed.ok);
+    return parsed.value.results;
+  };
+  const results = await readResults();
+  assert.deepEqual(await readResults(), results);
   assert.deepEqual(
-    parsed.value.atLeast?.map(({ seconds, ticks }) => [seconds, ticks]),
+    results[0]?.recovery?.atLeast.map(({ seconds, ticks }) => [seconds, ticks]),
     [[13, 44]],
   );
 });

@@ -10,11 +10,8 @@ import {
   findShortLasso,
   isGraphFullyExplored,
 } from "../../../checker/analysis/paths.ts";
-import {
-  analyzeProgressProperties,
-  canStabilizeWithoutElection,
-} from "../../../checker/analysis/progress.ts";
-import type { ClusterSearchResult } from "../../../checker/analysis/progress.ts";
+import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
+import type { ClusterSearchResult } from "../../../checker/analysis/search-gaps.ts";
 import {
   findSccs,
   findSccsCached,
@@ -37,6 +34,8 @@ import {
 import type { MemberFixtureOverrides } from "../../support/builders.ts";
 import { buildGraphFromEdges } from "./graph-helpers.ts";
 import type { LabeledEdge } from "./graph-helpers.ts";
+import { deriveVerdict } from "../../../checker/properties/evidence.ts";
+import type { ProgressPropertyName } from "../../../checker/analysis/progress.ts";
 
 const { campaign, stepDown, election, fault, time } = edgeLabelFlags;
 
@@ -53,7 +52,9 @@ function buildSearch(
   const shared = createInitialEnvironment([], zeroFaultBudgets, buildSearchConfig());
   const result: Partial<ClusterSearchResult> = {
     graph: buildGraphFromEdges(states.length, edges),
+    states: states.length,
     frontier: 0,
+    stopReason: null,
     boundHits: {},
     stateAt: (state) => ({ localStates: members[state]!, shared }),
     flagStates: (isFlagged) =>
@@ -75,50 +76,45 @@ const recovery = buildSearch(
   ],
 );
 
+const analyze = (search: ClusterSearchResult, ...names: readonly ProgressPropertyName[]) =>
+  analyzeProgressProperties(search, names).map((finding) => ({
+    ...finding,
+    verdict: deriveVerdict(finding),
+  }));
+
+const stabilityNames = ["EventuallyStableLeader", "StableLeaderReachable"] as const;
+
 test("computes the requested worst cases and verdicts of a complete search", () => {
-  assertFieldsEqual(analyzeProgressProperties(recovery), {
-    stableStates: 1,
-    worst: [2, 1, 1, 3, 0].map((worst, i) => ({
+  assertFieldsEqual(analyze(recovery, ...worstCaseMetrics, ...stabilityNames), [
+    ...[2, 1, 1, 3, 0].map((largest, i) => ({
       name: worstCaseMetrics[i],
-      worst,
-      atLeast: null,
-      evidence: { kind: "witness" },
+      verdict: "holds",
+      largest,
+      execution: { kind: "witness" },
     })),
-    liveness: livenessPropertyNames
-      .slice(0, 2)
-      .map((name) => ({ name, verdict: "holds", evidence: null })),
-  });
-  assertFieldsEqual(analyzeProgressProperties(recovery, ["StepDowns"]), {
-    worst: [{ name: "StepDowns", evidence: { path: { states: [0, 1] } } }],
-    liveness: [],
-  });
+    ...stabilityNames.map((name) => ({ name, verdict: "holds", execution: null })),
+  ]);
+  assertFieldsEqual(analyze(recovery, "StepDowns"), [
+    { name: "StepDowns", execution: { path: { states: [0, 1] } } },
+  ]);
   assertFieldsEqual(
-    analyzeProgressProperties(buildSearch([withLeader], [[0, 0, time]])).worst,
-    Array(5).fill({ worst: 0, evidence: { path: emptyGraphPath } }),
+    analyze(buildSearch([withLeader], [[0, 0, time]]), ...worstCaseMetrics),
+    Array(5).fill({ largest: 0, execution: { path: emptyGraphPath } }),
   );
-  assert.throws(() => analyzeProgressProperties({ ...recovery, graph: null }), /graph/);
+  assert.throws(() => analyze({ ...recovery, graph: null }), /graph/);
 });
 
 test("reports unknown when the search is incomplete, but not when a fault budget is exhausted", () => {
-  const unknown = {
-    worst: [{ worst: null, atLeast: 2 }],
-    liveness: livenessPropertyNames.map((name) => ({ name, verdict: "unknown" })),
-  };
-  const analyze = (fields: Partial<ClusterSearchResult>) =>
-    analyzeProgressProperties({ ...recovery, ...fields }, [
-      "ElectionRounds",
-      ...livenessPropertyNames,
-    ]);
-  assertFieldsEqual(analyze({ frontier: 1 }), unknown);
+  const expect = (verdict: string) => [
+    { verdict, largest: 2 },
+    ...livenessPropertyNames.map((name) => ({ name, verdict })),
+  ];
+  const analyzeWith = (fields: Partial<ClusterSearchResult>) =>
+    analyze({ ...recovery, ...fields }, "ElectionRounds", ...livenessPropertyNames);
+  assertFieldsEqual(analyzeWith({ frontier: 1 }), expect("unknown"));
   for (const bound of ["capacity", "campaigns", "largeGap"])
-    assertFieldsEqual(analyze({ boundHits: { [bound]: 2 } }), {
-      ...unknown,
-      limitingBounds: { [bound]: 2 },
-    });
-  assertFieldsEqual(
-    analyze({ boundHits: { crashes: 1, capacity: 0 } }).liveness,
-    Array(4).fill({ verdict: "holds" }),
-  );
+    assertFieldsEqual(analyzeWith({ boundHits: { [bound]: 2 } }), expect("unknown"));
+  assertFieldsEqual(analyzeWith({ boundHits: { crashes: 1, capacity: 0 } }), expect("holds"));
 });
 
 test("prefers a leaderless cycle as the witness of a livelock", () => {
@@ -130,47 +126,43 @@ test("prefers a leaderless cycle as the witness of a livelock", () => {
       [1, 1, time | campaign],
     ],
   );
-  const evidence = { kind: "lasso", lasso: { cycle: { states: [1, 1] } } };
-  const { worst, liveness } = analyzeProgressProperties(search, [
-    "TimeToStableLeader",
-    ...livenessPropertyNames,
-  ]);
-  assertFieldsEqual(worst, [{ worst: "unbounded", evidence }]);
-  assertFieldsEqual(liveness, Array(4).fill({ verdict: "violated", evidence }));
+  const execution = { kind: "lasso", lasso: { cycle: { states: [1, 1] } } };
+  const [worst, ...liveness] = analyze(search, "TimeToStableLeader", ...livenessPropertyNames);
+  assertFieldsEqual(worst, { largest: "unbounded", execution });
+  assertFieldsEqual(liveness, Array(4).fill({ verdict: "violated", execution }));
   for (const [i, pattern] of [/livelock/, /stable leader/, /follow/, /log/].entries())
-    assert.match(liveness[i]!.reason!, pattern);
-  assertFieldsEqual(analyzeProgressProperties({ ...search, boundHits: { capacity: 1 } }).liveness, [
+    assert.match(liveness[i]!.violation!, pattern);
+  assertFieldsEqual(analyze({ ...search, boundHits: { capacity: 1 } }, ...stabilityNames), [
     { verdict: "violated" },
     { verdict: "unknown" },
   ]);
 });
 
 test("reports a deadlock when every edge from a state is a fault", () => {
-  const { liveness, stableStates } = analyzeProgressProperties(
-    buildSearch(
-      [withLeader, leaderless],
-      [
-        [0, 0, time],
-        [0, 1, fault],
-        [1, 0, fault],
-      ],
-    ),
+  const search = buildSearch(
+    [withLeader, leaderless],
+    [
+      [0, 0, time],
+      [0, 1, fault],
+      [1, 0, fault],
+    ],
   );
-  const evidence = { kind: "witness", path: { states: [0, 1] } };
-  assert.equal(stableStates, 1);
+  const liveness = analyze(search, ...stabilityNames);
+  const execution = { kind: "witness", path: { states: [0, 1] } };
   assertFieldsEqual(liveness, [
-    { verdict: "unknown", evidence },
-    { verdict: "violated", evidence },
+    { verdict: "unknown", execution },
+    { verdict: "violated", execution },
   ]);
-  assert.match(liveness[0]!.reason!, /time cannot pass/);
-  assert.match(liveness[1]!.reason!, /stable leader/);
+  assert.match(liveness[0]!.gaps[0]!, /time cannot pass/);
+  assert.match(liveness[1]!.violation!, /stable leader/);
 });
 
 test("counts a leader as stable despite failed campaigns if it has a quorum", () => {
   const faulty = [{ up: false }, { isolated: true }, buildMemberBrokenLinkFields(1)];
   assertAcceptsAndRejects(
     (state: MemberFixtureOverrides[]) =>
-      analyzeProgressProperties(buildSearch([state], [[0, 0, campaign]]), []).stableStates === 1,
+      analyze(buildSearch([state], [[0, 0, campaign]]), "StableLeaderReachable")[0]!.verdict ===
+      "holds",
     {
       yes: faulty.map((member) => withLeader.with(1, member)),
       no: [leaderless, ...faulty.map((member) => [buildLeader(), member, member])],
@@ -190,26 +182,10 @@ test("a step-down is a disruption only if a member with a stale log caused it", 
         ],
       ),
       ["Disruptions"],
-    ).worst[0]!.worst;
+    )[0]!.largest;
   assert.deepEqual(
     [count(stepDown, 3), count(stepDown, 2), count(stepDown, 0), count(time, 3)],
     [1, 0, 0, 0],
-  );
-});
-
-test("canStabilizeWithoutElection is true only if a stable state is reachable without an election", () => {
-  const canKeep = (edges: LabeledEdge[], haveFaultsEnded = true) =>
-    canStabilizeWithoutElection(
-      buildSearch([withLeader, leaderless, withLeader], [[0, 1, 0], ...edges]),
-      () => haveFaultsEnded,
-    );
-  assert.equal(canKeep([[1, 2, time]]), true);
-  assert.equal(canKeep([[1, 2, time]], false), false);
-  assert.equal(canKeep([[1, 2, election]]), false);
-  assert.equal(canKeep([[1, 3, time]]), null);
-  assert.throws(
-    () => canStabilizeWithoutElection({ ...recovery, graph: null }, () => true),
-    /graph/,
   );
 });
 

@@ -6,14 +6,15 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../model/cluster/variants.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
+import { searchInvariants } from "../../../checker/check/methods/invariants.ts";
+import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 
 const tightBounds: readonly SearchConfigOverrides[] = [
   { maxCampaigns: 0 },
@@ -35,9 +36,9 @@ for (const mutant of mutantVariants) {
         ...noSearchLimits,
         maxStates: isSlowSuite ? 20_000 : 1_000,
       });
-      const { evaluated, exploration } = await evaluateInvariants(setup, [property], false, run);
-      const label = `${JSON.stringify(searchConfig)}: ${exploration.states} states`;
-      assert.notEqual(evaluated[0]?.result.verdict, "holds", label);
+      const { findings, searches } = await searchInvariants(setup, [property], run);
+      const label = `${JSON.stringify(searchConfig)}: ${searches[0]!.states} states`;
+      assert.notEqual(deriveVerdict(findings[0]!), "holds", label);
     }
   });
 }

@@ -7,11 +7,13 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { check, replay } from "../../../checker/api.ts";
-import { exploreAndAnalyzeProgress } from "../../../checker/check/progress-search.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { slowTest } from "../../support/suite.ts";
+import { searchProgress } from "../../../checker/check/methods/progress.ts";
+import { findProgressProperty } from "../../../checker/properties/properties.ts";
+import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 
 slowTest("the liveness search stops at the first lasso", async () => {
   const { explorations, traces } = await check(
@@ -19,7 +21,7 @@ slowTest("the liveness search stops at the first lasso", async () => {
     { properties: ["EventuallyStableLeader"] },
   );
   assert.deepEqual(
-    explorations.map(({ endedEarly, stopReason }) => [endedEarly, stopReason]),
+    explorations.map(({ frontier, stopReason }) => [frontier! > 0, stopReason]),
     [[true, null]],
   );
   const trace = traces["EventuallyStableLeader"];
@@ -47,16 +49,18 @@ for (const reason of ["time", "interrupted"]) {
     });
     const silent = createSilentSearchContext({ ...noSearchLimits, maxSeconds: 1 });
     let analyses = 0;
-    const [{ explored, progress }] = await exploreAndAnalyzeProgress(setup, {
-      ...silent,
-      progress: { ...silent.progress, note: () => (analyses += 1) },
-      nowMs: () => (reason === "time" && analyses > 1 ? 1000 : 0),
-      isInterrupted: () => reason === "interrupted" && analyses > 1,
-    });
-    assert.deepEqual([explored.frontier, explored.stopReason], [0, reason]);
-    assert.deepEqual(
-      progress.liveness.map(({ verdict }) => verdict),
-      ["unknown", "unknown"],
+    const properties = ["EventuallyStableLeader", "StableLeaderReachable"];
+    const { findings, searches } = await searchProgress(
+      setup,
+      properties.map((name) => findProgressProperty(name)!),
+      {
+        ...silent,
+        progress: { ...silent.progress, note: () => (analyses += 1) },
+        nowMs: () => (reason === "time" && analyses > 1 ? 1000 : 0),
+        isInterrupted: () => reason === "interrupted" && analyses > 1,
+      },
     );
+    assert.deepEqual([searches[0]?.frontier, searches[0]?.stopReason], [0, reason]);
+    assert.deepEqual(findings.map(deriveVerdict), ["unknown", "unknown"]);
   });
 }

@@ -3,14 +3,12 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { formatGithubAnnotations } from "../../../checker/report/github.ts";
-import { defaultSearchConfig } from "../../../model/cluster/config.ts";
+import { formatGithubAnnotations } from "../../../checker/commands/output/github.ts";
 import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
 
 const result = (overrides: Partial<PropertyResult>): PropertyResult => ({
   variant: "mine",
-  scenario: "rejoin",
-  ...defaultSearchConfig,
+  scope: "rejoin",
   property: "ElectionSafety",
   verdict: "holds",
   ...overrides,
@@ -43,6 +41,7 @@ test("annotates unexpected verdicts and escapes workflow commands", () => {
   const report: CheckReport = {
     format: "quorate-report",
     version: 2,
+    checks: [],
     explorations: [],
     results: [
       result({}),

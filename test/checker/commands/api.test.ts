@@ -7,7 +7,7 @@ import test from "node:test";
 
 import * as quorate from "../../../checker/api.ts";
 import { UsageError } from "../../../checker/api.ts";
-import { repositoryRoot } from "../../support/figures.ts";
+import { repositoryRoot } from "../../support/repository.ts";
 
 const incident = join(repositoryRoot, "test", "traces", "logs", "samples", "incident.txt");
 const syncRejoin = {
@@ -100,10 +100,14 @@ test("exportTrace renders a trace as Markdown and as log lines", async () => {
   );
 });
 
-test("odds() computes the mean recovery time of etcd 3.1.4 after a stale member rejoins", () => {
-  const odds = quorate.odds({ variant: "etcd-3.1.4", atLeastSeconds: [13] });
-  assert.equal((((odds.meanTicks ?? 0) * odds.tickMs) / 1000).toFixed(2), "3.72");
-  assert.equal(odds.atLeast?.[0]?.ticks, 44);
+test("RecoveryTime gives the mean recovery time of etcd 3.1.4 after a stale member rejoins", async () => {
+  const { results } = await quorate.check(
+    { variant: "etcd-3.1.4" },
+    { properties: ["RecoveryTime:13s"] },
+  );
+  const { meanTicks, tickMs, atLeast } = results[0]!.recovery!;
+  assert.equal(((meanTicks! * tickMs) / 1000).toFixed(2), "3.72");
+  assert.equal(atLeast[0]?.ticks, 44);
 });
 
 test("parseLogs returns the same history from a file and from a string", async () => {

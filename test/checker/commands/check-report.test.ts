@@ -27,10 +27,16 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
     "--quiet",
   );
   assert.equal(code, 1);
-  assert.match(out, /^Model +etcd-3\.1\.4 \(CheckQuorum on, PreVote off\), 3 members$/m);
+  assert.deepEqual(out.split("\n").slice(0, 5), [
+    "Property                Scope         etcd-3.1.4",
+    "Safety (10 invariants)  any network   holds",
+    "Safety (10 invariants)  rejoin, sync  holds",
+    "EventuallyStableLeader  rejoin, sync  violated",
+    "ElectionRounds          rejoin, sync  violated, unbounded",
+  ]);
   assert.match(
     out,
-    /Safety \(10 invariants\) +holds\n +EventuallyStableLeader +violated.*\n +ElectionRounds +violated/,
+    /^Scope "any network"\n +Model +3 members, CheckQuorum on, PreVote off$[^]*^Scope "rejoin, sync"$[^]*^Counterexample/m,
   );
   assert.match(out, /initial state +F 151 +F 152 +L 151\n/);
   assert.match(
@@ -68,17 +74,18 @@ test("reports the bounds of an incomplete search in every output format", async 
     assert.equal(code, 3);
     assert.match(
       out,
-      /5 members[^]*synchronous[^]*up to 1 crash[^]*2 lost messages[^]*Excluded +pauses, duplication[^]*incomplete/,
+      /5 members[^]*synchronous[^]*up to 1 crash[^]*2 lost messages[^]*Excluded +pauses, message delay, duplication[^]*incomplete/,
     );
   }
   const { checks, results } = unwrapOrThrowUsageError(
     parseQuorateDocument("quorate-report", (await runQuorate(...args, "--json")).out),
   );
-  const [summary] = checks ?? [];
+  const [summary] = checks;
   assert.equal(summary?.complete, false);
   assert.equal(summary.scenarioSettings.members, 5);
   assert.equal(results.length, 12);
-  for (const { network } of results) assert.deepEqual(network, summary.network);
+  for (const { scope } of results) assert.equal(scope, summary.scope);
+  assert.equal(summary.scope, "partition, sync, loss 2");
 });
 
 test("shows a cycle of failed elections when no stable leader is reachable", async () => {

@@ -29,14 +29,18 @@ test("an invalid argument prints one error and exits with 2", async () => {
     [["replay", "nowhere.json"], /nowhere\.json: cannot be read/],
     [
       ["check", "etcd-3.4", "--delay", "soon"],
-      /'soon' is invalid\. Expected an integer of at least 0/,
+      /--delay: expected a number of ticks, "sync" or "async", got "soon"/,
     ],
     [
-      ["odds", "etcd-3.4", "--at-least", "soon"],
-      /'soon' is invalid\. Expected a positive duration, such as 13s/,
+      ["check", "etcd-3.4", "--max-seconds", "soon"],
+      /'soon' is invalid\. Expected a positive duration, such as 90s/,
     ],
+    [["check", "--property", "RecoveryTime:3"], /expected a duration with a unit/],
+    [["check", "--max-states", "0"], /--max-states: expected a positive integer/],
+    [["check", "etcd-3.4", "3.4"], /two variants are named etcd-3\.4/],
+    [["sweep"], /expected either a plan file or --worker/],
     [
-      ["odds", "etcd-3.4", "--election-timeout", "200ms"],
+      ["check", "etcd-3.4", "--election-timeout", "200ms"],
       /--election-timeout 200ms: expected at least two heartbeat/,
     ],
   ] as const;
@@ -54,19 +58,26 @@ test("an invalid argument prints one error and exits with 2", async () => {
 });
 
 test("accepts durations with units, and an etcd version as a variant", async () => {
-  const args = ["--heartbeat-interval", "100ms", "--election-timeout", "0.5s", "--at-least"];
+  const checkWith = (variant: string, timeout: string) =>
+    runQuorate(
+      "check",
+      variant,
+      "--property",
+      "RecoveryTime",
+      "--heartbeat-interval",
+      "100ms",
+      "--election-timeout",
+      timeout,
+    );
   const [byRelease, byName] = [
-    await runQuorate("odds", "3.5.9", ...args, "3s"),
-    await runQuorate("odds", "etcd-3.5", ...args, "3"),
+    await checkWith("3.5.9", "0.5s"),
+    await checkWith("etcd-3.5", "500"),
   ];
   assert.equal(byRelease.code, 0, byRelease.err);
   assert.equal(byRelease.out.replaceAll("etcd-3.5.9", "etcd-3.5"), byName.out);
-  assert.match(
-    byName.out,
-    /^etcd-3\.5, rejoin, synchronous network, heartbeat 100 ms, timeout 500 ms\n/,
-  );
+  assert.match(byName.out, /tick 100 ms, base election timeout 0\.5 s \(5 ticks\)/);
   for (const name of ["2.3", "etcd-3.7", "3.10.1"])
-    assert.equal((await runQuorate("odds", name)).code, 2, name);
+    assert.equal((await runQuorate("check", name)).code, 2, name);
 });
 
 test("a repeated list option accumulates its values", async () => {
@@ -97,14 +108,13 @@ test("a repeated list option accumulates its values", async () => {
   assert.notDeepEqual(await checkWith("--broken", "mn-1--sn-2"), both);
 });
 
-test("help lists the commands in groups and documents the exit codes", async () => {
+test("help lists the commands and documents the exit codes", async () => {
   const { code, out } = await runQuorate("--help");
   assert.equal(code, 0);
-  assert.match(
-    out,
-    /\nMain commands:\n {2}incident .*\n {2}check .*\n {2}compare .*\n {2}validate .*\n {2}export /,
+  assert.deepEqual(
+    [...out.slice(0, out.indexOf("Examples:")).matchAll(/^ {2}(\w+)/gm)].map(([, name]) => name),
+    ["incident", "check", "validate", "explain", "replay", "export", "sweep", "list", "help"],
   );
-  assert.doesNotMatch(out, /\nCommands:/);
   assert.match(out, /Exit codes: 0 /);
   assert.deepEqual(
     out.split("\n").filter((line) => line.length > 80),
@@ -134,8 +144,11 @@ test("a JSON report matches its schema and is deterministic apart from its timin
   assert.deepEqual(withoutRun(first.out), withoutRun(second.out()));
   assert.ok(report.value.results.every(({ verdict }) => verdict === "holds"));
   assert.deepEqual(
-    report.value.checks?.map(({ method }) => method),
-    ["term-by-term", undefined],
+    report.value.explorations.map(({ scope, method }) => [scope, method]),
+    [
+      ["any network", "term-by-term"],
+      ["rejoin, sync", "exact"],
+    ],
   );
   assert.ok(report.value.explorations.every(({ stopReason }) => stopReason === null));
   assert.ok(report.value.explorations.at(-1)!.states > 1000);
@@ -306,22 +319,4 @@ test("checks a valid variant file and rejects an invalid one", async (context) =
   const rejected = await runQuorate("check", path);
   assert.equal(rejected.code, 2);
   assert.match(rejected.err, /mine\.json: .*prevote/);
-});
-
-test("compare skips a more permissive network if the search on a stricter network was incomplete", async () => {
-  const limits = ["--max-states", "500", "--jobs", "1"];
-  const { code, out } = await runQuorate(
-    "compare",
-    "etcd-3.4",
-    "--network",
-    "sync",
-    "--delay",
-    "0",
-    ...limits,
-    "--quiet",
-  );
-  assert.equal(code, 3);
-  assert.match(out, /stop\s+reason:\s+states\)/);
-  assert.match(out, /stop\s+reason:\s+states\s+on\s+a\s+stricter\s+network/);
-  assert.match(out, /Safety is unknown in 2 of 2 rows/);
 });

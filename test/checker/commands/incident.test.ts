@@ -13,7 +13,7 @@ import { replay } from "../../../checker/api.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { repositoryRoot } from "../../support/figures.ts";
+import { repositoryRoot } from "../../support/repository.ts";
 import { readLogHistoryOrThrow } from "../histories/helpers.ts";
 import { assertTraceMatchesLogs } from "../histories/matching.ts";
 import { runQuorate } from "./in-process.ts";

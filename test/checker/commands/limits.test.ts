@@ -3,10 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { evaluateProperties } from "../../../checker/check/evaluate.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
-import { resolveProperties } from "../../../checker/check/user-files.ts";
+import { buildModelSetup, checkSetup } from "../../support/model.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 
 /** Creates a clock that advances by `ms` each time it is read. */
@@ -23,9 +21,9 @@ test("all searches in one check share a single time limit", async () => {
   const startMs = nowMs();
   const context = { ...createSilentSearchContext({ ...noSearchLimits, maxSeconds: 2 }), nowMs };
   const setup = buildModelSetup("etcd-3.4", { searchConfig: { delay: 2, loss: 1 } });
-  const { explorations } = await evaluateProperties(
+  const { explorations } = await checkSetup(
     setup,
-    resolveProperties(["ElectionRounds", "safety", "StepDowns:9"]),
+    ["ElectionRounds", "safety", "StepDowns:9"],
     context,
   );
   assert.ok(nowMs() - startMs < 3000);

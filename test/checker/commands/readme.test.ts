@@ -1,17 +1,11 @@
-/** Checks the golden files of `quorate compare`, and the commands and links in the READMEs. */
+/** Checks the commands and links in the READMEs. */
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import test from "node:test";
 
-import {
-  computeGoldenVariantComparison,
-  goldenVariantComparisons,
-  repositoryRoot,
-  readGoldenVariantComparison,
-} from "../../support/figures.ts";
-import { slowTest } from "../../support/suite.ts";
+import { repositoryRoot } from "../../support/repository.ts";
 
 /** Returns the paths of the Markdown documentation, relative to the repository root. */
 const listDocumentationFiles = (): string[] => [
@@ -25,35 +19,6 @@ const listDocumentationFiles = (): string[] => [
 ];
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
-
-for (const figure of goldenVariantComparisons) {
-  slowTest(`the golden comparison ${figure.name} is up to date`, async () => {
-    const { rows, ...head } = readGoldenVariantComparison(figure.name);
-    const found = await computeGoldenVariantComparison(figure);
-    assert.deepEqual(
-      { ...found, rows: withoutSearchSizes(found.rows) },
-      { ...head, rows: withoutSearchSizes(rows) },
-    );
-  });
-}
-
-/**
- * Removes the fields that depend on the size of the search, because they may change when a
- * reduction improves.
- */
-const withoutSearchSizes = (rows: readonly object[]): readonly object[] =>
-  rows.map((row) =>
-    Object.fromEntries(Object.entries(row).filter(([name]) => !searchSizeFields.includes(name))),
-  );
-const searchSizeFields = [
-  "states",
-  "transitions",
-  "depth",
-  "stableStates",
-  "lowerBounds",
-  "limitingBounds",
-  "stopReason",
-];
 
 test("the README gives exactly two quick-start commands", () => {
   const commands = [...read("README.md").matchAll(/^npm ci && .*$/gm)].map(([line]) => line);

@@ -10,15 +10,15 @@ import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/expl
 import type { MemberView, UserProperty, ScenarioFile } from "../../../checker/api.ts";
 import { check, parseTrace, replay } from "../../../checker/api.ts";
 import { importUserProperties } from "../../../checker/check/user-files.ts";
-import { withoutStateHidingReductions } from "../../../checker/check/plan.ts";
 import {
   adaptUserProperty,
   withFullStateObservation,
 } from "../../../checker/properties/user-property.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
+import { withInvariantReductions } from "../../../checker/check/methods/reductions.ts";
 
 const syncRejoin = {
   variant: "etcd-3.4+prevote",
@@ -78,7 +78,7 @@ test("finds a violation of a user property that a reduction would hide", async (
   const { searchConfig } = buildModelSetup(syncRejoin.variant, {
     searchConfig: { delay: syncRejoin.delay },
   });
-  const full = withoutStateHidingReductions(searchConfig);
+  const full = withInvariantReductions(searchConfig, adaptUserProperty(termsBelow153, "test"));
   assert.equal(
     await findsViolation(termsBelow153, overrideSearchConfig(full, { termNormalization: true })),
     false,
@@ -95,35 +95,27 @@ test("finds a violation of a user property that a reduction would hide", async (
     ],
   );
   assert.equal(explorations.length, 1);
-  for (const result of results) assert.deepEqual(overrideSearchConfig(result), { ...full });
-});
-
-test("rejects an explicitly requested reduction when checking a user property", async () => {
-  const reductions = [{ termNormalization: true }, { por: true }, { symmetry: true }] as const;
-  for (const reduction of reductions) {
-    const config = { ...syncRejoin, delay: "sync", ...reduction } as const;
-    await assert.rejects(
-      check(config, { properties: [oneResponse] }),
-      /not known to be sound for OneResponseAtATime/,
-    );
-  }
+  assert.deepEqual(explorations[0]?.reductions, ["lazy timeouts"]);
 });
 
 test("built-in properties keep their reductions when checked with a user property", async () => {
   const options = { properties: ["ElectionSafety", termsBelow153] };
   const { results, explorations } = await check(syncRejoin, options);
-  const labels = results.map(({ property, reductions }) => [
+  const labels = results.map(({ property, scope }) => [
     property,
-    reductions.termNormalization,
+    scope,
+    explorations
+      .find((search) => search.scope === scope)
+      ?.reductions?.includes("term normalization"),
   ]);
   assert.deepEqual(labels, [
-    ["ElectionSafety", true],
-    ["TermsBelow153", false],
+    ["ElectionSafety", "rejoin, sync", true],
+    ["TermsBelow153", "rejoin, sync, 4 campaigns", false],
   ]);
   assert.equal(explorations.length, 2);
 });
 
-test("reports unknown with a note when the campaign bound is hit", async () => {
+test("reports unknown with the reason when the campaign bound is hit", async () => {
   const neverPanics = createUserProperty("NoPanicHere", (members) =>
     members.some(({ panic }) => panic !== null),
   );
@@ -135,10 +127,8 @@ test("reports unknown with a note when the campaign bound is hit", async () => {
   } as const;
   const { results } = await check(config, { properties: [neverPanics] });
   assert.equal(results[0]?.verdict, "unknown");
-  assert.match(
-    results[0].notes?.join() ?? "",
-    /^no violation was found within 1 campaign\. This limit was reached [\d,]+ times/,
-  );
+  assert.equal(results[0].scope, "rejoin, sync, 1 campaign");
+  assert.match(results[0].reason!, /^the limit on campaigns was reached [\d,]+ times/);
 });
 
 test("replay verifies the violation of a user property only if that property is provided", async () => {

@@ -8,8 +8,8 @@ import test from "node:test";
 
 import { omit } from "es-toolkit";
 
-import { buildModelSetup } from "../../../checker/check/setup.ts";
-import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
+import type { ModelSetupOptions } from "../../support/model.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";

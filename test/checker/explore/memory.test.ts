@@ -126,7 +126,7 @@ slowTest("quorate check reports the memory limit and exits with 3 when the heap 
     { encoding: "utf8" },
   );
   assert.equal(status, 3);
-  assert.match(stdout, /reached the memory limit/);
+  assert.match(stdout, /reached the\s+memory\s+limit/);
 });
 
 test("other range errors are not mistaken for a lack of memory", async () => {

@@ -1,6 +1,5 @@
 /** Helpers for tests that run the explorer. */
 
-import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
 import type { StateSpaceSearchOptions, SearchResult } from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
@@ -8,6 +7,11 @@ import type { StateObserver, TransitionSystem } from "../../../checker/explore/s
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { RecordableClusterModel } from "../../../traces/format/record.ts";
+import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
+import { deriveVerdict } from "../../../checker/properties/evidence.ts";
+import { worstCaseMetrics } from "../../../checker/properties/properties.ts";
+import type { ClusterSearchResult } from "../../../checker/analysis/search-gaps.ts";
+import type { ProgressPropertyName } from "../../../checker/analysis/progress.ts";
 
 /**
  * Explores a system. By default, the search is exhaustive, has no limits, uses a clock that never
@@ -47,13 +51,23 @@ export const pickSearchCounts = ({
 });
 
 /**
- * Returns the worst-case values (or their lower bounds) and the liveness verdicts. The witness
- * paths are omitted, so that the results of different searches can be compared.
+ * Analyzes a state graph, and returns each verdict with its worst case (or a lower bound on it).
+ * The executions are omitted, so that the results of different searches can be compared.
  */
-export const pickProgressVerdicts = ({ worst, liveness }: ProgressFindings): unknown => [
-  worst.map((finding) => [finding.name, finding.worst ?? finding.atLeast]),
-  liveness.map(({ name, verdict }) => [name, verdict]),
-];
+export const analyzeProgressVerdicts = (
+  explored: ClusterSearchResult,
+  ...otherNames: readonly ProgressPropertyName[]
+) =>
+  analyzeProgressProperties(explored, [
+    ...worstCaseMetrics,
+    "EventuallyStableLeader",
+    "StableLeaderReachable",
+    ...otherNames,
+  ]).map((finding) => ({
+    name: finding.name,
+    verdict: deriveVerdict(finding),
+    largest: finding.largest,
+  }));
 
 /** Returns the target and the label of each edge that leaves a state. */
 export function listOutgoingEdges(

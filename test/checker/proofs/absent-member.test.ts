@@ -9,7 +9,7 @@ import { verifyAbsentMemberCannotDisrupt } from "../../../checker/proofs/absent-
 import { eraseLogAndFlowControl } from "../../../checker/proofs/timing-automaton.ts";
 import { check } from "../../../checker/api.ts";
 import type { ModelOptions } from "../../../checker/api.ts";
-import { resolveModelOptions } from "../../../checker/check/resolve.ts";
+import { resolveModelOptions } from "../../../checker/check/setup.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";

@@ -8,13 +8,15 @@ import assert from "node:assert/strict";
 
 import type { TermByTermAssumptionName } from "../../../checker/proofs/assumptions.ts";
 import { checkAsyncSafety } from "../../../checker/proofs/async-safety.ts";
-import type { AsyncSafetyRequest } from "../../../checker/proofs/async-safety.ts";
+import type {
+  AsyncSafetyRequest,
+  AsyncSafetyOutcome,
+} from "../../../checker/proofs/async-safety.ts";
 import { MemberReachableStatesCache } from "../../../checker/proofs/local-closure.ts";
 import { currentTermPlaceholder } from "../../../checker/proofs/term-model.ts";
 import { TermByTermSearch } from "../../../checker/proofs/term-search.ts";
+import { check as checkQuestions } from "../../../checker/check/check.ts";
 import { check, replay } from "../../../checker/api.ts";
-import { createAsyncNetworkSetup } from "../../../checker/check/evaluate-async-safety.ts";
-import { planCheck, runCheck } from "../../../checker/check/run-check.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { electionSafetyInvariant } from "../../../checker/properties/invariants.ts";
@@ -27,8 +29,15 @@ import { noNode, noTerm, decrementIndex } from "../../../model/raft/ids.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import { stepNode, stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
 
 type StepFunction = AsyncSafetyRequest["step"];
+
+const createAsyncNetworkSetup = (variant: Parameters<typeof resolveQuestions>[0]) =>
+  resolveQuestions(variant, {})[0]!.setup;
+
+const isVerified = ({ frontier, suspected, brokenAssumption }: AsyncSafetyOutcome): boolean =>
+  frontier === 0 && suspected.length === 0 && brokenAssumption === null;
 
 function search(request: Partial<AsyncSafetyRequest>) {
   const defaults = {
@@ -49,8 +58,8 @@ fastTest(
       maxEntries: 1,
     });
     assert.deepEqual(
-      checks.map(({ method, maxEntries, complete }) => [method, maxEntries, complete]),
-      [["term-by-term", 1, true]],
+      checks.map(({ scope, maxEntries, complete }) => [scope, maxEntries, complete]),
+      [["any network", 1, true]],
     );
     assert.deepEqual(
       results.map(({ verdict }) => verdict),
@@ -82,29 +91,24 @@ fastTest(
       checkTransition: null,
       relevant: () => true,
     };
-    const [plan] = planCheck(
-      "etcd-3.4",
-      { network: "async", maxEntries: 1 },
-      { properties: [electionSafetyInvariant, oneLeader], progress: [] },
-    );
+    const questions = resolveQuestions("etcd-3.4", { network: "async", maxEntries: 1 }, [
+      electionSafetyInvariant,
+      oneLeader,
+    ]);
     const context = createSilentSearchContext({ ...noSearchLimits, maxStates: 200 });
-    const sections = await runCheck(plan!, context, () => null);
+    const { results } = await checkQuestions(questions, context);
     assert.deepEqual(
-      sections.flatMap(({ results }) =>
-        results.map(({ property, method, verdict }) => [property, method, verdict]),
-      ),
+      results.map(({ property, method, verdict }) => [property, method, verdict]),
       [
         ["ElectionSafety", "term-by-term", "holds"],
-        ["OneLeader", undefined, "unknown"],
+        ["OneLeader", "exact", "unknown"],
       ],
     );
-    const [alone] = planCheck(
-      "etcd-3.4",
-      { network: "async" },
-      { properties: [oneLeader], progress: [] },
+    const alone = resolveQuestions("etcd-3.4", { network: "async" }, [oneLeader]);
+    assert.deepEqual(
+      alone.map(({ anyNetwork, properties }) => [anyNetwork, properties]),
+      [[null, [oneLeader]]],
     );
-    assert.equal(alone?.asyncSafety, undefined);
-    assert.deepEqual(alone?.requested.properties, [oneLeader]);
   },
 );
 
@@ -118,35 +122,25 @@ fastTest("rejects maxEntries together with a scenario, where it has no effect", 
 fastTest(
   "reports unknown and falls back to the exact search if the rules break an assumption",
   async () => {
-    const { checks, results } = await check(
+    const { results } = await check(
       { variant: "mutant:pre-vote-changes-term", network: "async" },
       { maxStates: 50 },
     );
-    assert.match(
-      checks[0]?.notes?.[0] ?? "",
-      /violate the assumption that a member that enters a term/,
-    );
     assert.deepEqual(
       results.map(({ method }) => method),
-      [...safetyProperties.map(() => "term-by-term"), ...safetyProperties.map(() => undefined)],
+      [...safetyProperties.map(() => "term-by-term"), ...safetyProperties.map(() => "exact")],
     );
-    assert.deepEqual(
-      results.slice(0, safetyProperties.length).map(({ verdict, reason }) => [verdict, reason]),
-      safetyProperties.map(() => [
-        "unknown",
-        "the variant violates an assumption of the abstraction",
-      ]),
-    );
+    for (const { verdict, reason } of results.slice(0, safetyProperties.length)) {
+      assert.equal(verdict, "unknown");
+      assert.match(reason!, /violate the assumption that a member that enters a term/);
+    }
   },
 );
 
 slowTest("never reports that a property holds for a variant module", async () => {
   const variant = "checker/examples/variants/keep-timer.variant.ts";
-  const { checks, results } = await check(
-    { variant, network: "async", maxEntries: 1 },
-    { maxStates: 50 },
-  );
-  assert.match(checks[0]?.notes?.[0] ?? "", /sound only for built-in rules/);
+  const { results } = await check({ variant, network: "async", maxEntries: 1 }, { maxStates: 50 });
+  assert.match(results[0]!.reason!, /sound only for built-in rules/);
   assert.ok(results.every(({ verdict }) => verdict === "unknown"));
 });
 
@@ -189,7 +183,7 @@ fastTest(
       outcome.suspected.map(({ name }) => name),
       ["NoPanic"],
     );
-    assert.deepEqual([outcome.isVerified, outcome.counterexamples.size], [false, 0]);
+    assert.deepEqual([isVerified(outcome), outcome.counterexamples.size], [false, 0]);
   },
 );
 
@@ -248,8 +242,7 @@ const assumptionViolations: Record<TermByTermAssumptionName, StepFunction> = {
 for (const [assumption, violatingStep] of Object.entries(assumptionViolations)) {
   const declareTest = ["erasedState", "finiteState"].includes(assumption) ? slowTest : fastTest;
   declareTest(`detects a step function that breaks the ${assumption} assumption`, async () => {
-    const { isVerified, brokenAssumption } = await search({ step: violatingStep });
-    assert.deepEqual([isVerified, brokenAssumption], [false, assumption]);
+    assert.equal((await search({ step: violatingStep })).brokenAssumption, assumption);
   });
 }
 
@@ -353,15 +346,16 @@ slowTest("safety holds for every value of every rule", async () => {
         ...variant,
         rules: { ...variant.rules, [name]: value },
       });
-      const { isVerified, counterexamples } = await search({ setup });
-      if (!isVerified) unverified.push(`${name}=${value}: ${[...counterexamples.keys()][0]?.name}`);
+      const outcome = await search({ setup });
+      if (!isVerified(outcome))
+        unverified.push(`${name}=${value}: ${[...outcome.counterexamples.keys()][0]?.name}`);
     }
   }
   assert.deepEqual(unverified, []);
 });
 
 slowTest("stepNodeUnfrozen agrees with stepNode, and leaves its argument unchanged", async () => {
-  const { isVerified } = await search({
+  const outcome = await search({
     setup: createAsyncNetworkSetup("etcd-3.6"),
     step(node, input, rules) {
       const before = JSON.stringify(node);
@@ -371,5 +365,5 @@ slowTest("stepNodeUnfrozen agrees with stepNode, and leaves its argument unchang
       return result;
     },
   });
-  assert.ok(isVerified);
+  assert.ok(isVerified(outcome));
 });

@@ -13,9 +13,9 @@ import {
   logEntriesKey,
 } from "../../../checker/proofs/term-model.ts";
 import { TermByTermSearch } from "../../../checker/proofs/term-search.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
-import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
+import type { ModelSetupOptions } from "../../support/model.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { NodeState } from "../../../model/raft/node.ts";

@@ -31,6 +31,7 @@ import {
   metricUnitNames,
   safetyProperties,
   worstCaseMetrics,
+  findProperty,
 } from "../../../checker/properties/properties.ts";
 import type { ObservableEnvironmentState } from "../../../model/cluster/environment.ts";
 import { toObservableMemberState } from "../../../model/cluster/member.ts";
@@ -58,14 +59,14 @@ const withLog = (log: string, commit = 0) => ({ log: buildLog(log), commit });
 
 test("every property in the catalog has a description and can be looked up by name", () => {
   for (const listed of propertyCatalog) {
-    const name = listed.name.replace(/:[kt]$/, ":12");
-    const [invariant, progress] = [findInvariant(name), findProgressProperty(name)];
+    const name = listed.name.replace(/:[kt]$/, ":12").replace(/:d$/, ":3s");
+    const invariant = findInvariant(name);
     assert.match(name, /^[A-Z]/);
     assert.match(listed.description, /^[A-Z].+\.$/);
-    assert.ok((invariant === null) !== (progress === null), name);
-    assertFieldsEqual(invariant ?? progress, {
+    assert.ok(invariant === null || findProgressProperty(name) === null, name);
+    assertFieldsEqual(findProperty(name), {
       name,
-      description: listed.description.replace(/ [kt]\b/, " 12"),
+      description: listed.description.replace(/ [kt]\b/, " 12").replace(/ d\b/, " 3s"),
     });
     assert.notEqual(invariant?.source, "");
   }

@@ -11,7 +11,7 @@ import fc from "fast-check";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { describeStepViolation } from "../../../checker/analysis/concretize.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";

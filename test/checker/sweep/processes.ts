@@ -12,7 +12,7 @@ import { build } from "esbuild";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { bundleEntryPoints } from "../../../.ci/build.ts";
-import { repositoryRoot } from "../../support/figures.ts";
+import { repositoryRoot } from "../../support/repository.ts";
 
 /**
  * The directory for the bundled CLI. It is inside node_modules so that the bundle can resolve

@@ -1,25 +1,23 @@
-/** Tests sweep plans, the result cache, and the stored sweep of election timeouts. */
+/** Tests sweep plans, the result cache, and failures of worker threads. */
 
 import assert from "node:assert/strict";
-import { readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
-import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
-import { buildSweepTable } from "../../../checker/commands/sweep.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import {
-  runModelAnalysisJob,
-  expandSweepPlan,
-  readSweepPlan,
-} from "../../../checker/sweep/jobs.ts";
+import { expandSweepPlan, readSweepPlan } from "../../../checker/sweep/plan.ts";
 import { validateJobOutcome } from "../../../checker/sweep/queue.ts";
 import { openResultCache } from "../../../checker/sweep/store.ts";
 import type { SweepReport, SweepPlan } from "../../../traces/format/sweep.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { repositoryRoot } from "../../support/figures.ts";
+import { repositoryRoot } from "../../support/repository.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
+import { check } from "../../../checker/api.ts";
+import { buildCheckReport } from "../../../checker/check/results.ts";
+import { WorkerPool } from "../../../checker/sweep/worker-pool.ts";
+import { runSweepJob } from "../../../checker/sweep/executor.ts";
+import { slowTest } from "../../support/suite.ts";
 
 test("a sweep returns the same results as the equivalent commands, and runs only uncached jobs", async (context) => {
   const directory = createTempDirectory(context);
@@ -51,31 +49,43 @@ test("a sweep returns the same results as the equivalent commands, and runs only
     assert.ok(read.ok, read.ok ? "" : read.error);
     return read.value;
   };
-  const first = await runSweep({ electionTick: [3], analysis: ["compare", "odds", "safety"] });
+  const first = await runSweep({
+    electionTick: [3],
+    property: ["liveness", "RecoveryTime", "safety"],
+  });
   assert.equal(first.run?.["uncachedJobs"], 3);
   for (const { command, result } of first.cells) {
     const { out } = await runQuorate(...command.split(" "), "--format", "json");
     const printed = JSON.parse(out) as object;
     assert.deepEqual({ ...result, run: null }, { ...printed, run: null }, command);
   }
-  const second = await runSweep({ electionTick: [3, 4], analysis: ["compare"] });
+  const second = await runSweep({ electionTick: [3, 4], property: ["liveness"] });
   assert.equal(second.run?.["uncachedJobs"], 1);
   assert.deepEqual(second.cells[0], first.cells[0]);
 });
 
-const plan = readSweepPlan(
-  join(repositoryRoot, "test", "checker", "sweep", "election-ticks.plan.json"),
-);
+const createPlan = (overrides: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan => ({
+  format: "quorate-sweep-plan",
+  version: 2,
+  name: "test",
+  ...overrides,
+});
+
+/** Returns a cheap job, and the report that running it gives. */
+async function createFinishedJob() {
+  const matrix = { variant: ["etcd-3.5"], electionTick: [2], property: ["RecoveryTime"] };
+  const [cell] = expandSweepPlan(createPlan({ matrix }), repositoryRoot);
+  const checked = await check(
+    { variant: "etcd-3.5", electionTick: 2 },
+    { properties: matrix.property },
+  );
+  return { cell: cell!, result: buildCheckReport([checked]) };
+}
 
 test("the result cache does not reuse a corrupt or timed-out result", async (context) => {
   const directory = createTempDirectory(context);
   const store = openResultCache(directory, "rules");
-  const [cell, other] = plan.cells;
-  assert.ok(cell !== undefined && other !== undefined);
-  const result = await runModelAnalysisJob(
-    { ...cell, analysis: "odds" },
-    createSilentSearchContext(noSearchLimits),
-  );
+  const { cell, result } = await createFinishedJob();
   store.put(cell.id, result);
   assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(result)));
   assert.equal(
@@ -86,18 +96,8 @@ test("the result cache does not reuse a corrupt or timed-out result", async (con
   const [file = ""] = readdirSync(join(directory, "rules"));
   writeFileSync(join(directory, "rules", file), JSON.stringify(result).slice(0, 300));
   assert.equal(store.get(cell.id), null);
-  const explorations = [
-    {
-      variant: "",
-      states: 1,
-      transitions: 1,
-      depth: 1,
-      boundHits: {},
-      actions: {},
-      stopReason: "time",
-    },
-  ];
-  store.put(other.id, { format: "quorate-report", version: 2, results: [], explorations });
+  const explorations = [{ ...result.explorations[0]!, stopReason: "time" as const }];
+  store.put("other", { ...result, explorations });
   assert.deepEqual(
     readdirSync(join(directory, "rules")),
     [file],
@@ -110,21 +110,17 @@ test("the result cache does not reuse a corrupt or timed-out result", async (con
 });
 
 test("rejects a result from Redis that is invalid or belongs to another variant", async () => {
-  const [cell] = plan.cells;
-  assert.ok(cell !== undefined);
-  const result = await runModelAnalysisJob(
-    { ...cell, analysis: "odds" },
-    createSilentSearchContext(noSearchLimits),
-  );
+  const { cell, result } = await createFinishedJob();
   assert.deepEqual(validateJobOutcome(cell, { result }).result, JSON.parse(JSON.stringify(result)));
-  const foreign = { ...result, variant: "raft-basic" };
+  const foreign = { ...result, results: [{ ...result.results[0], variant: "raft-basic" }] };
   for (const returned of [
     null,
     7,
     "x",
     {},
     { result: "x" },
-    { result: { ...result, meanTicks: "x" } },
+    { result: { ...result, results: "x" } },
+    { result: { ...result, results: [] } },
     { result: foreign },
   ]) {
     const { result: read, error } = validateJobOutcome(cell, returned);
@@ -132,80 +128,18 @@ test("rejects a result from Redis that is invalid or belongs to another variant"
   }
 });
 
-/**
- * The CSV output for election-ticks.plan.json. It is stored because computing it takes about 30 CPU
- * minutes.
- */
-const [head = [], ...rows] = readFileSync(
-  join(repositoryRoot, "test", "golden", "election-ticks.csv"),
-  "utf8",
-)
-  .trimEnd()
-  .split("\n")
-  .map((line) =>
-    [...line.matchAll(/(?:^|,)(?:"([^"]*)"|([^",]*))/g)].map(
-      ([, quoted, plain]) => quoted ?? plain ?? "",
-    ),
-  );
-
-const stored = rows.map((row) => new Map(head.map((title, i) => [title, row[i] ?? ""])));
-
-test("two cells of the stored sweep match freshly computed results", async () => {
-  assert.equal(stored.length, plan.cells.length);
-  const cheapCells = plan.cells.filter(({ parameters, setup }) => {
-    const { electionTick, loss } = parameters;
-    return electionTick === 3 && loss === 0 && setup.variant.rules.preVote;
-  });
-  assert.equal(cheapCells.length, 2);
-  for (const cell of cheapCells) {
-    const { id, parameters, command } = cell;
-    const result = await runModelAnalysisJob(cell, createSilentSearchContext(noSearchLimits));
-    const cells = [{ id, parameters, command, result }];
-    const report = {
-      format: "quorate-sweep",
-      version: 2,
-      name: "",
-      sourceVersion: "",
-      cells,
-    } as const;
-    const {
-      head: titles,
-      rows: [row = []],
-    } = buildSweepTable(report);
-    const isSame = (storedRow: ReadonlyMap<string, string>): boolean =>
-      storedRow.get("variant") === parameters.variant &&
-      storedRow.get("electionTick") === "3" &&
-      storedRow.get("loss") === "0";
-    const expected = stored.find(isSame);
-    for (const [i, title] of titles.entries()) {
-      if (title !== "states") assert.equal(row[i], expected?.get(title), `${command}: ${title}`);
-    }
-  }
-});
-
-test("with PreVote, recovery takes at most 2 * electionTick ticks without message loss, and 4 * electionTick - 2 ticks with it", () => {
-  for (const row of stored.filter((storedRow) => storedRow.get("variant")?.includes("+prevote"))) {
-    const electionTick = Number(row.get("electionTick"));
-    if (row.get("loss") === "0")
-      assert.equal(row.get("recovery, worst (s)"), (electionTick / 5).toFixed(1));
-    else if (row.get("TimeToStableLeader") !== "unknown")
-      assert.equal(row.get("TimeToStableLeader"), String(4 * electionTick - 2));
-  }
-  const withoutPreVote = stored.filter((row) =>
-    /^etcd-3\.4(?!\+prevote)/.test(row.get("variant") ?? ""),
-  );
-  for (const row of withoutPreVote.filter((storedRow) => storedRow.get("loss") === "0"))
-    assert.equal(row.get("recovery, worst (s)"), "unbounded");
+slowTest("a thread that dies fails only its own job", async (context) => {
+  const { cell, result } = await createFinishedJob();
+  const pool = new WorkerPool(1, new AbortController().signal);
+  context.after(() => pool.close());
+  // A job without a model makes the thread throw an uncaught TypeError.
+  const malformed = { ...cell, questions: [{ ...cell.questions[0]!, setup: null as never }] };
+  const [failed, next] = await Promise.all([runSweepJob(pool, malformed), runSweepJob(pool, cell)]);
+  assert.deepEqual([failed.result, failed.isUsageError], [null, false]);
+  assert.deepEqual(next.result, result);
 });
 
 /* Plan expansion. */
-
-const createPlan = (overrides: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan => ({
-  format: "quorate-sweep-plan",
-  version: 2,
-  name: "test",
-  ...overrides,
-});
 
 const commandsOf = (plan: SweepPlan): readonly string[] =>
   expandSweepPlan(plan, repositoryRoot).map(({ command }) => command);
@@ -218,10 +152,10 @@ test("expands a matrix in order, with inclusive ranges", () => {
       }),
     ),
     [
-      "compare etcd-3.4 --election-tick 3 --network sync",
-      "compare etcd-3.4 --election-tick 4 --network sync",
-      "compare etcd-3.1.4 --election-tick 3 --network sync",
-      "compare etcd-3.1.4 --election-tick 4 --network sync",
+      "check etcd-3.4 --election-tick 3 --network sync",
+      "check etcd-3.4 --election-tick 4 --network sync",
+      "check etcd-3.1.4 --election-tick 3 --network sync",
+      "check etcd-3.1.4 --election-tick 4 --network sync",
     ],
   );
 });
@@ -230,13 +164,13 @@ test("omits excluded cells and appends included ones", () => {
   const plan = createPlan({
     matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"], loss: [0, 1] },
     exclude: [{ electionTick: "4..9", loss: 1 }, { electionTick: [5, 6] }],
-    include: [{ variant: "raft-basic", analysis: "odds", electionTick: 5 }],
+    include: [{ variant: "raft-basic", property: "RecoveryTime", electionTick: 5 }],
   });
   assert.deepEqual(commandsOf(plan), [
-    "compare etcd-3.4 --election-tick 3 --loss 0",
-    "compare etcd-3.4 --election-tick 3 --loss 1",
-    "compare etcd-3.4 --election-tick 4 --loss 0",
-    "odds raft-basic --election-tick 5",
+    "check etcd-3.4 --election-tick 3 --loss 0",
+    "check etcd-3.4 --election-tick 3 --loss 1",
+    "check etcd-3.4 --election-tick 4 --loss 0",
+    "check raft-basic --property RecoveryTime --election-tick 5",
   ]);
 });
 
@@ -256,14 +190,16 @@ test("takes a cell's limits from the last matching override", () => {
 test("gives two cells the same ID only if they are equivalent", () => {
   const ids = (overrides: object): readonly string[] =>
     expandSweepPlan(
-      createPlan({ matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...overrides } }),
+      createPlan({
+        matrix: { variant: ["etcd-3.4"], scenario: ["rejoin"], delay: ["sync"], ...overrides },
+      }),
       repositoryRoot,
     ).map(({ id }) => id);
   const changes = [
     {},
     { electionTick: [6] },
     { loss: [1] },
-    { analysis: ["odds"] },
+    { property: ["RecoveryTime"] },
     { term: [9] },
     { crashes: [1] },
   ];
@@ -275,8 +211,8 @@ test("gives two cells the same ID only if they are equivalent", () => {
     "explicit defaults should not change the ID",
   );
   assert.throws(
-    () => ids({ analysis: ["odds"], delay: [0] }),
-    /"odds" analysis does not accept network/,
+    () => ids({ property: ["RecoveryTime"], delay: [0] }),
+    /RecoveryTime is computed on the synchronous network/,
   );
 });
 
@@ -320,7 +256,7 @@ test("reports the location of an error in a plan", () => {
       { ...plan, matrix: { variant: ["etcd-3.4"], members: [4] } },
       /--members 4: scenario rejoin requires 3 or 5 members/,
     ],
-    [{ ...plan, matrix: { variant: ["etcd-3.4"], analysis: ["Luck"] } }, /unknown property "Luck"/],
+    [{ ...plan, matrix: { variant: ["etcd-3.4"], property: ["Luck"] } }, /unknown property "Luck"/],
     [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cells/],
     [
       { ...plan, matrix: { ...plan.matrix, term: ["1..1000"], tickMs: ["1..1000"] } },

@@ -13,7 +13,7 @@ import type {
   RecordedInitialState,
   RecordedMessage,
 } from "../../../checker/variants/etcd-library/records.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
 import { createUnreducedStateMachine } from "../../../checker/analysis/concretize.ts";

@@ -3,9 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import type { VariantComparison } from "../../../traces/format/documents.ts";
-import { runQuorate } from "../commands/in-process.ts";
 import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
+import { combineVerdicts, isSafetyResult } from "../../../checker/check/expectations.ts";
 
 const oneDown = resolveExampleVariantPath("one-down.json");
 const twoEqual = resolveExampleVariantPath("two-equal.json");
@@ -22,30 +21,31 @@ async function worstCase(variant: string, scenario: string, options = "--network
 }
 
 test("the keep-timer variant fixes the livelock, but loser-waits still livelocks when a member is down", async () => {
-  const { out } = await runQuorate(
-    "compare",
-    variantPath("keep-timer"),
-    variantPath("loser-waits"),
-    "--scenario",
-    `rejoin,${oneDown}`,
-    "--format",
-    "json",
-    "--quiet",
-  );
-  const { rows } = JSON.parse(out) as VariantComparison;
-  assert.deepEqual(
-    rows.map((row) => [row.scenario, row.variant, row.safety, row.rounds, row.ticks]),
-    [
-      ["rejoin", "keep-timer", "holds", 4, 10],
-      ["rejoin", "loser-waits", "holds", 4, 23],
-      ["one-down", "keep-timer", "holds", 2, 9],
-      ["one-down", "loser-waits", "holds", "unbounded", "unbounded"],
-    ],
-  );
-  assert.deepEqual(
-    rows.slice(0, 2).map((row) => row.meanSeconds?.toFixed(3)),
-    ["2.303", "3.369"],
-  );
+  const rows = [];
+  for (const scenario of ["rejoin", oneDown]) {
+    for (const variant of ["keep-timer", "loser-waits"]) {
+      const { report, result } = await runCheckAndParseReport(
+        variantPath(variant),
+        "--property safety,ElectionRounds,TimeToStableLeader,RecoveryTime --scenario",
+        scenario,
+      );
+      assert.equal(combineVerdicts(report.results.filter(isSafetyResult)), "holds");
+      const { meanTicks, tickMs } = result("RecoveryTime").recovery!;
+      const mean = scenario === "rejoin" ? [((meanTicks! * tickMs) / 1000).toFixed(3)] : [];
+      rows.push([
+        variant,
+        result("ElectionRounds").worst,
+        result("TimeToStableLeader").worst,
+        ...mean,
+      ]);
+    }
+  }
+  assert.deepEqual(rows, [
+    ["keep-timer", 4, 10, "2.303"],
+    ["loser-waits", 4, 23, "3.369"],
+    ["keep-timer", 2, 9],
+    ["loser-waits", "unbounded", "unbounded"],
+  ]);
 });
 
 test("the priority variant livelocks when two members have equal logs, unless PreVote is enabled", async () => {

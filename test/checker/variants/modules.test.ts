@@ -9,18 +9,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 
-import { check, odds, replay } from "../../../checker/api.ts";
+import { check, replay } from "../../../checker/api.ts";
 import type { VariantModule } from "../../../checker/api.ts";
-import { computeComparisonRow } from "../../../checker/check/comparison.ts";
-import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import { buildModelSetup, resolveVariant } from "../../../checker/check/setup.ts";
+import { buildModelSetup, checkRecoveryTime } from "../../support/model.ts";
+import { resolveVariant } from "../../../checker/check/setup.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
-import { createModelAnalysisJob } from "../../../checker/sweep/jobs.ts";
-import { createJobThread } from "../../../checker/sweep/threads.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
+import { createCheckJob } from "../../../checker/sweep/job.ts";
+import { WorkerPool } from "../../../checker/sweep/worker-pool.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolveProperties } from "../../../checker/check/user-files.ts";
+import { expandSweepPlan } from "../../../checker/sweep/plan.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
 after(() => rmSync(directory, { recursive: true }));
@@ -161,26 +162,14 @@ fastTest("rejects a module in commands and options that require the built-in rul
 
 fastTest("rejects two different variants with the same name", async () => {
   const file = writeFile(readFileSync(writeModule(""), "utf8"), "etcd-3.4.mjs");
-  for (const command of ["check", "compare"])
-    assert.match(
-      (await runQuorate(command, file, "etcd-3.4")).err,
-      /two different variants are named/,
-    );
-  const plan = {
-    format: "quorate-sweep-plan",
-    version: 2,
-    name: "clash",
-    matrix: { variant: [file, "etcd-3.4"] },
-  };
-  const { err } = await runQuorate("sweep", writeFile(JSON.stringify(plan), "clash.json"));
-  assert.match(err, /two different variants are named/);
+  assert.match((await runQuorate("check", file, "etcd-3.4")).err, /two variants are named/);
 });
 
-fastTest("rejects unsupported ways of specifying or configuring a module", () => {
+fastTest("rejects unsupported ways of specifying or configuring a module", async () => {
   const file = writeModule("");
   assert.throws(() => resolveVariant(`${file}+prevote`), /Use --pre-vote/);
-  assert.throws(
-    () => odds({ variant: { variant: unchanged } as never }),
+  await assert.rejects(
+    check({ variant: { variant: unchanged } as never }),
     /variant\.variant: unknown field/,
   );
 });
@@ -197,10 +186,10 @@ fastTest(
 
 fastTest(
   "a module that only suppresses log events has the same mean recovery time as the built-in rules",
-  () => {
+  async () => {
     const variant = writeModule("return { ...r, events: [] }");
-    const actual = odds({ variant, electionTick: 3, preVote: true });
-    const expected = odds({ variant: "etcd-3.4+prevote", electionTick: 3 });
+    const actual = await checkRecoveryTime({ variant, electionTick: 3, preVote: true });
+    const expected = await checkRecoveryTime({ variant: "etcd-3.4+prevote", electionTick: 3 });
     assert.ok(Math.abs(actual.meanTicks! - expected.meanTicks!) < 1e-9);
     assert.ok(Math.abs(actual.expectedCampaigns! - expected.expectedCampaigns!) < 1e-9);
   },
@@ -255,23 +244,23 @@ const valueDependencies = {
 
 for (const [name, body] of Object.entries(valueDependencies)) {
   fastTest(`disables term normalization when a module depends on ${name}`, async () => {
-    const { result } = await runCheckAndParseReport(
+    const { result, isNormalized } = await runCheckAndParseReport(
       writeModule(body, body.includes("computed") ? "const computed = 31 * 37;" : ""),
       `${smallScenario} --property NoPanic --max-states 30`,
     );
-    assert.equal(result("NoPanic").reductions.termNormalization, false);
-    assert.match(result("NoPanic").notes![0]!, /term normalization is disabled/);
+    assert.equal(isNormalized, false);
+    assert.match(result("NoPanic").notes!.join(), /term normalization is disabled/);
   });
 }
 
 fastTest("a module can read the pendingConfIndex that the built-in rules have set", async () => {
   const file = writeModule("if (node.pendingConfIndex > 0) return { ...r, panic: 'pending' }");
-  const { result } = await runCheckAndParseReport(
+  const { result, isNormalized } = await runCheckAndParseReport(
     file,
     `${smallScenario} --pre-vote --property NoPanic`,
   );
   assert.equal(result("NoPanic").verdict, "violated");
-  assert.equal(result("NoPanic").reductions.termNormalization, true);
+  assert.equal(isNormalized, true);
 });
 
 fastTest("changes a sweep job's ID when a file imported by its module changes", () => {
@@ -281,7 +270,8 @@ fastTest("changes a sweep job's ID when a file imported by its module changes", 
   );
   const [first, changed, restored] = [true, false, true].map((value) => {
     writeFile(`export const isMute: boolean = ${value};`, "flag.ts");
-    return createModelAnalysisJob("odds", file, {}).id;
+    const plan = { format: "quorate-sweep-plan", version: 2, name: "one" } as const;
+    return expandSweepPlan({ ...plan, matrix: { variant: [file] } }, directory)[0]!.id;
   });
   assert.notEqual(first, changed);
   assert.equal(first, restored);
@@ -335,24 +325,22 @@ fastTest(
 slowTest(
   "a worker thread rejects a job whose module has not already been loaded",
   async (context) => {
-    const job = createModelAnalysisJob("odds", writeModule(""), { electionTick: 2 });
-    const thread = createJobThread({});
-    context.after(thread.end);
-    assert.equal((await thread.run(job)).result?.format, "quorate-odds");
+    const properties = resolveProperties(["RecoveryTime"]);
+    const [question] = resolveQuestions(writeModule(""), { electionTick: 2 }, properties);
+    const pool = new WorkerPool(1, new AbortController().signal);
+    context.after(() => pool.close());
+    assert.equal((await pool.run(createCheckJob([question!], {}))).results[0]?.verdict, "holds");
 
     const detector = writeLoadDetectingModule();
-    const { variant } = job.setup;
-    const forged = {
-      ...variant,
+    const { setup } = question!;
+    const variant = {
+      ...setup.variant,
       name: detector.file,
-      rules: { ...variant.rules, module: detector.file },
+      rules: { ...setup.variant.rules, module: detector.file },
     };
-    const { error: failed, isUsageError } = await thread.run({
-      ...job,
-      setup: { ...job.setup, variant: forged },
-    });
-    assert.match(failed!, /not loaded/);
-    assert.deepEqual([isUsageError, detector.wasLoaded()], [true, false]);
+    const forged = createCheckJob([{ ...question!, setup: { ...setup, variant } }], {});
+    await assert.rejects(pool.run(forged), { name: "UsageError", message: /not loaded/ });
+    assert.equal(detector.wasLoaded(), false);
   },
 );
 
@@ -421,15 +409,9 @@ fastTest(
       const reply = { ...input.message, from: input.message.to, to: input.message.from };
       return { node, events: [], sent: [reply, reply] };
     }`);
-    assert.throws(() => odds({ variant }), {
-      name: "UsageError",
-      message: /exchange messages indefinitely/,
-    });
-    const row = await computeComparisonRow(
-      buildModelSetup(variant),
-      createSilentSearchContext({ ...noSearchLimits, maxStates: 10 }),
-    );
-    assert.equal(row.meanSeconds, null);
+    const [result] = (await check({ variant }, { properties: ["RecoveryTime"] })).results;
+    assert.deepEqual([result?.verdict, result?.recovery], ["unknown", undefined]);
+    assert.match(result!.reason!, /exchange messages indefinitely/);
   },
 );
 
@@ -472,20 +454,19 @@ fastTest(
   },
 );
 
-fastTest("the report returned by odds() notes that a module can panic", () => {
+fastTest("RecoveryTime notes that a module can panic", async () => {
   const variant = writeModule("if (r.node.role === 'candidate') return { ...r, panic: 'boom' }");
-  assert.match(odds({ variant, electionTick: 2 }).assumptions!.join(), /can panic \("boom"\)/);
+  assert.match(
+    (await checkRecoveryTime({ variant, electionTick: 2 })).assumptions.join(),
+    /can panic \("boom"\)/,
+  );
 });
 
-fastTest(
-  "rejects an explicit --term-normalization when a module depends on concrete terms",
-  async () => {
-    const file = writeModule(valueDependencies["the parity of the term"]);
-    for (const command of ["check", "compare"]) {
-      const options = `${smallScenario} --term-normalization --max-states 30 --quiet`.split(" ");
-      const { code, err } = await runQuorate(command, file, ...options);
-      assert.match(err, /requires term normalization/);
-      assert.equal(code, 2);
-    }
-  },
-);
+fastTest("reports the variants that were checked before it reports a broken module", async () => {
+  const file = writeModule("throw new Error('boom')");
+  const options = `${smallScenario} --property NoPanic`.split(" ");
+  const { code, out, err } = await runQuorate("check", file, "etcd-3.5", ...options);
+  assert.equal(code, 2);
+  assert.match(out, /^Property +Scope +etcd-3\.5\nNoPanic +rejoin, sync +holds$/m);
+  assert.match(err, /boom/);
+});

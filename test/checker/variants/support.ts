@@ -27,5 +27,8 @@ export async function runCheckAndParseReport(variant: string, options: string, .
   const result = (name: string): PropertyResult =>
     report.results.find(({ property }) => property === name) ??
     assert.fail(`no result for ${name}`);
-  return { code, report, result };
+  const isNormalized = report.explorations.some(({ reductions }) =>
+    reductions?.includes("term normalization"),
+  );
+  return { code, report, result, isNormalized };
 }

@@ -6,17 +6,15 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { UsageError, check, odds } from "../../../checker/api.ts";
+import { UsageError, check } from "../../../checker/api.ts";
 import type { CheckOptions, ModelConfig, ScenarioFile } from "../../../checker/api.ts";
-import { listAppliedReductions, planSearches } from "../../../checker/check/plan.ts";
-import { resolveCheckRequests, resolveModelOptions } from "../../../checker/check/resolve.ts";
-import { resolveVariant } from "../../../checker/check/setup.ts";
+import { resolveModelOptions, resolveVariant } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
-import { computeCheckExitCode } from "../../../checker/report/expectations.ts";
-import { createModelAnalysisJob } from "../../../checker/sweep/jobs.ts";
+import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { reductionRegistry } from "../../../model/reductions/registry.ts";
 import { slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
 
 const scenarioFile = (fields: Partial<ScenarioFile>): ScenarioFile => ({
   format: "quorate-scenario",
@@ -65,7 +63,6 @@ test("the API rejects unknown keys and invalid values", async () => {
       isUsageError(expected),
     );
   }
-  assert.throws(() => odds({ variant, loss: 1 } as ModelConfig), isUsageError(/"loss"/));
 });
 
 test("an option that contradicts another, or cannot take effect, exits with code 2", async () => {
@@ -105,23 +102,6 @@ test("an option that contradicts another, or cannot take effect, exits with code
   }
 });
 
-test("commands other than check also reject options that cannot take effect", async () => {
-  const cases = {
-    "odds etcd-3.5 --proposals 1": /--proposals has no effect/,
-    "compare --property LinearizableReads --jobs 2": /cannot be used with/,
-    "compare --property LinearizableReads --loss 1": /--loss has no effect/,
-  };
-  for (const [command, expected] of Object.entries(cases)) {
-    const { code, err } = await runQuorate(...command.split(" "));
-    assert.equal(code, 2, command);
-    assert.match(err, expected);
-  }
-  assert.throws(
-    () => createModelAnalysisJob("odds", "etcd-3.5", { maxSeconds: 1 }),
-    isUsageError(/maxSeconds has no effect/),
-  );
-});
-
 test("a report lists the fault budgets that no execution used", async () => {
   // Two of the three members are up, but one of them is a learner, so no leader is elected and no
   // write can be proposed.
@@ -138,11 +118,11 @@ test("a report lists the fault budgets that no execution used", async () => {
 
 test("the term-by-term search reports unknown if the rules break one of its assumptions", async () => {
   const variant = "mutant:pre-vote-changes-term";
-  const { checks, results } = await check(
+  const { results } = await check(
     { variant, maxEntries: 1, electionTick: 2 },
     { properties: ["NoPanic"], maxStates: 200 },
   );
-  assert.match(checks[0]?.notes?.join() ?? "", /violate the assumption/);
+  assert.match(results[0]!.reason!, /violate the assumption/);
   assert.equal(results[0]?.verdict, "unknown");
   assert.equal(computeCheckExitCode(results), 3);
 });
@@ -231,9 +211,9 @@ test("enabling client reads does not implicitly limit the number of election tim
 
 test("a property uses its default scenario regardless of the other requested properties", () => {
   const setups = (options: object, ...names: string[]) =>
-    resolveCheckRequests("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
+    resolveQuestions("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
   const reads = setups({ scenario: "reads" }, "LinearizableReads");
-  assert.deepEqual(setups({}, "LinearizableReads", "StepDowns"), [
+  assert.deepEqual(setups({}, "StepDowns", "LinearizableReads"), [
     ...setups({}, "StepDowns"),
     ...reads,
   ]);
@@ -274,28 +254,48 @@ test("reports unknown when the search reaches --max-campaigns, regardless of the
   );
 });
 
-test("every registered reduction is used by some search, and its option disables it", () => {
-  const applied = (options: object) =>
-    [
-      ...resolveCheckRequests(
-        "etcd-3.5",
-        options,
-        resolveProperties(["safety", "LinearizableReads"]),
-      ),
-      ...resolveCheckRequests(
-        "etcd-3.5",
-        { ...options, scenario: scenarioFile({ cluster: downMembers }) },
-        null,
-      ),
-    ].flatMap(({ setup, requested }) =>
-      planSearches(requested, setup.searchConfig).flatMap(({ searchConfig }): string[] =>
-        listAppliedReductions({ ...setup, searchConfig }),
-      ),
+test("every registered reduction is used by some search, and its option disables it", async () => {
+  const listApplied = async (options: object) => {
+    const config = { variant: "etcd-3.5", ...options };
+    const reports = [
+      await check(config, { properties: ["safety", "LinearizableReads"], maxStates: 1 }),
+      await check({ ...config, scenario: scenarioFile({ cluster: downMembers }) }),
+    ];
+    return reports.flatMap(({ explorations }) =>
+      explorations.flatMap(({ reductions = [] }) => reductions),
     );
+  };
+  const applied = await listApplied({});
   for (const [name, { option }] of Object.entries(reductionRegistry)) {
-    assert.ok(applied({}).includes(name), name);
-    assert.ok(!applied({ [option]: option === "timeouts" ? "eager" : false }).includes(name), name);
+    assert.ok(applied.includes(name), name);
+    const disabled = { [option]: option === "timeouts" ? "eager" : false };
+    assert.ok(!(await listApplied(disabled)).includes(name), name);
   }
+});
+
+test("a flag that disables a reduction never narrows what is checked", async () => {
+  const flags = ["symmetry", "abstraction", "term-normalization", "por"].map(
+    (name) => `--no-${name}`,
+  );
+  const mutant = "mutant:vote-not-kept-over-restart --pre-vote --property VoteOncePerTerm";
+  for (const flag of flags) {
+    const { code, out } = await runQuorate("check", ...mutant.split(" "), flag);
+    assert.equal(code, 1, flag);
+    assert.match(out, /^VoteOncePerTerm +any network +violated$/m);
+  }
+  // Without term normalization, campaigns are limited to 4 unless the property bounds them itself.
+  const config = { variant: "etcd-3.4", electionTick: 2, termNormalization: false };
+  assert.equal(await verdicts(config, "ElectionRounds:5"), "violated");
+});
+
+test("a property that is skipped after a safety violation is unknown", async () => {
+  const { code, out } = await runQuorate(
+    "check",
+    "mutant:minority-quorum",
+    ..."--property ElectionSafety,ElectionRounds --expect ElectionSafety=violated".split(" "),
+  );
+  assert.equal(code, 3);
+  assert.match(out, /^ElectionRounds: not checked, because safety is violated/m);
 });
 
 slowTest("one member that is not yet upgraded can cause a stale read (etcd#20418)", async () => {

@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { check, odds } from "../../../checker/api.ts";
+import { check } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile, Trace } from "../../../checker/api.ts";
-import { resolveModelOptions } from "../../../checker/check/resolve.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { resolveModelOptions } from "../../../checker/check/setup.ts";
+import { buildModelSetup, checkRecoveryTime } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { createUnreducedStateMachine } from "../../../checker/analysis/concretize.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
@@ -75,7 +75,7 @@ test("the worst-case time includes the tick in which the election happens", asyn
   const cluster = [member("mn-0"), member("mn-1"), member("sn-2", { condition: "down" })];
   const config = { variant: "etcd-3.5", scenario: scenario({ cluster }), electionTick: 3 };
   assert.deepEqual(await checkAndReplay(config, "TimeToStableLeader"), { TimeToStableLeader: 5 });
-  const { distribution } = odds(config);
+  const { distribution } = await checkRecoveryTime(config);
   assert.equal(distribution.at(-1)?.[0], 5, "the longest possible recovery should take 5 ticks");
 });
 
@@ -163,10 +163,10 @@ test("a custom scenario with membership changes stores the initial membership in
   for (const { node } of localStates) assert.deepEqual(node.log.base.membership, membership);
 });
 
-test("odds() respects per-member election timeouts", () => {
+test("RecoveryTime respects per-member election timeouts", async () => {
   const slow = { electionTick: 6 };
   const custom = scenario({ electionTick: 2, memberOverrides: { "mn-0": slow, "sn-2": slow } });
-  const { distribution } = odds({ variant: "etcd-3.5", scenario: custom });
+  const { distribution } = await checkRecoveryTime({ variant: "etcd-3.5", scenario: custom });
   const ticks = sampleRecoveryTicks(buildModelSetup("etcd-3.5", { scenario: custom }), {
     runs: 60,
     seed: 1,
@@ -175,19 +175,23 @@ test("odds() respects per-member election timeouts", () => {
   assert.ok(computeKsDistance(ticks, distribution) < computeMaxSamplingError(60, 1e6));
 });
 
-test("odds() treats the leader as stable even if a member that cannot reach it campaigns forever", () => {
+test("RecoveryTime treats the leader as stable even if a member that cannot reach it campaigns forever", async () => {
   const custom = scenario({ extends: "leader-crash", electionTick: 3, broken: ["mn-0--sn-2"] });
   assert.deepEqual(
-    odds({ variant: "etcd-3.4", scenario: custom, crashes: 0, restarts: 0 }).distribution,
+    (await checkRecoveryTime({ variant: "etcd-3.4", scenario: custom, crashes: 0, restarts: 0 }))
+      .distribution,
     [[0, 1]],
   );
 });
 
-test("odds() reports an approximation when a long log is replicated one entry at a time", () => {
-  const [singleEntry, batched] = [true, false].map((oneEntryPerAppend) =>
-    odds({ variant: "etcd-3.4", scenario: scenario({ electionTick: 2, oneEntryPerAppend }) }),
-  );
-  assert.match(singleEntry?.approximations?.join() ?? "", /an append carries all missing entries/);
+test("RecoveryTime reports an approximation when a long log is replicated one entry at a time", async () => {
+  const checkWith = (oneEntryPerAppend: boolean) =>
+    checkRecoveryTime({
+      variant: "etcd-3.4",
+      scenario: scenario({ electionTick: 2, oneEntryPerAppend }),
+    });
+  const [singleEntry, batched] = [await checkWith(true), await checkWith(false)];
+  assert.match(singleEntry.approximations.join(), /an append carries all missing entries/);
   assert.deepEqual({ ...singleEntry, approximations: [] }, batched);
 });
 

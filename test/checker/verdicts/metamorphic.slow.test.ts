@@ -19,7 +19,7 @@ import type {
   UserProperty,
   VariantFile,
 } from "../../../checker/api.ts";
-import { toCliArguments } from "../../../checker/check/flags.ts";
+import { toCliArguments } from "../../../traces/format/options.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
@@ -203,15 +203,11 @@ relation(
   "passing the default options explicitly does not change the results",
   fc.oneof(anyCase, anyDefaultScenarioCase),
   async (given) => {
-    const { scenario, network, bounds, scenarioSettings } = await summarize(
-      given.config,
-      given.properties,
-    );
+    const { network, bounds, scenarioSettings } = await summarize(given.config, given.properties);
     const { members, term, tickMs, electionTick, budgets } = scenarioSettings;
     const { delay, order, loss, dup, skew } = network;
-    assert.ok(delay !== "lockstep");
     const explicit: ModelConfig = {
-      scenario,
+      scenario: scenarioSettings.name,
       ...given.config,
       ...budgets,
       members,
@@ -373,7 +369,7 @@ relation(
   async ([variant, scenario, [action, options]]) => {
     const config = { variant, scenario, crashes: 0, ...options };
     const { explorations } = await check(config, { properties: ["NoPanic"], maxStates: 1000 });
-    assert.ok(explorations.some(({ actions }) => (actions[action] ?? 0) > 0));
+    assert.ok(explorations.some(({ actions }) => (actions?.[action] ?? 0) > 0));
     return 1;
   },
 );

@@ -5,15 +5,13 @@
 
 import assert from "node:assert/strict";
 
-import { evaluateProperties } from "../../../checker/check/evaluate.ts";
+import { areOddsExact, checkSetup } from "../../support/model.ts";
 import {
-  areOddsExact,
   computeRecoveryTimeOdds,
   listFaultsWithoutProbability,
-} from "../../../checker/check/odds.ts";
+} from "../../../checker/analysis/markov/recovery-time.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
-import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
@@ -85,19 +83,14 @@ async function decideProperties(
     },
   );
   const context = createSilentSearchContext({ ...noSearchLimits, maxStates });
-  const { results } = await evaluateProperties(
-    setup,
-    resolveProperties(properties),
-    context,
-    (trace) => {
-      const found = verifyTrace(trace, findInvariant(trace.property));
-      assert.ok(
-        found.ok,
-        found.ok ? "" : `${trace.property}: its trace does not replay: ${found.error}`,
-      );
-      return "";
-    },
-  );
+  const { results, traces } = await checkSetup(setup, properties, context);
+  for (const trace of Object.values(traces)) {
+    const found = verifyTrace(trace, findInvariant(trace.property));
+    assert.ok(
+      found.ok,
+      found.ok ? "" : `${trace.property}: its trace does not replay: ${found.error}`,
+    );
+  }
   const decided = results.filter(({ verdict }) => verdict !== "unknown");
   return new Map(
     decided.map(({ property, verdict, worst = null }) => [property, { verdict, worst }]),
@@ -141,7 +134,7 @@ export const createOddsOracle =
   async (config) => {
     const resolved = tryResolveModel(config);
     if (resolved === null) return 0;
-    // `computeRecoveryTimeOdds` rejects fault budgets, so remove them for the simulation too.
+    // `computeRecoveryTimeOdds` ignores fault budgets, so remove them for the simulation too.
     const setup = { ...resolved, scenario: { ...resolved.scenario, budgets: zeroFaultBudgets } };
     if (listFaultsWithoutProbability(setup.scenario).length > 0) return 0;
     const odds = computeRecoveryTimeOdds(setup, { maxStates: 2000 });

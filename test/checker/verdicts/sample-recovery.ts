@@ -1,6 +1,6 @@
 /**
  * Samples recovery times by running the protocol with random timeouts, as an independent check of
- * `quorate odds`.
+ * `RecoveryTime`.
  */
 
 import { createSeededRandom } from "../../support/random-walks.ts";

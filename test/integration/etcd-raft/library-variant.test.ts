@@ -17,6 +17,7 @@ import {
   resolveExampleVariantPath,
 } from "../../checker/variants/support.ts";
 import { requireProgram } from "../../support/programs.ts";
+import { checkRecoveryTime } from "../../support/model.ts";
 
 requireProgram("go", "golang-go");
 
@@ -77,9 +78,9 @@ for (const scenario of [
 ]) {
   test(`the model and the library agree in a bounded search of the ${scenario} scenario`, async () => {
     const options = `--scenario ${scenario} --network sync --property NoPanic --max-states 600`;
-    const { result } = await runCheckAndParseReport("etcd-library", options);
+    const { result, isNormalized } = await runCheckAndParseReport("etcd-library", options);
     assert.notEqual(result("NoPanic").verdict, "violated");
-    assert.ok(result("NoPanic").reductions.termNormalization, result("NoPanic").notes?.join());
+    assert.ok(isNormalized, result("NoPanic").notes?.join());
   });
 }
 
@@ -151,8 +152,7 @@ test("a patch that adds a counter has the same recovery times as the equivalent 
   );
   const summaries: string[][] = [];
   for (const variant of [library, resolveExampleVariantPath("backoff.variant.ts")]) {
-    const { out } = await runQuorate("odds", variant, "--election-tick", "3", "--format", "json");
-    const { meanTicks, expectedCampaigns } = JSON.parse(out) as Record<string, number>;
+    const { meanTicks, expectedCampaigns } = await checkRecoveryTime({ variant, electionTick: 3 });
     summaries.push([meanTicks!.toFixed(9), expectedCampaigns!.toFixed(9)]);
   }
   assert.deepEqual(summaries[0], summaries[1]);
@@ -234,10 +234,10 @@ for (const [name, message, ...edits] of unsupportedPatches) {
 }
 
 test("the model and the library agree on client requests at members that are not the leader", async () => {
-  const { result } = await runCheckAndParseReport(
+  const { result, isNormalized } = await runCheckAndParseReport(
     "etcd-library",
     "--scenario partition --election-tick 3 --proposals 1 --reads 1 --transfers 1 --property NoPanic --max-states 600",
   );
   assert.notEqual(result("NoPanic").verdict, "violated");
-  assert.ok(result("NoPanic").reductions.termNormalization, result("NoPanic").notes?.join());
+  assert.ok(isNormalized, result("NoPanic").notes?.join());
 });

@@ -24,7 +24,7 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
   const redis = await startRedisServer(directory, ["--requirepass", "sesame"]);
   context.after(redis.kill);
   const plan = join(directory, "plan.json");
-  const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], analysis: ["odds"] };
+  const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], property: ["RecoveryTime"] };
   writeFileSync(
     plan,
     JSON.stringify({ format: "quorate-sweep-plan", version: 2, name: "tiny", matrix }),
@@ -43,7 +43,7 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
     sweep.err().includes("Redis is unreachable"),
   );
   await redis.start();
-  const worker = spawnQuorate(["worker", "--jobs", "1"], env);
+  const worker = spawnQuorate(["sweep", "--worker", "--jobs", "1"], env);
   context.after(() => worker.child.kill("SIGKILL"));
   assert.equal(await sweep.ended, 0, sweep.err());
   assert.match(sweep.out(), /^electionTick,mean s.*\n3,.*\n4,.*\n$/);
@@ -61,7 +61,12 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
 
 test("omits the password from the error message when the connection to Redis fails", async () => {
   const port = await findFreePort();
-  const { code, err } = await runQuorate("worker", "--queue", `redis://:secret@127.0.0.1:${port}`);
+  const { code, err } = await runQuorate(
+    "sweep",
+    "--worker",
+    "--queue",
+    `redis://:secret@127.0.0.1:${port}`,
+  );
   assert.equal(code, 2);
   const expected =
     /^quorate: --queue redis:\/\/127\.0\.0\.1:\d+: cannot connect to Redis \(.*ECONNREFUSED.*\n$/;
@@ -78,7 +83,7 @@ test("does not reuse a timed-out result in the next sweep", async (context) => {
     variant: ["etcd-3.4"],
     members: [5],
     delay: [1],
-    analysis: ["ElectionRounds:50"],
+    property: ["ElectionRounds:50"],
   };
   writeFileSync(
     plan,
@@ -93,7 +98,7 @@ test("does not reuse a timed-out result in the next sweep", async (context) => {
   const env = { QUORATE_QUEUE: redis.url };
   const startSweep = () => spawnQuorate(["sweep", plan, "--store", join(directory, "store")], env);
 
-  const worker = spawnQuorate(["worker", "--jobs", "1"], env);
+  const worker = spawnQuorate(["sweep", "--worker", "--jobs", "1"], env);
   context.after(() => worker.child.kill("SIGKILL"));
   assert.equal(await startSweep().ended, 3);
   worker.child.kill("SIGTERM");

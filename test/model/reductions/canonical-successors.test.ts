@@ -11,7 +11,7 @@ import fc from "fast-check";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { canonicalizeState, computeSuccessors } from "../../../checker/explore/successors.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
@@ -17,7 +16,7 @@ import type { Member } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import {
   exploreWithTestDefaults,
-  pickProgressVerdicts,
+  analyzeProgressVerdicts,
 } from "../../checker/explore/search-helpers.ts";
 import {
   arbitraryModelSetup,
@@ -67,11 +66,7 @@ async function assertReductionsPreserveResults(
     const full = await exploreCompletely(unreduced, 8 * maxStates);
     if (full === null) continue;
     const name = JSON.stringify(searchConfig);
-    assert.deepEqual(
-      pickProgressVerdicts(analyzeProgressProperties(full)),
-      pickProgressVerdicts(analyzeProgressProperties(reduced)),
-      name,
-    );
+    assert.deepEqual(analyzeProgressVerdicts(full), analyzeProgressVerdicts(reduced), name);
     if (searchConfig.por === undefined) assert.deepEqual(depthsOf(full), depthsOf(reduced), name);
     else assertDepthsNotShorter(depthsOf(reduced), depthsOf(full));
     if (searchConfig.termNormalization !== undefined)

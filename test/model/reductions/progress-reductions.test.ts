@@ -4,20 +4,15 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import {
-  defaultProgressPropertyNames,
-  analyzeProgressProperties,
-} from "../../../checker/analysis/progress.ts";
-import {
   propagateFlagsToPredecessors,
   flagStatesWithEdge,
   findSccsCached,
 } from "../../../checker/analysis/scc.ts";
 import { findStableStates } from "../../../checker/analysis/liveness.ts";
-import { evaluateProperties } from "../../../checker/check/evaluate.ts";
 import { createUnreducedStateMachine } from "../../../checker/analysis/concretize.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup, checkSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
@@ -27,8 +22,7 @@ import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts"
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
-import { findProgressProperty, safetyProperties } from "../../../checker/properties/properties.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
@@ -36,7 +30,7 @@ import type { MutationName } from "../../../model/raft/rules.ts";
 import { countBisimulationClasses } from "./bisimulation.ts";
 import {
   exploreWithTestDefaults,
-  pickProgressVerdicts,
+  analyzeProgressVerdicts,
 } from "../../checker/explore/search-helpers.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
@@ -79,10 +73,7 @@ for (const [variant, electionTick, searchConfig] of cases) {
       await exploreGraph(variant, electionTick, { ...searchConfig, abstraction: "progress" }),
     ];
     assert.ok(reduced.states < full.states);
-    assert.deepEqual(
-      pickProgressVerdicts(analyzeProgressProperties(reduced)),
-      pickProgressVerdicts(analyzeProgressProperties(full)),
-    );
+    assert.deepEqual(analyzeProgressVerdicts(reduced), analyzeProgressVerdicts(full));
     assert.equal(countBisimulationClasses(reduced), countBisimulationClasses(full));
   });
 }
@@ -296,39 +287,26 @@ test("the progress abstraction preserves the results when a member is permanentl
   const [full, reduced] = [await explored("none"), await explored("progress")];
   assert.ok(reduced.states < full.states);
   assert.equal(countBisimulationClasses(reduced), countBisimulationClasses(full));
-  const verdicts = [full, reduced].map((result) => {
-    const { worst, liveness } = analyzeProgressProperties(result, [
-      ...defaultProgressPropertyNames,
-      "EventuallyFollowed",
-    ]);
-    return [worst.map((finding) => finding.worst), liveness.map(({ verdict }) => verdict)];
-  });
+  const verdicts = [full, reduced].map((result) =>
+    analyzeProgressVerdicts(result, "EventuallyFollowed"),
+  );
   assert.deepEqual(verdicts[1], verdicts[0]);
 });
 
 slowTest(
   "a lasso found on a network without delay, reordering or loss also replays on the requested network, which allows all three",
   async () => {
-    const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap(
-      (name) => findProgressProperty(name) ?? [],
-    );
+    const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"];
     const searchConfig = { delay: 1, order: "any", loss: 1 } as const;
-    const traces: Trace[] = [];
     const run = createSilentSearchContext({ ...noSearchLimits, maxStates: 100_000 });
     const setup = buildModelSetup("etcd-3.4", { searchConfig });
-    const saveTrace = (trace: Trace): string => String(traces.push(trace));
-    const { results } = await evaluateProperties(
-      setup,
-      { properties: [], progress },
-      run,
-      saveTrace,
-    );
+    const { results, traces } = await checkSetup(setup, progress, run);
     assert.deepEqual(
       results.map(({ verdict }) => verdict),
       progress.map(() => "violated"),
     );
     const permissive = createUnreducedStateMachine(createTransitionSystemForSetup(setup));
-    for (const trace of traces) {
+    for (const trace of Object.values(traces)) {
       assert.ok(verifyTrace(trace, null).ok);
       const states = [permissive.initial];
       for (const { action } of trace.steps) {

@@ -5,10 +5,9 @@ import test from "node:test";
 
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
-import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
@@ -20,7 +19,7 @@ import type { ObservableMemberState } from "../../../model/cluster/member.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import {
   exploreWithTestDefaults,
-  pickProgressVerdicts,
+  analyzeProgressVerdicts,
 } from "../../checker/explore/search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
@@ -257,7 +256,7 @@ async function computeProgressVerdicts(setup: ModelSetup, maxStates: number): Pr
     keepsGraph: true,
   });
   if (explored.stopReason !== null) return null;
-  return pickProgressVerdicts(analyzeProgressProperties(explored));
+  return analyzeProgressVerdicts(explored);
 }
 
 /**

@@ -6,9 +6,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-import { buildModelSetup, formatNetworkModelLabel } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
-import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
+import type { ModelSetupOptions } from "../../support/model.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";
@@ -109,12 +109,13 @@ export async function measureReductionSavings({
     const { states, transitions } = result;
     columns[name] = { states, transitions, verdict: isViolated ? "violated" : "holds" };
   }
+  const { delay, order } = searchConfig.network;
   const bound = `campaigns ${searchConfig.bounds.maxCampaigns ?? "any"}`;
   return {
     variant,
     scenario: scenario.name,
     members: scenario.members,
-    network: `${formatNetworkModelLabel(searchConfig)}, ${bound}`,
+    network: `${typeof delay === "number" ? `delay ${delay}` : delay}, ${order}, ${bound}`,
     columns,
   };
 }

@@ -6,20 +6,20 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
-import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
-import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
-import type { ModelSetupOptions } from "../../../checker/check/setup.ts";
-import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
+import { buildModelSetup } from "../../support/model.ts";
+import type { ModelSetupOptions } from "../../support/model.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { pickProgressVerdicts } from "../../checker/explore/search-helpers.ts";
 import {
   measureReductionSavings,
   reductionBenchmarks,
   readGoldenReductionSavings,
 } from "./reduction-savings.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
+import {
+  analyzeProgressVerdicts,
+  exploreWithTestDefaults,
+} from "../../checker/explore/search-helpers.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 
 const buildOptions = (
   electionTick: number,
@@ -30,18 +30,11 @@ const buildOptions = (
   searchConfig,
 });
 
-async function analyze(
-  variant: string,
-  options: ModelSetupOptions,
-  maxStates = Infinity,
-): Promise<{ readonly progress: ProgressFindings; readonly states: number }> {
-  const result = await evaluateInvariants(
-    buildModelSetup(variant, options),
-    [],
-    true,
-    createSilentSearchContext({ ...noSearchLimits, maxStates }),
-  );
-  return { progress: analyzeProgressProperties(result.explored), states: result.explored.states };
+async function analyze(variant: string, options: ModelSetupOptions, maxStates = Infinity) {
+  const cluster = createTransitionSystemForSetup(buildModelSetup(variant, options));
+  const limits = { ...noSearchLimits, maxStates };
+  const explored = await exploreWithTestDefaults(cluster, { limits, keepsGraph: true });
+  return { progress: analyzeProgressVerdicts(explored), states: explored.states };
 }
 
 /** The variants to explore completely. random-reductions.test.ts covers random setups. */
@@ -66,11 +59,7 @@ for (const variant of variants) {
     const reduced = await analyze(variant, buildOptions(3, bounded));
     for (const unreduced of disabledReductions) {
       const full = await analyze(variant, buildOptions(3, { ...bounded, ...unreduced }));
-      assert.deepEqual(
-        pickProgressVerdicts(full.progress),
-        pickProgressVerdicts(reduced.progress),
-        JSON.stringify(unreduced),
-      );
+      assert.deepEqual(full.progress, reduced.progress, JSON.stringify(unreduced));
       assert.ok(full.states >= reduced.states);
     }
   });
@@ -81,11 +70,7 @@ slowTest("the reductions preserve verdicts when deliveries interleave with ticks
   const reduced = await analyze("etcd-3.4", buildOptions(2, searchConfig));
   for (const unreduced of [{ termNormalization: false }, { por: false }] as const) {
     const full = await analyze("etcd-3.4", buildOptions(2, { ...searchConfig, ...unreduced }));
-    assert.deepEqual(
-      pickProgressVerdicts(full.progress),
-      pickProgressVerdicts(reduced.progress),
-      JSON.stringify(unreduced),
-    );
+    assert.deepEqual(full.progress, reduced.progress, JSON.stringify(unreduced));
   }
 });
 
@@ -93,10 +78,9 @@ slowTest(
   "a tighter bound never turns a violated or unbounded result into one that holds",
   async () => {
     const complete = await analyze("etcd-3.1.4", buildOptions(3, { delay: "sync" }));
-    const refuted = [
-      ...complete.progress.worst.filter(({ worst }) => worst === "unbounded"),
-      ...complete.progress.liveness.filter(({ verdict }) => verdict === "violated"),
-    ].map(({ name }) => name);
+    const refuted = complete.progress
+      .filter(({ verdict }) => verdict === "violated")
+      .map(({ name }) => name);
     assert.ok(refuted.length >= 5);
     const campaigns = [1, 2, 4];
     const limits = [500, 5000, 30_000];
@@ -113,10 +97,7 @@ slowTest(
         buildOptions(3, { delay: "sync", ...searchConfig }),
         maxStates,
       );
-      for (const { name, worst } of limited.progress.worst) {
-        if (refuted.includes(name)) assert.ok(worst === null || worst === "unbounded", name);
-      }
-      for (const { name, verdict } of limited.progress.liveness) {
+      for (const { name, verdict } of limited.progress) {
         if (refuted.includes(name)) assert.notEqual(verdict, "holds", JSON.stringify(searchConfig));
       }
     }

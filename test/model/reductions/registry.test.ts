@@ -99,7 +99,6 @@ test("disables a reduction if its soundness argument does not cover the scenario
       name,
     );
   }
-  assert.deepEqual(listExcluded({}, {}, { delay: "lockstep" }), allArguments.slice(1));
   assert.deepEqual(listExcluded({}, {}, { timers: "free" }), ["partialOrder", "stableTimers"]);
 });
 

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";

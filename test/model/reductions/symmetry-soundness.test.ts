@@ -9,7 +9,6 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import {
   createUnreducedStateMachine,
@@ -22,16 +21,11 @@ import {
   computeSuccessors,
   applyRelabeling,
 } from "../../../checker/explore/successors.ts";
-import {
-  findProgressProperty,
-  findInvariant,
-  safetyProperties,
-} from "../../../checker/properties/properties.ts";
-import { buildModelSetup } from "../../../checker/check/setup.ts";
+import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
+import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
-import { rejectUnsoundReductions, planSearches } from "../../../checker/check/plan.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { permuteEnvironment } from "../../../model/cluster/environment.ts";
@@ -50,6 +44,11 @@ import { assertForRandomSetups, withSearchOverrides } from "../../support/random
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
+import { searchInvariants } from "../../../checker/check/methods/invariants.ts";
+import {
+  withInvariantReductions,
+  withProgressReductions,
+} from "../../../checker/check/methods/reductions.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
 
@@ -288,13 +287,13 @@ const asymmetricProperty: ClusterInvariant = {
   relevant: () => true,
 };
 
-/** Returns the symmetry setting of each search that is planned for these properties. */
+/** Returns the symmetry setting with which each of these properties is searched. */
 const symmetryFor = (
   properties: readonly ClusterInvariant[],
   searchConfig: SearchConfig = defaultSearchConfig,
 ): string =>
-  planSearches({ properties, progress: [] }, searchConfig)
-    .map(({ searchConfig: planned }) => planned.reductions.symmetry)
+  properties
+    .map((property) => withInvariantReductions(searchConfig, property).reductions.symmetry)
     .join();
 
 test("every property that is checked with symmetry reduction is invariant under permutation", (context) => {
@@ -339,7 +338,7 @@ const buildNeverLeadsProperty = (processIndex: number): ClusterInvariant => ({
     localStates[processIndex]?.role === "leader" ? "the member is the leader" : null,
 });
 
-test("symmetry reduction can hide violations, so it is rejected for user-defined and progress properties", async () => {
+test("symmetry reduction can hide violations, so it is not used for user-defined and progress properties", async () => {
   const properties = [0, 1, 2].map(buildNeverLeadsProperty);
   const [unreduced, symmetric] = [
     createTransitionSystemForSetup(bootstrap("etcd-3.4")),
@@ -358,26 +357,14 @@ test("symmetry reduction can hide violations, so it is rejected for user-defined
     { name: "Mine", description: "Mine.", checkState: () => null },
     "mine.ts",
   );
-  const rounds = findProgressProperty("ElectionRounds");
-  assert.ok(rounds !== null);
-  for (const request of [
-    { properties: [userProperty], progress: [] },
-    { properties: [], progress: [rounds] },
-  ]) {
-    const overrides = { symmetry: true } as const;
-    assert.throws(
-      () => rejectUnsoundReductions(request, bootstrap("etcd-3.4"), overrides),
-      /--symmetry: .* not known to be sound/,
-    );
-    assert.ok(
-      planSearches(request, defaultSearchConfig).every(
-        ({ searchConfig }) => searchConfig.reductions.symmetry === false,
-      ),
-    );
-  }
-  assert.equal(symmetryFor([...safetyProperties, userProperty]), "true,false");
+  const symmetricConfig = overrideSearchConfig(defaultSearchConfig, { symmetry: true });
+  assert.equal(symmetryFor([userProperty], symmetricConfig), "false");
+  assert.equal(withProgressReductions(symmetricConfig).reductions.symmetry, false);
   assert.equal(
-    symmetryFor(safetyProperties, overrideSearchConfig(defaultSearchConfig, { symmetry: false })),
+    symmetryFor(
+      [safetyProperties[0]!],
+      overrideSearchConfig(defaultSearchConfig, { symmetry: false }),
+    ),
     "false",
   );
 });
@@ -390,23 +377,16 @@ for (const { name, caughtBy } of mutantVariants.filter(
   test(`symmetry reduction finds a replayable counterexample of the same length for ${name}`, async () => {
     const property = findInvariant(caughtBy);
     assert.ok(property !== null, caughtBy);
-    const checkMutant = (symmetry: boolean) =>
-      evaluateInvariants(
-        withSearchOverrides(
-          buildModelSetup(name, { scenario: "bootstrap", searchConfig: { por: false } }),
-          {
-            symmetry,
-          },
-        ),
-        [property],
-        false,
-        run,
-      );
-    const [full, reduced] = [await checkMutant(false), await checkMutant(true)];
-    const trace = reduced.evaluated[0]?.trace;
-    assert.ok(trace !== undefined && trace !== null, "no counterexample was found");
-    assert.equal(trace.steps.length, full.evaluated[0]?.trace?.steps.length);
-    const replayed = replayTraceSteps(trace, createUnreducedStateMachine(full.cluster));
+    const setup = buildModelSetup(name, { scenario: "bootstrap", searchConfig: { por: false } });
+    const findTrace = async (symmetry: boolean) => {
+      const model = withSearchOverrides(setup, { symmetry });
+      return (await searchInvariants(model, [property], run)).findings[0]?.trace;
+    };
+    const [full, trace] = [await findTrace(false), await findTrace(true)];
+    assert.ok(trace !== undefined, "no counterexample was found");
+    assert.equal(trace.steps.length, full?.steps.length);
+    const machine = createUnreducedStateMachine(createTransitionSystemForSetup(setup));
+    const replayed = replayTraceSteps(trace, machine);
     assert.ok(replayed.ok, replayed.ok ? "" : replayed.error);
   });
 }

@@ -15,7 +15,7 @@ const formats = [
   "quorate-trace",
   "quorate-report",
   "quorate-variant",
-  "quorate-comparison",
+  "quorate-sweep-plan",
 ] as const;
 
 const variant = {

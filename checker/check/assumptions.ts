@@ -1,0 +1,265 @@
+/**
+ * Describes the assumptions and bounds of a check, which every report prints next to its verdicts.
+ */
+
+import type { FaultBudgets } from "../../model/cluster/config.ts";
+import type { FaultyLinkWithBothEnds } from "../../model/cluster/scenarios.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { CheckAssumptions, SearchStatistics } from "../../traces/format/documents.ts";
+import { formatDuration, formatCountWithNoun } from "../../traces/util/format.ts";
+import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
+import { findUnusableBudgets } from "./ineffective-options.ts";
+import type { Question } from "./methods/method.ts";
+
+const budgetNouns: Readonly<
+  Record<keyof FaultBudgets, readonly [singular: string, plural: string]>
+> = {
+  crashes: ["crash", "crashes"],
+  restarts: ["restart", "restarts"],
+  partitions: ["partition", "partitions"],
+  heals: ["heal", "heals"],
+  soloCampaigns: ["campaign while partitioned", "campaigns while partitioned"],
+  proposals: ["client write", "client writes"],
+  transfers: ["leader transfer", "leader transfers"],
+  reads: ["read", "reads"],
+  readRetries: ["read retry", "read retries"],
+  expiries: ["election timeout", "election timeouts"],
+  heartbeats: ["periodic heartbeat", "periodic heartbeats"],
+};
+
+const fairness =
+  "the clock of every running member keeps ticking, and every message that is not lost is eventually delivered";
+
+/**
+ * Returns a short name for the executions that a question is about, such as "any network" or
+ * "rejoin, delay 1, loss 1". The questions of one check have distinct names.
+ */
+export function nameScope({ setup: { scenario, searchConfig }, anyNetwork }: Question): string {
+  if (anyNetwork !== null) return "any network";
+  const { delay, order, loss, dup, skew } = searchConfig.network;
+  const { maxCampaigns } = searchConfig.bounds;
+  const parts = [scenario.name, typeof delay === "number" ? `delay ${delay}` : delay];
+  if (order === "any") parts.push("any order");
+  if (loss > 0) parts.push(`loss ${loss}`);
+  if (dup > 0) parts.push(`dup ${dup}`);
+  if (skew !== (delay === "async" ? "async" : 1)) parts.push(`skew ${skew}`);
+  if (maxCampaigns !== null) parts.push(formatCountWithNoun(maxCampaigns, "campaign"));
+  return parts.join(", ");
+}
+
+/**
+ * Returns a note that lists the faults and client requests that the budgets allow but that no
+ * execution of the given complete searches contains. Returns no note if there are none.
+ */
+export function describeUnspentBudgets(
+  setup: ModelSetup,
+  searches: readonly SearchStatistics[],
+): string[] {
+  if (searches.length === 0) return [];
+  const { budgets } = setup.scenario;
+  const { loss, dup } = setup.searchConfig.network;
+  const unusable = findUnusableBudgets(setup);
+  const usable = (name: keyof FaultBudgets): number =>
+    unusable.has(name) ? 0 : (budgets[name] ?? 0);
+  const budgeted = [
+    { count: usable("proposals"), action: "propose", noun: budgetNouns.proposals[1] },
+    { count: usable("transfers"), action: "transfer", noun: budgetNouns.transfers[1] },
+    { count: usable("reads"), action: "read", noun: budgetNouns.reads[1] },
+    { count: loss, action: "lose", noun: "lost messages" },
+    { count: dup, action: "duplicate", noun: "duplicated messages" },
+  ];
+  const unspent = budgeted
+    .filter(
+      ({ count, action }) => count > 0 && searches.every(({ actions }) => actions?.[action] === 0),
+    )
+    .map(({ noun }) => noun);
+  if (unspent.length === 0) return [];
+  return [
+    `The bounds allow the following events, but they do not occur in any execution: ${unspent.join(", ")}.`,
+  ];
+}
+
+/** Describes the model, network, bounds and faults of a question. */
+export function describeAssumptions({ setup, anyNetwork, properties }: Question): CheckAssumptions {
+  const { scenario } = setup;
+  const names = createTransitionSystemForSetup(setup).members.map(({ name }) => name);
+  const model = describeModel(setup, names);
+  if (anyNetwork !== null) return { model, ...describeAnyNetwork(anyNetwork.maxEntries) };
+  return {
+    model,
+    scenario: `${scenario.name}: ${scenario.description}`,
+    network: describeNetwork(setup),
+    clocks: describeClocks(setup),
+    bounds: listBounds(setup),
+    faults: listFaults(setup, names),
+    excludedFaults: listExcludedFaults(setup),
+    fairness: properties.some(({ kind }) => kind === "progress") ? fairness : null,
+  };
+}
+
+const describeAnyNetwork = (maxEntries: number): Omit<CheckAssumptions, "model"> => ({
+  scenario: "bootstrap: empty logs",
+  network: "asynchronous: any delay, loss, duplication and reordering",
+  clocks: "any timer may expire at any time",
+  bounds: [
+    `${maxEntries} ${maxEntries === 1 ? "entry" : "entries"} per log (--max-entries)`,
+    "any number of terms",
+  ],
+  faults: ["any number of crashes, restarts, pauses and partitions; client writes"],
+  excludedFaults: [
+    "membership changes (--scenario replace-member)",
+    "snapshots (--scenario rejoin-far-behind)",
+    "leader transfers (--transfers 1)",
+    "reads (--property LinearizableReads)",
+  ],
+  fairness: null,
+});
+
+const retryDescriptions = {
+  newId: "a retried read gets a new ID, as in etcd 3.4.42, 3.5.28, 3.6.9 and later",
+  sameId: "a retried read keeps its ID",
+  none: "reads are not retried",
+};
+
+function describeModel({ variant, scenario }: ModelSetup, names: readonly string[]): string {
+  const { checkQuorum, preVote } = variant.rules;
+  const options = `CheckQuorum ${checkQuorum ? "on" : "off"}, PreVote ${preVote ? "on" : "off"}`;
+  const parts = [`${scenario.members} members, ${options}`];
+  if ((scenario.budgets.reads ?? 0) > 0)
+    parts.push(retryDescriptions[variant.rules.repeatedRead ?? "newId"]);
+  for (const [id, rules] of Object.entries(scenario.memberOverrides ?? {})) {
+    const settings = Object.entries(rules).map(([name, value]) => `${name}=${value}`);
+    parts.push(`${names[Number(id) - 1]} has ${settings.join(", ")}`);
+  }
+  return parts.join("; ");
+}
+
+function describeNetwork({ searchConfig: { network } }: ModelSetup): string {
+  const order = network.order === "fifo" ? "FIFO" : "any order";
+  switch (network.delay) {
+    case "sync":
+      return `synchronous (messages arrive before any member's next tick), ${order}`;
+    case "async":
+      return `asynchronous (message delay is unbounded), ${order}`;
+    case 0:
+      return `bounded delay 0 (messages arrive before the receiver's next tick), ${order}`;
+    default:
+      return `bounded delay (the receiver ticks at most ${formatCountWithNoun(network.delay, "time")} before a message arrives), ${order}`;
+  }
+}
+
+function describeClocks({
+  scenario: { tickMs, electionTick },
+  searchConfig: { network },
+}: ModelSetup): string {
+  if (network.timers === "free") return "not modeled; a timer may expire at any time";
+  const skew =
+    network.skew === "async"
+      ? "unbounded skew"
+      : `skew up to ${formatCountWithNoun(network.skew, "tick")}`;
+  const timeout = `${formatDuration(tickMs * electionTick)} (${electionTick} ticks)`;
+  return `tick ${tickMs} ms, base election timeout ${timeout}, ${skew}`;
+}
+
+function listBounds({ scenario, searchConfig: { bounds, network } }: ModelSetup): string[] {
+  const list = [`${formatCountWithNoun(bounds.capacity, "message")} per channel`];
+  const { expiries = 0, heartbeats = 0, soloCampaigns } = scenario.budgets;
+  if (bounds.maxCampaigns !== null)
+    list.push(formatCountWithNoun(bounds.maxCampaigns, "election round"));
+  if (network.timers === "free")
+    list.push(
+      formatCountWithNoun(expiries, "election timeout"),
+      formatCountWithNoun(heartbeats, "periodic heartbeat"),
+    );
+  else if (bounds.maxCampaigns === null) list.push("any number of election rounds");
+  if (soloCampaigns === 0) list.push("no campaigns by partitioned members");
+  if (scenario.oneEntryPerAppend) list.push("one entry per append");
+  return list;
+}
+
+/** Lists the faults and client requests that may occur. */
+function listFaults(setup: ModelSetup, names: readonly string[]): string[] {
+  const {
+    scenario,
+    searchConfig: { network },
+  } = setup;
+  const unusable = findUnusableBudgets(setup);
+  const {
+    budgets,
+    targets,
+    broken = [],
+    flappingLinks = [],
+    pauseTicks,
+    unlimitedFaults,
+    steps,
+  } = scenario;
+  const counts: string[] = [];
+  const unlimited: string[] = [];
+  const add = (count: number, [singular, plural]: readonly [string, string]): void => {
+    if (count === Infinity) unlimited.push(plural);
+    else if (count > 0) counts.push(`${count} ${count === 1 ? singular : plural}`);
+  };
+  for (const [name, nouns] of Object.entries(budgetNouns)) {
+    const isUnlimited = unlimitedFaults === true && (name === "partitions" || name === "heals");
+    if (
+      !isUnlimited &&
+      (name === "expiries" || name === "heartbeats" || unusable.has(name as keyof FaultBudgets))
+    )
+      continue;
+    add(isUnlimited ? Infinity : (budgets[name as keyof FaultBudgets] ?? 0), nouns);
+  }
+  add(network.loss, ["lost message", "lost messages"]);
+  add(network.dup, ["duplicated message", "duplicated messages"]);
+
+  const formatLink = ({ from, to, oneWay }: FaultyLinkWithBothEnds): string =>
+    `${names[from - 1]}${oneWay ? "->" : "--"}${names[to - 1]}`;
+  const faults: string[] = [];
+  if (counts.length > 0) faults.push(`up to ${counts.join(", ")}`);
+  if (unlimited.length > 0) faults.push(`any number of ${unlimited.join(", ")}`);
+  if (
+    budgets.crashes + budgets.restarts + budgets.partitions + budgets.heals > 0 ||
+    (unlimitedFaults === true && flappingLinks.length === 0)
+  ) {
+    faults.push(
+      `members that may fail: ${targets.flatMap((id) => names[id - 1] ?? []).join(", ") || "none"}`,
+    );
+  }
+  if (pauseTicks !== undefined)
+    faults.push(
+      `members are paused for ${formatCountWithNoun(pauseTicks, "tick")} instead of partitioned`,
+    );
+  if (broken.length > 0) faults.push(`broken links: ${broken.map(formatLink).join(", ")}`);
+  if (flappingLinks.length > 0)
+    faults.push(`flapping links: ${flappingLinks.map(formatLink).join(", ")}`);
+  if (steps !== undefined) faults.push(`membership changes: ${steps.join(", ")}`);
+  return faults;
+}
+
+function listExcludedFaults({ scenario, searchConfig: { network } }: ModelSetup): string[] {
+  const {
+    budgets,
+    targets,
+    broken = [],
+    flappingLinks = [],
+    pauseTicks,
+    unlimitedFaults,
+    steps,
+  } = scenario;
+  const mayIsolate = targets.length > 0 && (budgets.partitions > 0 || unlimitedFaults === true);
+  const isIncluded = {
+    crashes: targets.length > 0 && budgets.crashes > 0,
+    partitions:
+      (mayIsolate && pauseTicks === undefined) || broken.length + flappingLinks.length > 0,
+    // With unbounded skew and delay, any member may be paused for any length of time.
+    pauses: (mayIsolate && pauseTicks !== undefined) || network.skew === "async",
+    "message delay": network.delay !== "sync",
+    "message loss": network.loss > 0,
+    duplication: network.dup > 0,
+    reordering: network.order === "any",
+    "client writes": budgets.proposals > 0,
+    reads: (budgets.reads ?? 0) > 0,
+    "leader transfers": budgets.transfers > 0,
+    "membership changes": steps !== undefined,
+  };
+  return Object.entries(isIncluded).flatMap(([name, included]) => (included ? [] : [name]));
+}

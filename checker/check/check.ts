@@ -1,0 +1,65 @@
+/**
+ * Checks properties by running methods, cheapest first, until every property is decided. The
+ * command line, the API, `quorate incident` and sweep jobs all call {@link check}.
+ */
+
+import type { SearchContext } from "../explore/search-context.ts";
+import { allocateTimeShare, startSearchClock } from "../explore/search-context.ts";
+import { deriveVerdict } from "../properties/evidence.ts";
+import type { Property } from "../properties/properties.ts";
+import { absentMemberProof } from "./methods/absent-member.ts";
+import { invariantSearch } from "./methods/invariants.ts";
+import type { Method, Question } from "./methods/method.ts";
+import { progressSearch, stricterNetworkSearch } from "./methods/progress.ts";
+import { markovChainAnalysis } from "./methods/recovery-time.ts";
+import { termByTermProof } from "./methods/term-by-term.ts";
+import { buildCheckResult } from "./results.ts";
+import type { CheckResult, MethodRun } from "./results.ts";
+
+/** The ways to decide a property, in the order in which they are tried. */
+const methods: readonly Method[] = [
+  termByTermProof,
+  absentMemberProof,
+  invariantSearch,
+  stricterNetworkSearch,
+  progressSearch,
+  markovChainAnalysis,
+];
+
+/**
+ * Answers the questions about one variant. It neither prints nor writes files. If a limit is
+ * reached or the check is interrupted, the undecided properties get the verdict "unknown".
+ *
+ * @param questions - The result of `resolveQuestions`.
+ * @throws UsageError if a variant module or a user's property breaks its contract.
+ */
+export async function check(
+  questions: readonly Question[],
+  parentContext: SearchContext,
+): Promise<CheckResult> {
+  const context = startSearchClock(parentContext);
+  const plan = questions.flatMap((question) =>
+    methods.flatMap((method) =>
+      method.plan(question).map((group) => ({ question, method, group })),
+    ),
+  );
+  const runs: MethodRun[] = [];
+  for (const [i, { question, method, group }] of plan.entries()) {
+    const properties = group.filter((property) => !isDecided(question, property, runs));
+    if (properties.length === 0) continue;
+    const share = allocateTimeShare(plan.length - i, context);
+    const outcome = await method.run({ ...question, properties }, share);
+    context.progress.done();
+    runs.push({ question, method: method.name, ...outcome });
+    // The state space of an unsafe protocol may be infinite, so further searches might never end.
+    const isViolated = outcome.findings.some(({ violation }) => violation !== null);
+    if (isViolated && question.anyNetwork !== null) break;
+  }
+  return buildCheckResult(questions, runs);
+}
+
+const isDecided = (question: Question, property: Property, runs: readonly MethodRun[]): boolean =>
+  runs
+    .filter((run) => run.question === question)
+    .flatMap(({ findings }) => findings)
+    .some((finding) => finding.property === property && deriveVerdict(finding) !== "unknown");

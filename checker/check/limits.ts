@@ -1,0 +1,63 @@
+/** Derives the limits of a check from its options and from the memory of this machine. */
+
+import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
+import { resourceLimits } from "node:worker_threads";
+import type { ResourceLimits } from "node:worker_threads";
+
+import { searchLimitOptionSchemas, toFlagName } from "../../traces/format/options.ts";
+import type { SearchLimitOptions } from "../../traces/format/options.ts";
+import type { SearchLimits } from "../explore/explore.ts";
+import { createOptionsValidator } from "./options-validator.ts";
+
+/** Returns its argument, or throws `UsageError` if a limit is malformed. */
+export const validateSearchLimits = createOptionsValidator(
+  "limits",
+  searchLimitOptionSchemas,
+  [],
+  (name) => `--${toFlagName(name)}`,
+);
+
+/** The fraction of the machine's memory at which a search stops. */
+const memoryShare = 0.5;
+
+/** Returns the memory of the machine or its container, whichever is smaller, in bytes. */
+function availableMemoryBytes(): number {
+  const containerBytes = process.constrainedMemory();
+  return containerBytes > 0 ? Math.min(containerBytes, totalmem()) : totalmem();
+}
+
+/** Fills in the default state and time limits, and adds the memory limits for this machine. */
+export const resolveSearchLimits = ({
+  maxStates,
+  maxSeconds,
+}: SearchLimitOptions): SearchLimits => ({
+  maxStates: maxStates ?? Infinity,
+  maxSeconds: maxSeconds ?? Infinity,
+  maxBytes: availableMemoryBytes() * memoryShare,
+  isHeapFull,
+  isMachineFull: () => process.memoryUsage.rss() > availableMemoryBytes() * memoryShare,
+});
+
+/**
+ * Returns the resource limits of a worker thread, which replace Node's default heap limit of at
+ * most 4 GB. The young generation is enlarged because a search creates many short-lived objects.
+ */
+export const computeWorkerResourceLimits = (): ResourceLimits => ({
+  maxOldGenerationSizeMb: Math.floor((availableMemoryBytes() * memoryShare) / 2 ** 20),
+  maxYoungGenerationSizeMb: 192,
+});
+
+/** The part of the heap limit that is reserved for the young generation. */
+const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 48) * 2 ** 20;
+
+/**
+ * The fraction of the heap limit at which a search stops. V8 collects garbage before it has used
+ * half of the remaining headroom, so a heap this full consists mostly of live data.
+ */
+const heapShare = 0.85;
+
+function isHeapFull(): boolean {
+  const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+  return used > heapShare * (limit - youngBytes);
+}

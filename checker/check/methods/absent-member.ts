@@ -1,0 +1,52 @@
+/**
+ * Decides the properties that hold if the leader never changes, with the proof that a partitioned
+ * or restarting ("absent") member cannot disrupt the leader (see proofs/absent-member.ts).
+ */
+
+import { hasOneFaultyMember, verifyAbsentMemberCannotDisrupt } from "../../proofs/absent-member.ts";
+import { completeEvidence } from "../../properties/evidence.ts";
+import { worstCaseMetrics } from "../../properties/properties.ts";
+import type { Property } from "../../properties/properties.ts";
+import { selectScenarioProperties } from "./method.ts";
+import type { Finding, Method } from "./method.ts";
+import { withoutStateSpaceReductions } from "./reductions.ts";
+
+export const absentMemberProof: Method = {
+  name: "absent-member",
+
+  plan(question) {
+    const { setup } = question;
+    const isDisabled = setup.searchConfig.reductions.abstraction === "none";
+    const properties = selectScenarioProperties(question, "counter", "progress").filter(
+      followsFromUnchangedLeader,
+    );
+    return isDisabled || !hasOneFaultyMember(setup) || properties.length === 0 ? [] : [properties];
+  },
+
+  async run({ setup, properties }, context) {
+    const searchConfig = withoutStateSpaceReductions(setup.searchConfig);
+    const proof = await verifyAbsentMemberCannotDisrupt({ ...setup, searchConfig }, context);
+    if (proof === null) return { findings: [], searches: [] };
+    const note =
+      `the leader never changes, even if ${proof.memberName} has any number of partitions, pauses ` +
+      "and restarts, any clock drift, and any delay, loss, duplication and reordering on its links";
+    const findings = properties.map((property): Finding => ({
+      property,
+      ...completeEvidence,
+      ...(hasWorstCase(property) && { largest: 0 }),
+      notes: [note],
+    }));
+    const { states, transitions, depth, frontier, stopReason } = proof.explored;
+    return { findings, searches: [{ states, transitions, depth, frontier, stopReason }] };
+  },
+};
+
+const hasWorstCase = (property: Property): boolean =>
+  property.kind === "progress" && worstCaseMetrics.some((metric) => metric === property.analysis);
+
+/** Tests whether a counter or a progress property holds if no member ever campaigns. */
+const followsFromUnchangedLeader = (property: Property): boolean =>
+  property.kind !== "progress" ||
+  hasWorstCase(property) ||
+  property.analysis === "EventuallyStableLeader" ||
+  property.analysis === "StableLeaderReachable";

@@ -1,0 +1,231 @@
+/** Decides invariants by the exact search of a scenario, and records their counterexamples. */
+
+import { basename } from "node:path";
+
+import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
+import { listSearchGaps } from "../../analysis/search-gaps.ts";
+import { exploreStateSpace } from "../../explore/explore.ts";
+import type { InvariantViolation } from "../../explore/explore.ts";
+import { splitRemainingSearchTime } from "../../explore/search-context.ts";
+import type { SearchContext } from "../../explore/search-context.ts";
+import type { ClusterInvariant } from "../../properties/invariants.ts";
+import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
+import {
+  concretizePath,
+  createUnreducedStateMachine,
+  describeStepViolation,
+  substituteMemberNames,
+} from "../../analysis/concretize.ts";
+import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import {
+  labelSearch,
+  noStepsVacuity,
+  searchWithModuleSafeguards,
+  summarizeSearch,
+} from "./exact-search.ts";
+import type { FinishedSearch } from "./exact-search.ts";
+import { selectScenarioProperties } from "./method.ts";
+import type { Finding, Method, MethodOutcome } from "./method.ts";
+import {
+  withInvariantReductions,
+  withoutAbstraction,
+  withoutPartialOrder,
+  withoutTermNormalization,
+} from "./reductions.ts";
+
+export const invariantSearch: Method<ClusterInvariant> = {
+  name: "exact",
+
+  // Each kind of invariant allows different reductions. A counter multiplies the number of states,
+  // so each invariant that needs one is checked in a separate search.
+  plan: (question) =>
+    [
+      selectScenarioProperties(question, "safety"),
+      selectScenarioProperties(question, "reads"),
+      ...selectScenarioProperties(question, "counter").map((invariant) => [invariant]),
+      selectScenarioProperties(question, "user"),
+    ].filter((group) => group.length > 0),
+
+  run({ setup, properties }, parentContext) {
+    const searchConfig = withInvariantReductions(setup.searchConfig, properties[0]!);
+    return searchWithModuleSafeguards({ ...setup, searchConfig }, parentContext, (model, context) =>
+      searchInvariants(model, properties, context),
+    );
+  },
+};
+
+/** Checks invariants in one search, with the reductions that `setup` enables. */
+export async function searchInvariants(
+  setup: ModelSetup,
+  properties: readonly ClusterInvariant[],
+  context: SearchContext,
+): Promise<MethodOutcome> {
+  const cluster = createClusterForProperties(setup, properties);
+  const label = labelSearch(setup);
+  const explored = await exploreStateSpace(cluster, {
+    properties,
+    keepsGraph: false,
+    exploresAll: false,
+    limits: splitRemainingSearchTime(context),
+    nowMs: context.nowMs,
+    isInterrupted: context.isInterrupted,
+    onProgress: (progress) => context.progress.show(label, progress),
+    onViolation: (i) => {
+      if (properties.length > 1)
+        context.progress.print(
+          `${label}: ${properties[i]!.name} is violated. Still searching; press Ctrl-C to stop and print the report.`,
+        );
+    },
+  });
+  const search = { setup, cluster, explored };
+  const counterexamples = await findShortestViolations(search, properties, context);
+  const findings: Finding[] = [];
+  for (const [i, property] of properties.entries()) {
+    const counterexample = counterexamples[i] ?? null;
+    if (counterexample === null) {
+      findings.push(describeAbsenceOfViolation(search, property, explored.relevant[i]!));
+      continue;
+    }
+    const trace = recordCounterexample(counterexample, property);
+    if (trace === null) {
+      const searchConfig = withoutAbstraction(withoutTermNormalization(setup.searchConfig));
+      return await searchInvariants({ ...setup, searchConfig }, properties, context);
+    }
+    const notes = counterexample.isShortest ? [] : [notShortestNote];
+    findings.push({ property, violation: trace.reason, gaps: [], vacuity: null, trace, notes });
+  }
+  return { findings, searches: [summarizeSearch(search)] };
+}
+
+const createClusterForProperties = (
+  setup: ModelSetup,
+  properties: readonly ClusterInvariant[],
+): ClusterTransitionSystem =>
+  properties.some(isUserProperty)
+    ? withFullStateObservation(createTransitionSystemForSetup(setup))
+    : createTransitionSystemForSetup(setup);
+
+/**
+ * Describes what a search that found no violation of an invariant has shown.
+ *
+ * @param relevantStates - The number of states that satisfied the invariant's `relevant` predicate.
+ */
+function describeAbsenceOfViolation(
+  { setup, explored }: FinishedSearch,
+  property: ClusterInvariant,
+  relevantStates: number,
+): Finding {
+  const gaps = listSearchGaps(explored);
+  const notes: string[] = [];
+  if (setup.searchConfig.network.timers === "free") {
+    // For reads, the limit on timer expirations is part of the scope. For any other property, it
+    // truncates the search.
+    const { expiries, heartbeats = 0 } = setup.scenario.budgets;
+    (property.kind === "reads" ? notes : gaps).push(
+      `this result covers only executions within the limits --expiries ${expiries} and --heartbeats ${heartbeats}. ` +
+        "A search with --network sync or --delay N does not limit timeouts or heartbeats, so it may find violations beyond these limits",
+    );
+  }
+  let vacuity: string | null = null;
+  if (explored.transitions === 0) vacuity = noStepsVacuity;
+  else if (relevantStates === 0)
+    vacuity =
+      property.kind === "reads"
+        ? "no read can coincide with a change of term"
+        : "no reachable state exercises the property";
+  return { property, violation: null, gaps, vacuity, notes };
+}
+
+const notShortestNote =
+  "a shorter counterexample may exist. Use --no-por to find the shortest one, at the cost of a longer search";
+
+/** A violation, and the search that found it. */
+interface Counterexample extends FinishedSearch {
+  readonly violation: InvariantViolation<Member, ClusterEnvironment>;
+  /** Whether the counterexample is known to be the shortest. */
+  readonly isShortest: boolean;
+}
+
+/**
+ * The state limit of the search without partial-order reduction, as a multiple of the number of
+ * states in the original search.
+ */
+const unreducedStateFactor = 8;
+const minUnreducedStates = 50_000;
+
+/**
+ * Returns the shortest known violation of each property, or null for a property that is not
+ * violated. Partial-order reduction can add unnecessary steps. If it was enabled, a second search
+ * looks for shorter violations, with that reduction disabled and with a state limit.
+ */
+async function findShortestViolations(
+  search: FinishedSearch,
+  properties: readonly ClusterInvariant[],
+  context: SearchContext,
+): Promise<readonly (Counterexample | null)[]> {
+  const { setup, explored } = search;
+  const isUnreduced = !setup.searchConfig.reductions.por;
+  const first = explored.violations.map((violation): Counterexample | null =>
+    violation === null
+      ? null
+      : { ...search, violation, isShortest: isUnreduced || violation.depth <= 1 },
+  );
+  const shortenable = properties.filter((_, i) => first[i]?.isShortest === false);
+  if (shortenable.length === 0) return first;
+  const unreducedSetup: ModelSetup = {
+    ...setup,
+    searchConfig: withoutPartialOrder(setup.searchConfig),
+  };
+  const cluster = createClusterForProperties(unreducedSetup, properties);
+  const unreduced = await exploreStateSpace(cluster, {
+    properties: shortenable,
+    keepsGraph: false,
+    exploresAll: false,
+    onProgress: () => undefined,
+    nowMs: context.nowMs,
+    isInterrupted: context.isInterrupted,
+    limits: {
+      ...splitRemainingSearchTime(context),
+      maxStates: Math.max(minUnreducedStates, unreducedStateFactor * explored.states),
+    },
+  });
+  return first.map((original, i) => {
+    const violation = unreduced.violations[shortenable.indexOf(properties[i]!)] ?? null;
+    if (original === null || violation === null) return original;
+    if (violation.depth === original.violation.depth) return { ...original, isShortest: true };
+    return { setup: unreducedSetup, cluster, explored: unreduced, violation, isShortest: true };
+  });
+}
+
+/**
+ * Records the trace of a violation. Returns null if the path exists only because term normalization
+ * merged distinct states.
+ */
+function recordCounterexample(
+  { setup, cluster, explored, violation }: Counterexample,
+  property: ClusterInvariant,
+): Trace | null {
+  let reason: string | null = null;
+  const [initial] = cluster.initial;
+  const path = concretizePath(cluster, violation.path().slice(1), (before, after) => {
+    reason = describeStepViolation(cluster, property, before, after);
+    return reason !== null;
+  });
+  if (path === null) {
+    const mayBeSpurious =
+      cluster.abstraction === "safety" || (explored.boundHits["largeGap"] ?? 0) > 0;
+    if (mayBeSpurious) return null;
+    throw new Error(`${cluster.name}: cannot concretize the path that violates ${property.name}`);
+  }
+  reason ??= describeStepViolation(cluster, property, initial, initial);
+  if (reason === null) throw new Error(`the concrete path does not violate ${property.name}`);
+  const machine = createUnreducedStateMachine(cluster);
+  const claim = { property: property.name, reason: substituteMemberNames(reason, machine.members) };
+  const trace = recordTrace({ ...setup, kind: "counterexample", ...claim }, machine, path);
+  return isUserProperty(property) ? { ...trace, propertyFile: basename(property.origin) } : trace;
+}

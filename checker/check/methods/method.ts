@@ -1,0 +1,65 @@
+/** Defines the interface between `check` and the methods that decide properties. */
+
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type {
+  MethodName,
+  RecoveryTimeOdds,
+  SearchStatistics,
+  Trace,
+} from "../../../traces/format/documents.ts";
+import type { SearchContext } from "../../explore/search-context.ts";
+import type { Evidence } from "../../properties/evidence.ts";
+import type { Property } from "../../properties/properties.ts";
+
+/** Asks whether properties hold in one scope, which is a set of executions of one variant. */
+export interface Question<Asked extends Property = Property> {
+  readonly setup: ModelSetup;
+  /**
+   * If it is null, the scope consists of the executions of `setup`. Otherwise, it consists of all
+   * executions in which no log exceeds `maxEntries` entries, on any network and with any number of
+   * faults. `setup` is then the model in which counterexamples are recorded.
+   */
+  readonly anyNetwork: { readonly maxEntries: number } | null;
+  readonly properties: readonly Asked[];
+}
+
+/** A way to decide properties: a proof, a search for counterexamples, or the exact search. */
+export interface Method<Decidable extends Property = Property> {
+  readonly name: MethodName;
+  /** Returns the properties of a question that the method may decide, in one group per run. */
+  plan(question: Question): (readonly Decidable[])[];
+  /** Examines the properties of one group that no earlier method has decided. */
+  run(question: Question<Decidable>, context: SearchContext): Promise<MethodOutcome>;
+}
+
+export interface MethodOutcome {
+  /** At most one finding per property. A method may omit a property that it could not decide. */
+  readonly findings: readonly Finding[];
+  readonly searches: readonly MethodSearch[];
+}
+
+/** The size of a search that a method ran, and why it stopped. */
+export type MethodSearch = Omit<SearchStatistics, "variant" | "scope" | "method">;
+
+/** The evidence about one property, with the values and the trace that the method computed. */
+export interface Finding extends Evidence {
+  readonly property: Property;
+  /** The largest value of a worst-case metric. It is the exact worst case if there are no gaps. */
+  readonly largest?: number | "unbounded";
+  readonly recovery?: RecoveryTimeOdds;
+  /** The counterexample, or an execution that attains `largest`. */
+  readonly trace?: Trace;
+  /** Remarks that do not affect the verdict. */
+  readonly notes?: readonly string[];
+}
+
+/** Returns the properties of the given kinds that a question asks about a scenario. */
+export function selectScenarioProperties<Kind extends Property["kind"]>(
+  { anyNetwork, properties }: Question,
+  ...kinds: readonly Kind[]
+): (Property & { readonly kind: Kind })[] {
+  if (anyNetwork !== null) return [];
+  return properties.filter((property): property is Property & { readonly kind: Kind } =>
+    kinds.some((kind) => kind === property.kind),
+  );
+}

@@ -1,0 +1,239 @@
+/** Decides liveness properties and worst cases by analyzing the state graph of a scenario. */
+
+import { partition } from "es-toolkit";
+
+import { getMaxMessageDelayTicks, overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { SearchConfig } from "../../../model/cluster/config.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import { analyzeProgressProperties } from "../../analysis/progress.ts";
+import type { ProgressFinding } from "../../analysis/progress.ts";
+import { listSearchGaps } from "../../analysis/search-gaps.ts";
+import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
+import { exploreStateSpace } from "../../explore/explore.ts";
+import {
+  AnalysisAborted,
+  splitRemainingSearchTime,
+  throwIfOutOfTime,
+} from "../../explore/search-context.ts";
+import type { SearchContext } from "../../explore/search-context.ts";
+import { metricUnitNames } from "../../properties/properties.ts";
+import type { ProgressProperty, WorstCaseMetric } from "../../properties/properties.ts";
+import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import { labelSearch, searchWithModuleSafeguards, summarizeSearch } from "./exact-search.ts";
+import type { FinishedSearch } from "./exact-search.ts";
+import { selectScenarioProperties } from "./method.ts";
+import type { Finding, Method, MethodOutcome } from "./method.ts";
+import { recordProgressTrace } from "./progress-trace.ts";
+import { withoutAbstraction, withProgressReductions } from "./reductions.ts";
+import { findProgressVacuity, listTimeGaps } from "./vacuity.ts";
+
+export const progressSearch: Method<ProgressProperty> = {
+  name: "exact",
+
+  plan: (question) =>
+    partition(selectScenarioProperties(question, "progress"), allowsAbstraction).filter(
+      (group) => group.length > 0,
+    ),
+
+  run({ setup, properties }, parentContext) {
+    const reduced = withProgressReductions(setup.searchConfig);
+    const searchConfig = properties.every(allowsAbstraction)
+      ? reduced
+      : withoutAbstraction(reduced);
+    return searchWithModuleSafeguards({ ...setup, searchConfig }, parentContext, (model, context) =>
+      searchProgress(model, properties, context),
+    );
+  },
+};
+
+/** The progress abstraction merges stable states whose logs differ, so it would hide catching up. */
+const allowsAbstraction = ({ analysis }: ProgressProperty): boolean =>
+  analysis !== "EventuallyCaughtUp";
+
+/**
+ * Looks for lassos on a network without delay, reordering, loss or duplication, which has far fewer
+ * states. Every execution on that network is also possible on the requested one, so a lasso found
+ * there is a valid counterexample. This method never decides that a property holds.
+ */
+export const stricterNetworkSearch: Method<ProgressProperty> = {
+  name: "stricter-network",
+
+  plan(question) {
+    if (tightenNetwork(question.setup.searchConfig) === null) return [];
+    // A stable leader that is unreachable on the stricter network may still be reachable on the
+    // requested one.
+    const properties = selectScenarioProperties(question, "progress").filter(
+      ({ analysis }) => analysis !== "StableLeaderReachable",
+    );
+    return progressSearch.plan({ ...question, properties });
+  },
+
+  async run(question, context) {
+    const { setup } = question;
+    const stricter = { ...setup, searchConfig: tightenNetwork(setup.searchConfig)! };
+    const { findings, searches } = await progressSearch.run(
+      { ...question, setup: stricter },
+      context,
+    );
+    const lassos = findings.filter(
+      ({ violation, trace }) => violation !== null && trace?.kind === "lasso",
+    );
+    return { findings: lassos, searches };
+  },
+};
+
+/** Returns the configuration with a reliable network, or null if its network already is one. */
+function tightenNetwork(searchConfig: SearchConfig): SearchConfig | null {
+  const { network } = searchConfig;
+  const isUnreliable = network.order === "any" || network.loss > 0 || network.dup > 0;
+  if (!isUnreliable && (getMaxMessageDelayTicks(network) ?? 0) === 0) return null;
+  const delay = network.delay === "sync" ? "sync" : 0;
+  return overrideSearchConfig(searchConfig, { delay, order: "fifo", loss: 0, dup: 0 });
+}
+
+/**
+ * The number of states at which a growing graph is first analyzed. A smaller graph takes at most
+ * about a second to explore, so it is analyzed only after it is complete. The delay is worthwhile,
+ * because a complete graph yields shorter lassos (counterexamples that end in a cycle).
+ */
+const firstCheckpointStates = 50_000;
+
+/**
+ * Returns the number of states at which to analyze the graph next. These checkpoints are spaced
+ * geometrically, so together they cost about as much as the final analysis.
+ */
+const nextCheckpoint = (states: number): number => states * (states < 1_000_000 ? 2 : 4);
+
+/**
+ * If the search finds a lasso in which the leader never changes, it continues up to this many
+ * states to look for a lasso with failed elections, which is a clearer counterexample.
+ */
+const livelockSearchStates = 1_000_000;
+
+/** The findings for a state graph, which may be partial. */
+interface GraphAnalysis {
+  readonly findings: readonly Finding[];
+  /** Whether a larger graph could yield a clearer counterexample. */
+  readonly mayImprove: boolean;
+}
+
+/**
+ * Explores the graph and analyzes it at each checkpoint, stopping early once every property has a
+ * final counterexample. If a time limit or an interrupt aborts an analysis, the findings of the
+ * previous checkpoint are reported. They remain valid, because the graph only grows.
+ */
+export async function searchProgress(
+  setup: ModelSetup,
+  properties: readonly ProgressProperty[],
+  context: SearchContext,
+): Promise<MethodOutcome> {
+  const cluster = createTransitionSystemForSetup(setup);
+  const label = labelSearch(setup);
+  let latest: GraphAnalysis | undefined;
+  let checkpoint = firstCheckpointStates;
+
+  /** Returns the analysis of the graph, or `latest` if it was aborted. */
+  const analyze = (explored: ClusterSearchResult): GraphAnalysis => {
+    // Never abort the first analysis. It is small, and the report needs at least one result.
+    const throwIfAborted = latest === undefined ? () => undefined : () => throwIfOutOfTime(context);
+    try {
+      throwIfAborted();
+      context.progress.note(`${label}: analyzing ${explored.states.toLocaleString("en")} states`);
+      const graph = explored.graph && { ...explored.graph, throwIfAborted };
+      return analyzeGraph({ setup, cluster, explored: { ...explored, graph } }, properties);
+    } catch (error) {
+      if (error instanceof AnalysisAborted && latest !== undefined) return latest;
+      throw error;
+    }
+  };
+
+  let explored = await exploreStateSpace(cluster, {
+    properties: [],
+    keepsGraph: true,
+    exploresAll: true,
+    limits: splitRemainingSearchTime(context),
+    nowMs: context.nowMs,
+    isInterrupted: context.isInterrupted,
+    onProgress: (progress) => context.progress.show(label, progress),
+    isDecided: (states, snapshot) => {
+      if (states < checkpoint) return false;
+      checkpoint = nextCheckpoint(states);
+      const known = listRefuted(latest);
+      latest = analyze(snapshot());
+      const refuted = listRefuted(latest);
+      if (refuted.length === properties.length && !latest.mayImprove) return true;
+      const names = refuted.filter((name) => !known.includes(name)).join(", ");
+      if (names !== "")
+        context.progress.print(
+          `${label}: found a counterexample for ${names}. Still searching; press Ctrl-C to stop and print the report.`,
+        );
+      return false;
+    },
+  });
+
+  const analysis = explored.isDecided && latest !== undefined ? latest : analyze(explored);
+  let { findings } = analysis;
+  if (analysis === latest && !explored.isDecided) {
+    const stopReason = explored.stopReason ?? (context.isInterrupted() ? "interrupted" : "time");
+    explored = { ...explored, stopReason };
+    findings = findings.map((finding) => ({ ...finding, gaps: listSearchGaps(explored) }));
+  }
+  return { findings, searches: [summarizeSearch({ setup, cluster, explored })] };
+}
+
+/** Lists the properties whose result no larger graph can change. */
+const listRefuted = (analysis: GraphAnalysis | undefined): string[] =>
+  (analysis?.findings ?? [])
+    .filter(({ violation, largest }) => violation !== null && typeof largest !== "number")
+    .map(({ property }) => property.name);
+
+function analyzeGraph(
+  search: FinishedSearch,
+  properties: readonly ProgressProperty[],
+): GraphAnalysis {
+  const analyzed = analyzeProgressProperties(
+    search.explored,
+    properties.map(({ analysis }) => analysis),
+  );
+  const findings = properties.map((property) =>
+    toFinding(
+      property,
+      analyzed.find(({ name }) => name === property.analysis)!,
+      search,
+    ),
+  );
+  const keepsLeader = analyzed.some(
+    ({ execution }) => execution?.kind === "lasso" && execution.keepsLeader === true,
+  );
+  return { findings, mayImprove: keepsLeader && search.explored.states < livelockSearchStates };
+}
+
+/**
+ * Applies a property's limit to the result of its analysis, adds what the graph alone cannot show,
+ * and records the execution as a trace.
+ */
+function toFinding(
+  property: ProgressProperty,
+  { name, largest, execution, ...evidence }: ProgressFinding,
+  search: FinishedSearch,
+): Finding {
+  let { violation, gaps, vacuity } = evidence;
+  if (violation === null && gaps.length === 0) {
+    vacuity = findProgressVacuity(name, search);
+    if (vacuity !== null) return { property, violation, gaps, vacuity };
+    gaps = listTimeGaps(name, search);
+  }
+  let summary = violation ?? gaps[0] ?? property.description;
+  if (typeof largest === "number") {
+    const amount = formatCountWithNoun(largest, metricUnitNames[name as WorstCaseMetric]);
+    if (largest > (property.max ?? Infinity)) violation = `an execution has ${amount}`;
+    summary = violation ?? `${gaps.length > 0 ? "at least" : "at most"} ${amount}`;
+  }
+  const finding = { property, violation, gaps, vacuity, ...(largest !== null && { largest }) };
+  if (execution === null) return finding;
+  const trace = recordProgressTrace(search, property.name, summary, execution);
+  // A path without a concrete execution shows nothing. It can exist only if term normalization
+  // merged distinct states, which the search reports as a gap.
+  return trace === null ? { property, violation: null, gaps, vacuity } : { ...finding, trace };
+}

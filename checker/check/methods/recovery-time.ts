@@ -1,0 +1,84 @@
+/** Decides `RecoveryTime` by solving a Markov chain (see analysis/markov). */
+
+import type { RecoveryTimeOdds } from "../../../traces/format/documents.ts";
+import { formatProbability } from "../../../traces/util/format.ts";
+import { probabilityTolerance } from "../../analysis/markov/distribution.ts";
+import { computeRecoveryTimeOdds } from "../../analysis/markov/recovery-time.ts";
+import { EndlessDeliveryError } from "../../analysis/markov/schedule.ts";
+import { AnalysisAborted, throwIfOutOfTime } from "../../explore/search-context.ts";
+import type { RecoveryTimeProperty } from "../../properties/properties.ts";
+import { TermNormalizationError } from "../../variants/normalization-audit.ts";
+import { labelSearch } from "./exact-search.ts";
+import { selectScenarioProperties } from "./method.ts";
+import type { Finding, Method, MethodOutcome, MethodSearch } from "./method.ts";
+
+export const markovChainAnalysis: Method<RecoveryTimeProperty> = {
+  name: "markov-chain",
+
+  plan: (question) =>
+    [selectScenarioProperties(question, "recovery")].filter((group) => group.length > 0),
+
+  async run({ setup, properties }, context) {
+    const { maxStates } = context.limits;
+    context.progress.note(`${labelSearch(setup)}: solving the Markov chain`);
+    try {
+      const odds = computeRecoveryTimeOdds(setup, {
+        atLeast: properties.flatMap(({ atLeastSeconds }) => atLeastSeconds ?? []),
+        maxStates: maxStates === Infinity ? undefined : maxStates,
+        throwIfAborted: () => throwIfOutOfTime(context),
+      });
+      const isTruncated = odds.truncatedProbability > probabilityTolerance;
+      return {
+        findings: properties.map((property) => toFinding(property, odds)),
+        searches: [{ states: odds.states, stopReason: isTruncated ? "states" : null }],
+      };
+    } catch (error) {
+      if (error instanceof AnalysisAborted) {
+        const stopReason = context.isInterrupted() ? "interrupted" : "time";
+        const cause = stopReason === "time" ? "reached --max-seconds" : "was interrupted";
+        return giveUp(properties, `the analysis ${cause}`, [{ states: 0, stopReason }]);
+      }
+      if (error instanceof TermNormalizationError)
+        return giveUp(properties, `the analysis requires term normalization, but ${error.reason}`);
+      if (error instanceof EndlessDeliveryError) return giveUp(properties, error.message);
+      throw error;
+    }
+  },
+};
+
+function toFinding(property: RecoveryTimeProperty, odds: RecoveryTimeOdds): Finding {
+  const { approximations, truncatedProbability, neverStableProbability } = odds;
+  const gaps = [...approximations];
+  const isTruncated = truncatedProbability > probabilityTolerance;
+  if (isTruncated) {
+    gaps.push(
+      `executions with a total probability of ${formatProbability(truncatedProbability)} were not ` +
+        "analyzed to the end; increase --max-states",
+    );
+  }
+  // Truncation can hide executions that never stabilize, but it cannot invent any.
+  const isViolated = approximations.length === 0 && neverStableProbability > probabilityTolerance;
+  const chance = `${isTruncated ? "at least " : ""}${formatProbability(neverStableProbability)}`;
+  const atLeast = odds.atLeast.filter(({ seconds }) => seconds === property.atLeastSeconds);
+  return {
+    property,
+    violation: isViolated ? `the probability that no leader becomes stable is ${chance}` : null,
+    gaps,
+    vacuity: null,
+    recovery: { ...odds, atLeast: atLeast.slice(0, 1) },
+  };
+}
+
+const giveUp = (
+  properties: readonly RecoveryTimeProperty[],
+  gap: string,
+  searches: readonly MethodSearch[] = [],
+): MethodOutcome => ({
+  findings: properties.map((property) => ({
+    property,
+    violation: null,
+    gaps: [gap],
+    vacuity: null,
+  })),
+  searches,
+});

@@ -1,0 +1,139 @@
+/** Turns the options of a check, as the user gave them, into the questions that it answers. */
+
+import { groupBy, once } from "es-toolkit";
+
+import { overrideSearchConfig } from "../../model/cluster/config.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import type { VariantFile } from "../../traces/format/documents.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
+import { selectDefaultPropertyNames } from "../properties/properties.ts";
+import type { Property } from "../properties/properties.ts";
+import { UsageError } from "../usage-error.ts";
+import { nameScope } from "./assumptions.ts";
+import { rejectUndecidableProperty } from "./ineffective-options.ts";
+import type { Question } from "./methods/method.ts";
+import { withoutTermNormalization, withoutStateSpaceReductions } from "./methods/reductions.ts";
+import { buildModel, resolveModelOptions } from "./setup.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import { resolveProperties } from "./user-files.ts";
+
+/**
+ * The default maximum length of a Raft log on any network. Two entries are enough to expose the bug
+ * in every mutant, including the one in Figure 8 of the Raft paper.
+ */
+const defaultMaxEntries = 2;
+
+/**
+ * Resolves the options and groups the properties by scope. Unless a scenario is given, the first
+ * question is whether the safety invariants hold on any network. The options that disable
+ * reductions never remove a question.
+ *
+ * @param given - The properties to check. If it is empty, the default properties are checked.
+ * @throws UsageError if an option is invalid or has no effect, or a property cannot be decided
+ *   under the options.
+ */
+export function resolveQuestions(
+  variant: string | VariantFile | RaftVariant,
+  options: ModelOptions,
+  given: readonly Property[] = [],
+): Question[] {
+  // Reads have a default scenario of their own. A property is therefore checked on the same model
+  // regardless of which other properties are requested.
+  const resolveGeneral = once(() => resolveModelOptions(variant, options));
+  const resolveForReads = once(() => resolveModelOptions(variant, options, "reads"));
+  const properties =
+    given.length > 0
+      ? given
+      : resolveProperties(selectDefaultPropertyNames(resolveGeneral().searchConfig.network));
+
+  const invariants = properties.filter(
+    (property) => "supportsTermByTermSearch" in property && options.scenario === undefined,
+  );
+  if (invariants.length === 0 && options.maxEntries !== undefined) {
+    throw new UsageError(
+      "--max-entries has no effect: it bounds the check of safety on any network, which requires " +
+        "a safety property and no --scenario.",
+    );
+  }
+
+  const inScenarios: Question[] = [];
+  for (const property of properties) {
+    const setup = property.kind === "reads" ? resolveForReads() : resolveGeneral();
+    rejectUndecidableProperty(setup, property);
+    if (invariants.includes(property) && asksOnlyAboutAnyNetwork(setup, options)) continue;
+    inScenarios.push({
+      setup: boundCampaignsIfNeeded(setup, property),
+      anyNetwork: null,
+      properties: [property],
+    });
+  }
+  const questions = Object.values(groupBy(inScenarios, nameScope)).map((group) => ({
+    ...group[0]!,
+    properties: group.flatMap((question) => question.properties),
+  }));
+  if (invariants.length === 0) return questions;
+  return [createAnyNetworkQuestion(resolveGeneral(), options, invariants), ...questions];
+}
+
+const timingOptions = ["tickMs", "electionTick", "electionTimeout"] as const;
+
+/** Asks about every execution that starts with empty logs, under any message delay. */
+function createAnyNetworkQuestion(
+  { variant, scenario: { members, tickMs, electionTick } }: ModelSetup,
+  options: ModelOptions,
+  properties: readonly Property[],
+): Question {
+  // The timers do not affect the verdict, but they do affect the times in a counterexample.
+  const hasTiming = timingOptions.some((name) => options[name] !== undefined);
+  const setup = buildModel(variant, {
+    members,
+    ...(hasTiming && { tickMs, electionTick }),
+    scenario: "bootstrap",
+    network: "async",
+    order: "any",
+  });
+  return {
+    setup: { ...setup, searchConfig: withoutStateSpaceReductions(setup.searchConfig) },
+    anyNetwork: { maxEntries: options.maxEntries ?? defaultMaxEntries },
+    properties,
+  };
+}
+
+const anyNetworkOptions = [
+  "network",
+  "delay",
+  "members",
+  "preVote",
+  "maxEntries",
+  ...timingOptions,
+];
+
+/**
+ * Tests whether the user asked for the asynchronous network and for nothing that needs a scenario,
+ * such as a fault budget. The exact search of that network never ends, so it is then omitted. It is
+ * kept for a variant module or a mutant, to which the proof may not apply.
+ */
+const asksOnlyAboutAnyNetwork = (
+  { variant, searchConfig }: ModelSetup,
+  options: ModelOptions,
+): boolean =>
+  searchConfig.network.delay === "async" &&
+  variant.rules.module === undefined &&
+  variant.rules.bug === null &&
+  Object.entries(options).every(
+    ([name, value]) => value === undefined || anyNetworkOptions.includes(name),
+  );
+
+/**
+ * Limits the number of campaigns if the property is searched without term normalization, which
+ * would otherwise give a livelock infinitely many states. The limit becomes part of the scope, and
+ * a search that reaches it cannot report "holds".
+ */
+function boundCampaignsIfNeeded(setup: ModelSetup, property: Property): ModelSetup {
+  const { searchConfig } = setup;
+  const isNormalized = searchConfig.reductions.termNormalization && property.kind !== "user";
+  const isBoundedByProperty = "bound" in property && property.bound?.counter === "campaigns";
+  if (isNormalized || isBoundedByProperty || property.kind === "recovery") return setup;
+  const { maxCampaigns } = withoutTermNormalization(searchConfig).bounds;
+  return { ...setup, searchConfig: overrideSearchConfig(searchConfig, { maxCampaigns }) };
+}

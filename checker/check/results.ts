@@ -1,0 +1,123 @@
+/** Turns the findings of a check's methods into its report. */
+
+import type {
+  CheckConfigurationSummary,
+  CheckReport,
+  MethodName,
+  PropertyResult,
+  SearchStatistics,
+  Trace,
+} from "../../traces/format/documents.ts";
+import { listBoundGaps } from "../analysis/search-gaps.ts";
+import { deriveVerdict } from "../properties/evidence.ts";
+import type { Property } from "../properties/properties.ts";
+import { describeAssumptions, describeUnspentBudgets, nameScope } from "./assumptions.ts";
+import type { Finding, MethodOutcome, Question } from "./methods/method.ts";
+
+/** The verdicts of a check, with their bounds and traces. */
+export interface CheckResult extends Pick<CheckReport, "checks" | "results" | "explorations"> {
+  /**
+   * Maps each property name to its counterexample, or to an execution that attains its worst case.
+   */
+  readonly traces: Readonly<Record<string, Trace>>;
+}
+
+/** The outcome of running one method on some properties of a question. */
+export interface MethodRun extends MethodOutcome {
+  readonly question: Question;
+  readonly method: MethodName;
+}
+
+/** Reports each property of each question, from the last finding about it. */
+export function buildCheckResult(
+  questions: readonly Question[],
+  runs: readonly MethodRun[],
+): CheckResult {
+  const checks: CheckConfigurationSummary[] = [];
+  const results: PropertyResult[] = [];
+  const explorations: SearchStatistics[] = [];
+  const traces: Record<string, Trace> = {};
+  for (const question of questions) {
+    const subject = { variant: question.setup.variant.name, scope: nameScope(question) };
+    const ownRuns = runs.filter((run) => run.question === question);
+    const findings = ownRuns.flatMap(({ method, findings }) =>
+      findings.map((finding) => ({ method, finding })),
+    );
+    for (const property of question.properties) {
+      const last = findings.findLast(({ finding }) => finding.property === property);
+      if (last === undefined && isViolated(property, results)) continue;
+      const finding = last?.finding ?? createSkippedFinding(question, property);
+      results.push({ ...subject, ...(last && { method: last.method }), ...reportFinding(finding) });
+      if (finding.trace !== undefined) traces[property.name] = finding.trace;
+    }
+    if (ownRuns.length === 0) continue;
+    const searches = ownRuns.flatMap(({ method, searches }) =>
+      searches.map((search) => ({ ...subject, method, ...search })),
+    );
+    explorations.push(...searches);
+    checks.push({ ...subject, ...summarizeScope(question, searches) });
+  }
+  return { checks, results, explorations, traces };
+}
+
+/** Combines the results of several variants into one report, which does not include the traces. */
+export const buildCheckReport = (variants: readonly CheckResult[]): CheckReport => ({
+  format: "quorate-report",
+  version: 2,
+  results: variants.flatMap(({ results }) => results),
+  checks: variants.flatMap(({ checks }) => checks),
+  explorations: variants.flatMap(({ explorations }) => explorations),
+});
+
+const isViolated = ({ name }: Property, results: readonly PropertyResult[]): boolean =>
+  results.some(({ property, verdict }) => property === name && verdict === "violated");
+
+const createSkippedFinding = ({ setup }: Question, property: Property): Finding => ({
+  property,
+  violation: null,
+  gaps: [
+    `not checked, because safety is violated; add --scenario ${setup.scenario.name} to check only this scenario`,
+  ],
+  vacuity: null,
+});
+
+function reportFinding(finding: Finding): Omit<PropertyResult, "variant" | "scope"> {
+  const { property, violation, gaps, vacuity, largest, recovery, trace, notes = [] } = finding;
+  const verdict = deriveVerdict(finding);
+  const reasons = { violated: [violation], unknown: gaps, vacuous: [vacuity], holds: [] };
+  const [reason = null, ...otherReasons] = reasons[verdict];
+  const allNotes = [...otherReasons.filter((text) => text !== null), ...notes];
+  const result: Mutable<ReturnType<typeof reportFinding>> = { property: property.name, verdict };
+  if (reason !== null) result.reason = reason;
+  if (largest !== undefined && verdict !== "vacuous") {
+    if (largest === "unbounded" || gaps.length === 0) result.worst = largest;
+    else result.atLeast = largest;
+  }
+  if (recovery !== undefined) result.recovery = recovery;
+  if (trace !== undefined) result.depth = trace.steps.length;
+  if (allNotes.length > 0) result.notes = allNotes;
+  return result;
+}
+
+type Mutable<Fields> = { -readonly [Name in keyof Fields]: Fields[Name] };
+
+function summarizeScope(
+  question: Question,
+  searches: readonly SearchStatistics[],
+): Omit<CheckConfigurationSummary, "variant" | "scope"> {
+  const { scenario, searchConfig } = question.setup;
+  const complete = searches.every(
+    (search) =>
+      search.stopReason === null && !search.frontier && listBoundGaps(search).length === 0,
+  );
+  const exactSearches = searches.filter(({ method }) => method === "exact");
+  return {
+    scenarioSettings: scenario,
+    network: searchConfig.network,
+    bounds: searchConfig.bounds,
+    ...question.anyNetwork,
+    assumptions: describeAssumptions(question),
+    complete,
+    notes: complete ? describeUnspentBudgets(question.setup, exactSearches) : [],
+  };
+}

@@ -1,0 +1,123 @@
+/** Formats the assumptions and bounds under which verdicts are valid. */
+
+import { groupBy, sumBy, uniq } from "es-toolkit";
+
+import type {
+  CheckConfigurationSummary,
+  CheckReport,
+  MethodName,
+  SearchStatistics,
+} from "../../../traces/format/documents.ts";
+import { formatWithThousandsSeparators, wrapText } from "../../../traces/util/format.ts";
+
+/** The texts that describe one variant or cell of a table, keyed by their titles in the report. */
+export interface LabeledFields {
+  readonly label: string;
+  readonly fields: Readonly<Record<string, string>>;
+}
+
+/**
+ * Returns one paragraph for each scope of a report.
+ *
+ * @param isVerbose - Whether to add the statistics of each search.
+ */
+export function formatScopeBounds(
+  { checks, explorations }: CheckReport,
+  isVerbose = false,
+): string[][] {
+  return Object.entries(groupBy(checks, ({ scope }) => scope)).map(([scope, summaries]) => {
+    const searches = explorations.filter((search) => search.scope === scope);
+    const entries = summaries.map((summary) => {
+      const ownSearches = searches.filter(({ variant }) => variant === summary.variant);
+      const fields = { ...listAssumptions(summary), ...describeSearches(summary, ownSearches) };
+      return { label: summary.variant, fields };
+    });
+    return [
+      `Scope "${scope}"`,
+      ...formatFields(entries),
+      ...(isVerbose ? searches.flatMap(formatStatistics) : []),
+    ];
+  });
+}
+
+/** Returns the assumptions of a scope, keyed by their titles in the report. */
+export const listAssumptions = ({
+  assumptions,
+}: CheckConfigurationSummary): LabeledFields["fields"] => ({
+  Model: assumptions.model,
+  Scenario: assumptions.scenario,
+  Network: assumptions.network,
+  Clocks: assumptions.clocks,
+  Bounds: assumptions.bounds.join(", "),
+  Faults: assumptions.faults.join("; "),
+  Excluded: assumptions.excludedFaults.join(", "),
+  Fairness: assumptions.fairness ?? "",
+});
+
+const methodTitles: Readonly<Record<MethodName, string>> = {
+  "term-by-term": "term-by-term proof",
+  "absent-member": "absent-member proof",
+  "stricter-network": "search on a stricter network",
+  exact: "exact search",
+  "markov-chain": "Markov chain",
+};
+
+function describeSearches(
+  { complete, notes }: CheckConfigurationSummary,
+  searches: readonly SearchStatistics[],
+): LabeledFields["fields"] {
+  const sizes = Object.values(groupBy(searches, ({ method }) => method)).map((group) => {
+    const states = formatWithThousandsSeparators(sumBy(group, (search) => search.states));
+    return `${methodTitles[group[0]!.method]}, ${states} states`;
+  });
+  return {
+    Search: [...sizes, complete ? "complete" : "incomplete"].join("; "),
+    Reductions: uniq(searches.flatMap(({ reductions = [] }) => reductions)).join(", "),
+    Note: notes.join(" "),
+  };
+}
+
+const titleWidth = 14;
+
+/**
+ * Formats fields as titled paragraphs, and omits those that are empty. If a field differs between
+ * the entries, each distinct value is printed with the labels of the entries that have it.
+ */
+export function formatFields(entries: readonly LabeledFields[]): string[] {
+  const titles = uniq(entries.flatMap(({ fields }) => Object.keys(fields)));
+  return titles.flatMap((title) => {
+    const groups = Object.entries(groupBy(entries, ({ fields }) => fields[title] ?? ""));
+    return groups.flatMap(([text, group], i) => {
+      if (groups.length === 1 && text === "") return [];
+      const labels = uniq(group.map(({ label }) => label)).join(", ");
+      return wrapText(
+        groups.length === 1 ? text : `${labels}: ${text || "none"}`,
+        `  ${i === 0 ? title : ""}`.padEnd(titleWidth),
+        " ".repeat(groups.length === 1 ? titleWidth : titleWidth + 2),
+      );
+    });
+  });
+}
+
+function formatStatistics(search: SearchStatistics): readonly string[] {
+  const { variant, method, states, transitions, depth, boundHits, actions } = search;
+  if (boundHits === undefined || actions === undefined) return [];
+  const listCounts = (counts: Readonly<Record<string, number | undefined>>): string =>
+    Object.entries(counts)
+      .flatMap(([name, count]) => (count ? `${name} ${formatWithThousandsSeparators(count)}` : []))
+      .join(", ");
+  const details = {
+    "actions taken": listCounts(actions),
+    "actions never taken": Object.keys(actions)
+      .filter((kind) => actions[kind] === 0)
+      .join(", "),
+    "steps excluded by each bound": listCounts(boundHits),
+  };
+  const size = listCounts({ states, transitions, depth });
+  return [
+    ...wrapText(`${variant}, ${methodTitles[method]}: ${size}`, "  ", "      "),
+    ...Object.entries(details).flatMap(([title, text]) =>
+      wrapText(`${title}: ${text || "none"}`, "    ", "      "),
+    ),
+  ];
+}

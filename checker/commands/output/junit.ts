@@ -1,0 +1,39 @@
+/** Formats a report as JUnit XML, with one test case per property. */
+
+import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
+import { formatScopeBounds } from "./bounds.ts";
+import { hasExpectedVerdict } from "../../check/expectations.ts";
+
+export function formatJunitReport(report: CheckReport): string {
+  const { results } = report;
+  const bounds = formatScopeBounds(report).map((lines) => lines.join("\n"));
+  const failures = results.filter((result) => !hasExpectedVerdict(result)).length;
+  return [
+    '<?xml version="1.0" encoding="UTF-8"?>',
+    `<testsuites tests="${results.length}" failures="${failures}">`,
+    `  <testsuite name="quorate" tests="${results.length}" failures="${failures}">`,
+    ...results.flatMap(formatTestCase),
+    `    <system-out>${escapeXml(bounds.join("\n\n"))}</system-out>`,
+    "  </testsuite>",
+    "</testsuites>",
+  ].join("\n");
+}
+
+function formatTestCase(result: PropertyResult): readonly string[] {
+  const { variant, scope, property, verdict, reason } = result;
+  const start = `    <testcase classname="${escapeXml(`${variant}.${scope}`)}" name="${escapeXml(property)}"`;
+  if (verdict === "vacuous" && hasExpectedVerdict(result))
+    return [`${start}>`, '      <skipped message="vacuous"/>', "    </testcase>"];
+  if (hasExpectedVerdict(result)) return [`${start}/>`];
+  const message = escapeXml(reason === undefined ? verdict : `${verdict}: ${reason}`);
+  return [`${start}>`, `      <failure message="${message}"/>`, "    </testcase>"];
+}
+
+/**
+ * Escapes text for XML. Characters that XML 1.0 forbids even when escaped are replaced with "?".
+ * Line endings are escaped because parsers would otherwise normalize them to spaces in attributes.
+ */
+const escapeXml = (text: string): string =>
+  text
+    .replaceAll(/[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu, "?")
+    .replaceAll(/[&<>"\t\n\r]/g, (character) => `&#${character.charCodeAt(0)};`);

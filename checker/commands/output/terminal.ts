@@ -1,0 +1,30 @@
+/** Provides terminal colors, the terminal width, and the escaping of control characters. */
+
+import pc from "picocolors";
+
+const { stdout } = process;
+
+/**
+ * The color functions, which are enabled only if standard output is a terminal and `NO_COLOR` is
+ * not set. This overrides picocolors' default, which would also color redirected output whenever
+ * `CI` is set.
+ */
+export const terminalColors = pc.createColors(stdout.isTTY === true && !process.env["NO_COLOR"]);
+
+/** Returns the terminal's width in columns, or Infinity if the output is not a terminal. */
+export const getTerminalWidth = (): number => (stdout.isTTY === true && stdout.columns) || Infinity;
+
+/**
+ * Replaces control characters, except tabs and newlines, with JSON escapes such as `\u001b`. ANSI
+ * color sequences are preserved. They can only come from quorate itself, because color sequences in
+ * log files are stripped during parsing.
+ */
+export const escapeControlCharacters = (text: string): string =>
+  text.replaceAll(
+    // eslint-disable-next-line no-control-regex -- the pattern is intended to match control characters
+    /\u001b\[[0-9;]*m|[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
+    (found) => (found.length > 1 ? found : toUnicodeEscape(found)),
+  );
+
+const toUnicodeEscape = (character: string): string =>
+  `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;

@@ -1,0 +1,80 @@
+/** Saves the traces of a command as JSON and HTML. */
+
+import { join } from "node:path";
+
+import type { PropertyResult, Trace } from "../../../traces/format/documents.ts";
+import {
+  serializeQuorateDocument,
+  formatTraceFileName,
+  writeFileAtomic,
+} from "../../../traces/format/write.ts";
+import type { CheckResult } from "../../check/results.ts";
+import { UsageError } from "../../usage-error.ts";
+
+/**
+ * Saves traces in one directory. A failed write does not throw, so that the command can print its
+ * results before it reports the error.
+ */
+export class TraceFileSaver {
+  /** The output directory, or null if nothing is saved. */
+  readonly directory: string | null;
+  readonly #savesWorstCases: boolean;
+  #error: string | null = null;
+
+  /**
+   * @param out - The value of `--out`: false for `--no-out`, undefined for the default directory.
+   */
+  constructor(out: string | false | undefined) {
+    this.directory = out === false ? null : (out ?? "traces-out");
+    this.#savesWorstCases = out !== undefined;
+  }
+
+  /**
+   * Saves each counterexample as JSON and HTML. If the user chose the directory, worst-case
+   * executions are saved too, as JSON.
+   *
+   * @returns The result, with the names of the files.
+   */
+  async saveTraces(checked: CheckResult): Promise<CheckResult> {
+    const { results, traces } = checked;
+    const saved: PropertyResult[] = [];
+    for (const result of results) {
+      const trace = result.depth === undefined ? undefined : traces[result.property];
+      const isViolated = result.verdict === "violated";
+      if (trace === undefined || !(isViolated || this.#savesWorstCases)) {
+        saved.push(result);
+        continue;
+      }
+      const json = this.#save(formatTraceFileName(trace), serializeQuorateDocument(trace));
+      const html = isViolated ? await this.#saveHtml(trace) : null;
+      saved.push({
+        ...result,
+        ...(json !== null && { trace: json }),
+        ...(html !== null && { html }),
+      });
+    }
+    return { ...checked, results: saved };
+  }
+
+  /** Saves a trace as an HTML report. Returns the file name, or null if it was not saved. */
+  async #saveHtml(trace: Trace): Promise<string | null> {
+    if (this.directory === null || this.#error !== null) return null;
+    const { renderTracePage } = await import("../../../traces/render/html/page.tsx");
+    const name = formatTraceFileName(trace);
+    const html = await renderTracePage(trace, { jsonPath: join(this.directory, name) });
+    return this.#save(name.replace(/\.trace\.json$/, ".html"), html);
+  }
+
+  /** Throws a `UsageError` for the first failed write, if there was one. */
+  throwIfFailed(): void {
+    if (this.#error !== null) throw new UsageError(this.#error);
+  }
+
+  #save(name: string, text: string): string | null {
+    if (this.directory === null) return null;
+    const written = writeFileAtomic(this.directory, name, text);
+    if (written.ok) return name;
+    this.#error ??= written.error;
+    return null;
+  }
+}

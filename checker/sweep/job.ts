@@ -1,0 +1,34 @@
+/** Defines the serializable form of a check, which a worker thread or another machine can run. */
+
+import type { SearchLimitOptions } from "../../traces/format/options.ts";
+import type { Question } from "../check/methods/method.ts";
+import { resolveProperties } from "../check/user-files.ts";
+
+/**
+ * The arguments of one call of `check`, with built-in properties given by name. A variant module is
+ * identified by its hash, so a job never causes code to be loaded.
+ */
+export interface CheckJob {
+  readonly questions: readonly (Omit<Question, "properties"> & {
+    readonly properties: readonly string[];
+  })[];
+  readonly limits: SearchLimitOptions;
+}
+
+export const createCheckJob = (
+  questions: readonly Question[],
+  limits: SearchLimitOptions,
+): CheckJob => ({
+  questions: questions.map((question) => ({
+    ...question,
+    properties: question.properties.map(({ name }) => name),
+  })),
+  limits,
+});
+
+/** Returns the questions from which a job was created. */
+export const restoreQuestions = ({ questions }: CheckJob): Question[] =>
+  questions.map((question) => ({
+    ...question,
+    properties: resolveProperties(question.properties),
+  }));

@@ -1,0 +1,66 @@
+/** Tests `quorate check` with several variants, which the report prints as columns. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { formatFields } from "../../../checker/commands/output/bounds.ts";
+import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { runQuorate } from "./in-process.ts";
+
+const runCheck = (args: string) =>
+  runQuorate("check", ...`${args} --election-tick 3 --quiet`.split(" "));
+
+async function readReport(args: string) {
+  const { code, out } = await runCheck(`${args} --json`);
+  return { code, ...unwrapOrThrowUsageError(parseQuorateDocument("quorate-report", out)) };
+}
+
+test("several variants get the same verdicts and exit code as checking each", async () => {
+  const variants = ["etcd-3.5", "etcd-3.4", "mutant:minority-quorum"];
+  const separate = [];
+  for (const variant of variants) separate.push(await readReport(`${variant} --max-entries 1`));
+  assert.deepEqual(
+    separate.map(({ code }) => code),
+    [0, 1, 1],
+  );
+  const together = await readReport(`${variants.join(" ")} --max-entries 1`);
+  assert.equal(together.code, 1);
+  for (const field of ["results", "checks", "explorations"] as const)
+    assert.deepEqual(
+      together[field],
+      separate.flatMap((report): readonly object[] => report[field]),
+    );
+});
+
+test("prints one row per property and scope, and one column per variant", async () => {
+  const { out } = await runCheck("etcd-3.4 etcd-3.5 --scenario rejoin");
+  assert.deepEqual(out.split("\n").slice(0, 4), [
+    "Property                Scope         etcd-3.4             etcd-3.5",
+    "Safety (10 invariants)  rejoin, sync  holds                holds",
+    "EventuallyStableLeader  rejoin, sync  violated             holds",
+    "ElectionRounds          rejoin, sync  violated, unbounded  holds, at most 1",
+  ]);
+  assert.match(out, /^In etcd-3\.4:\nCounterexample/m);
+});
+
+test("exits with 3 and gives the reason when a verdict is vacuous", async () => {
+  const { code, out } = await runCheck(
+    "etcd-3.5 etcd-3.6 --scenario bootstrap --crashes 0 --broken 1--2,1--3,2--3 --property StepDowns",
+  );
+  assert.equal(code, 3);
+  assert.match(out, /^StepDowns +bootstrap, sync +vacuous +vacuous$/m);
+  assert.match(out, /^StepDowns in etcd-3\.6: no member is ever leader\.$/m);
+});
+
+test("a field that differs between variants is printed once per value", () => {
+  const lines = formatFields([
+    { label: "a", fields: { Bounds: "3 members", Faults: "up to 1 crash", Note: "" } },
+    { label: "b", fields: { Bounds: "3 members", Faults: "", Note: "" } },
+  ]);
+  assert.deepEqual(lines, [
+    "  Bounds      3 members",
+    "  Faults      a: up to 1 crash",
+    "              b: none",
+  ]);
+});

@@ -1,0 +1,64 @@
+/** Builds and checks models whose settings go beyond the options that a user can give. */
+
+import assert from "node:assert/strict";
+
+import { check as checkThroughApi } from "../../checker/api.ts";
+import type { ModelConfig } from "../../checker/api.ts";
+import { check } from "../../checker/check/check.ts";
+import type { CheckResult } from "../../checker/check/results.ts";
+import { buildModel } from "../../checker/check/setup.ts";
+import { resolveProperties } from "../../checker/check/user-files.ts";
+import { noSearchLimits } from "../../checker/explore/explore.ts";
+import { createSilentSearchContext } from "../../checker/explore/search-context.ts";
+import {
+  defaultMaxCampaignsWithoutNormalization,
+  overrideSearchConfig,
+} from "../../model/cluster/config.ts";
+import type { FaultBudgets, SearchConfigOverrides } from "../../model/cluster/config.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
+import { probabilityTolerance } from "../../checker/analysis/markov/distribution.ts";
+import type { RecoveryTimeOdds } from "../../traces/format/documents.ts";
+
+export interface ModelSetupOptions extends ModelOptions {
+  readonly budgets?: Partial<FaultBudgets>;
+  /** Fields of the resolved configuration, which may also select the reductions of a search. */
+  readonly searchConfig?: SearchConfigOverrides;
+}
+
+/**
+ * Builds a model without validating its options. Unless the options or the scenario select a
+ * network, messages have a bounded delay of 0, which allows more interleavings than "sync".
+ */
+export function buildModelSetup(
+  variant: Parameters<typeof buildModel>[0],
+  { budgets, searchConfig = {}, ...given }: ModelSetupOptions = {},
+): ModelSetup {
+  const options = { ...given, ...budgets };
+  const { delay = buildModel(variant, options).scenario.defaultNetwork ?? 0, skew } = searchConfig;
+  const setup = buildModel(variant, { ...options, delay, ...(skew !== undefined && { skew }) });
+  const isNormalized = searchConfig.termNormalization !== false;
+  const maxCampaigns = isNormalized ? null : defaultMaxCampaignsWithoutNormalization;
+  return {
+    ...setup,
+    searchConfig: overrideSearchConfig(setup.searchConfig, { maxCampaigns, ...searchConfig }),
+  };
+}
+
+/** Checks built-in properties on the executions of one model. */
+export const checkSetup = (
+  setup: ModelSetup,
+  properties: readonly string[],
+  context = createSilentSearchContext(noSearchLimits),
+): Promise<CheckResult> =>
+  check([{ setup, anyNetwork: null, properties: resolveProperties(properties) }], context);
+
+/** Returns the distribution that `RecoveryTime` computes through the API, whatever its verdict. */
+export async function checkRecoveryTime(config: ModelConfig): Promise<RecoveryTimeOdds> {
+  const { results } = await checkThroughApi(config, { properties: ["RecoveryTime"] });
+  return results[0]?.recovery ?? assert.fail(results[0]?.reason);
+}
+
+/** Tests whether a distribution is exact, up to rounding. */
+export const areOddsExact = ({ approximations, truncatedProbability }: RecoveryTimeOdds): boolean =>
+  approximations.length === 0 && truncatedProbability <= probabilityTolerance;
