@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 
-import type { CitedLogLine, Explanation, LogStatement } from "../../traces/format/explanation.ts";
+import type { Explanation, LogStatement } from "../../traces/format/explanation.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 import { collectRepeatedOption, createFormatOption } from "./options.ts";
@@ -69,13 +69,10 @@ export async function runExplainCommand(
 const maxStatementsShown = 20;
 
 function formatExplanation(explanation: Explanation): string {
-  const { leader, outages, downtimes, violations, notes, members } = explanation;
-  const names = new Map(members.map(({ id, name }) => [id, name]));
-  const formatCitation = ({ file, line, message }: CitedLogLine): string =>
-    `    ${file}:${line}: ${message.replaceAll(/\b[0-9a-f]{8,16}\b/g, (id) => names.get(id) ?? id)}`;
+  const { leader, outages, downtimes, violations, notes } = explanation;
   const formatStatement = ({ message, evidence }: LogStatement): string[] => [
     ...wrapText(message, "  ", "  "),
-    ...evidence.map(formatCitation),
+    ...evidence.map((cited) => `    ${cited.file}:${cited.line}: ${cited.message}`),
   ];
   const sections = {
     Leader: [leader],

@@ -16,14 +16,16 @@ const oneOf = <const Words extends readonly string[]>(...words: Words) =>
 
 const locationFields = { file: text, line: count };
 
-/** A log line. `member` is the name of the member that wrote it. */
+/** A log line, with names in place of member IDs. `member` is the name of the member that wrote it. */
 const citedLine = strictObject({ message: text, member: text, ...locationFields });
 export type CitedLogLine = InferReadonly<typeof citedLine>;
 
 /** The fields of a statement about the logs: a sentence, and the lines that support it. */
 const statementFields = { message: text, evidence: Type.Array(citedLine) };
-const statement = strictObject(statementFields);
-export type LogStatement = InferReadonly<typeof statement>;
+export interface LogStatement {
+  readonly message: string;
+  readonly evidence: readonly CitedLogLine[];
+}
 
 /**
  * A period without a stable leader. Its length is between `minMs` and `maxMs`, with an error of up

@@ -43,7 +43,10 @@ export function explainLogHistory(history: LogHistory): Explanation {
     violations: findInvariantViolationsInLogs(history).map(({ check, message, evidence }) => ({
       invariant: check,
       message: `${check} is violated: ${message}. ${serverLogInvariantDescriptions[check]}`,
-      evidence,
+      evidence: evidence.map((line) => ({
+        ...line,
+        message: replaceIdsWithNames(line.message, analysis),
+      })),
     })),
     notes: listNotes(analysis),
   };
@@ -58,18 +61,22 @@ export const findLongestOutage = ({ outages }: Explanation): ExplainedOutage | u
 
 const maxCitedLength = 300;
 
-function citeLine({ member, line }: HistoryEvent): CitedLogLine {
+const replaceIdsWithNames = (text: string, { formatNames }: LogAnalysis): string =>
+  text.replaceAll(/\b[0-9a-f]{8,16}\b/g, (id) => formatNames([id]));
+
+function citeLine({ member, line }: HistoryEvent, analysis: LogAnalysis): CitedLogLine {
   // The text of a structured line lacks the fatal error, which is in a separate field.
   const text =
     line.source === "server" && line.event.kind === "panic" ? line.event.message : line.text;
   return {
-    message: sanitizeToSingleLine(text.slice(0, maxCitedLength)),
+    message: sanitizeToSingleLine(replaceIdsWithNames(text, analysis).slice(0, maxCitedLength)),
     member: member.name,
     ...line.location,
   };
 }
 
-function explainLeader({ leader, tenures, formatNames }: LogAnalysis): Explanation["leader"] {
+function explainLeader(analysis: LogAnalysis): Explanation["leader"] {
+  const { leader, tenures, formatNames } = analysis;
   if (leader.member === null) {
     const message =
       leader.state === "none"
@@ -80,7 +87,7 @@ function explainLeader({ leader, tenures, formatNames }: LogAnalysis): Explanati
   const member = formatNames([leader.member]);
   const term = leader.term === null ? "" : ` (term ${leader.term})`;
   const message = `${member} is the leader at the end of the logs${term}.`;
-  return { ...leader, member, message, evidence: [citeLine(tenures.at(-1)!.first)] };
+  return { ...leader, member, message, evidence: [citeLine(tenures.at(-1)!.first, analysis)] };
 }
 
 /** Lists stable leaders and the outages between them. */
@@ -156,7 +163,7 @@ function explainOutage(outage: LeaderOutage, analysis: LogAnalysis): ExplainedOu
   const began = findLogEventAtOrAfter(analysis, startMs);
   return {
     message: sentences.join(" "),
-    evidence: (lines.length > 0 ? lines : [began]).map(citeLine),
+    evidence: (lines.length > 0 ? lines : [began]).map((event) => citeLine(event, analysis)),
     began: began.line.location,
     previousLeader: previous === null ? null : formatNames([previous.leader]),
     ...length,
@@ -214,7 +221,9 @@ function explainDowntime(downtime: MemberDowntime, analysis: LogAnalysis): Expla
   const restart = restartLine === null ? "" : ` and started again${formatAt(endMs)}`;
   return {
     message: `${member} ${exitPhrases[exit]}${exitTime}${restart}.`,
-    evidence: [exitLine, restartLine].filter((line) => line !== null).map(citeLine),
+    evidence: [exitLine, restartLine]
+      .filter((line) => line !== null)
+      .map((event) => citeLine(event, analysis)),
     member,
     exit,
     ongoing: restartLine === null,

@@ -176,10 +176,7 @@ async function buildBundle(name: BundleName): Promise<string> {
   return file.text.trim();
 }
 
-/**
- * Marks project files as free of side effects, so that esbuild drops unused code, and replaces
- * Node's built-in modules with empty ones.
- */
+/** Marks project files as free of side effects, so that esbuild drops unused code. */
 const browserPlugin: Plugin = {
   name: "for-browsers",
   setup(build) {
@@ -187,9 +184,5 @@ const browserPlugin: Plugin = {
       const isProjectFile = kind !== "entry-point" && !importer.includes("node_modules");
       return isProjectFile ? { path: join(dirname(importer), path), sideEffects: false } : null;
     });
-    build.onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace: "absent" }));
-    build.onLoad({ filter: /.*/, namespace: "absent" }, () => ({
-      contents: "module.exports = {};",
-    }));
   },
 };
