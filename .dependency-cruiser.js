@@ -1,5 +1,15 @@
-/** The directories of checker/ on which a check is built, lowest first. */
-const libraryLayers = ["explore", "properties", "analysis", "variants", "proofs"];
+/** The directories of checker/, lowest first. */
+const checkerLayers = [
+  "explore",
+  "properties",
+  "variants",
+  "analysis",
+  "proofs",
+  "check",
+  "histories",
+  "sweep",
+  "commands",
+];
 
 /** The directories of traces/, lowest first. */
 const traceLayers = ["util", "format", "logs/history", "logs/ingest", "render"];
@@ -21,18 +31,23 @@ export default {
       from: { path: "^checker/(analysis|check|explore|proofs|properties|variants)/" },
       to: { path: "^traces/logs/", reachable: true },
     },
-    ...libraryLayers.map((layer, i) => ({
+    ...checkerLayers.map((layer, i) => ({
       name: `${layer}-uses-only-lower-layers`,
       from: { path: `^checker/${layer}/` },
       to: {
         path: "^checker/",
-        pathNot: `^checker/(usage-error\\.ts|(${libraryLayers.slice(0, i + 1).join("|")})/)`,
+        pathNot: `^checker/((usage-error|command-hint)\\.ts|(${checkerLayers.slice(0, i + 1).join("|")})/)`,
       },
     })),
     ...traceLayers.slice(0, -1).map((layer, i) => ({
       name: `traces/${layer}-uses-only-lower-layers`,
       from: { path: `^traces/${layer}/` },
       to: { path: `^traces/(${traceLayers.slice(i + 1).join("|")})/` },
+    })),
+    ...["check/methods", "commands/output"].map((directory) => ({
+      name: `${directory}-does-not-use-its-parent`,
+      from: { path: `^checker/${directory}/` },
+      to: { path: `^checker/${directory.split("/")[0]}/[^/]+$` },
     })),
     {
       name: "properties-share-no-logic-with-the-protocol",
