@@ -48,20 +48,6 @@ test("installs without the optional Redis clients and prints its version", () =>
   assert.equal(quorate("--version"), `exit 0\n${version}\n`);
 });
 
-test("loads less than 110 kB of code at startup", () => {
-  const reached = new Set<string>();
-  const queue = ["cli.js"];
-  for (const name of queue) {
-    if (reached.has(name)) continue;
-    reached.add(name);
-    const text = readFileSync(join(dist, name), "utf8");
-    queue.push(...[...text.matchAll(/(?:import|from)"\.\/([^"]+)"/g)].map(([, to = ""]) => to));
-  }
-  const bytes = [...reached].reduce((sum, name) => sum + readFileSync(join(dist, name)).length, 0);
-  assert.ok(reached.size > 1, "the entry point should import other chunks");
-  assert.ok(bytes < 110_000, `${bytes} bytes in ${[...reached].join(", ")}`);
-});
-
 const examples = join(repositoryRoot, "checker", "examples");
 const readme = ["README.md", "checker/README.md", "checker/examples/README.md"]
   .map((path) => readFileSync(join(repositoryRoot, path), "utf8"))

@@ -55,6 +55,7 @@ for (const reason of ["time", "interrupted"]) {
       properties.map((name) => findProgressProperty(name)!),
       {
         ...silent,
+        startMs: 0,
         progress: { ...silent.progress, note: () => (analyses += 1) },
         nowMs: () => (reason === "time" && analyses > 1 ? 1000 : 0),
         isInterrupted: () => reason === "interrupted" && analyses > 1,

@@ -11,6 +11,7 @@ import { runQuorate } from "./in-process.ts";
 import { spawnQuorate } from "../sweep/processes.ts";
 import { slowTest } from "../../support/suite.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
+import { bundledInputs } from "./x.ts";
 
 test("an invalid argument prints one error and exits with 2", async () => {
   const cases = [
@@ -118,6 +119,19 @@ test("help lists the commands and documents the exit codes", async () => {
   assert.match(out, /Exit codes: 0 /);
   assert.deepEqual(
     out.split("\n").filter((line) => line.length > 80),
+    [],
+  );
+});
+
+test("loads no log parser and no HTML renderer until a command needs them", () => {
+  const loaded = new Set(["checker/cli.ts"]);
+  for (const file of loaded) {
+    for (const { path, kind, external } of bundledInputs[file]!.imports)
+      if (kind === "import-statement" && external !== true) loaded.add(path);
+  }
+  assert.ok(loaded.has("checker/explore/bfs.ts"));
+  assert.deepEqual(
+    [...loaded].filter((file) => /^traces\/(logs|render\/html)\/|preact/.test(file)),
     [],
   );
 });

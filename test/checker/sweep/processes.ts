@@ -20,7 +20,9 @@ import { repositoryRoot } from "../../support/repository.ts";
  */
 const directory = mkdtempSync(join(repositoryRoot, "node_modules", ".quorate-"));
 process.once("exit", () => rmSync(directory, { recursive: true }));
-await bundleEntryPoints(directory);
+
+/** The imports of each source file, keyed by its path in the repository. */
+export const { inputs: bundledInputs } = await bundleEntryPoints(directory);
 
 /**
  * The command that runs the bundled CLI, which starts much faster than running the TypeScript

@@ -3,9 +3,6 @@
  * each reduction disabled in turn and, if it has three members, with no reductions.
  */
 
-import { readFileSync, writeFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
-
 import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetupOptions } from "../../support/model.ts";
@@ -118,16 +115,4 @@ export async function measureReductionSavings({
     network: `${typeof delay === "number" ? `delay ${delay}` : delay}, ${order}, ${bound}`,
     columns,
   };
-}
-
-const goldenPath = fileURLToPath(new URL("../../golden/reductions.json", import.meta.url));
-
-export const readGoldenReductionSavings = (): readonly ReductionSavings[] =>
-  JSON.parse(readFileSync(goldenPath, "utf8")) as readonly ReductionSavings[];
-
-/** Regenerates the golden file. */
-export async function writeGoldenReductionSavings(): Promise<void> {
-  const rows: ReductionSavings[] = [];
-  for (const benchmark of reductionBenchmarks) rows.push(await measureReductionSavings(benchmark));
-  writeFileSync(goldenPath, `${JSON.stringify(rows, null, 1)}\n`);
 }

@@ -9,17 +9,14 @@ import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import type { ModelSetupOptions } from "../../support/model.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import {
-  measureReductionSavings,
-  reductionBenchmarks,
-  readGoldenReductionSavings,
-} from "./reduction-savings.ts";
+import { measureReductionSavings, reductionBenchmarks } from "./reduction-savings.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 import {
   analyzeProgressVerdicts,
   exploreWithTestDefaults,
 } from "../../checker/explore/search-helpers.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
+import { assertMatchesGolden } from "../../traces/golden.ts";
 
 const buildOptions = (
   electionTick: number,
@@ -104,18 +101,18 @@ slowTest(
   },
 );
 
-reductionBenchmarks.forEach((benchmark, i) => {
-  const { variant, options } = benchmark;
-  const title = `the golden file of reduction savings is up to date for ${variant} in ${JSON.stringify(options.scenario)}`;
-  slowTest(title, async () => {
-    assert.deepEqual(await measureReductionSavings(benchmark), readGoldenReductionSavings()[i]);
-  });
-});
-
-test("in the golden file of reduction savings, all verdicts agree and no reduction adds states", () => {
-  for (const { columns } of readGoldenReductionSavings()) {
-    const measurements = Object.values(columns);
-    assert.equal(new Set(measurements.map(({ verdict }) => verdict)).size, 1);
-    for (const { states } of measurements) assert.ok(states >= columns["all"]!.states, `${states}`);
-  }
-});
+slowTest(
+  "no reduction changes a verdict or adds states, and the savings are as reviewed",
+  async () => {
+    const rows = [];
+    for (const benchmark of reductionBenchmarks)
+      rows.push(await measureReductionSavings(benchmark));
+    for (const { columns } of rows) {
+      const measurements = Object.values(columns);
+      assert.equal(new Set(measurements.map(({ verdict }) => verdict)).size, 1);
+      for (const { states } of measurements)
+        assert.ok(states >= columns["all"]!.states, `${states}`);
+    }
+    assertMatchesGolden("reductions.json", `${JSON.stringify(rows, null, 1)}\n`);
+  },
+);
