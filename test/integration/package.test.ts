@@ -13,7 +13,6 @@ import { repositoryRoot } from "../support/repository.ts";
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
 after(() => rmSync(directory, { recursive: true }));
 const modules = join(directory, "node_modules");
-const dist = join(modules, "quorate", "dist");
 
 /** Runs the installed CLI and returns its exit code and output. */
 function quorate(...args: readonly string[]): string {

@@ -8,10 +8,9 @@ import test from "node:test";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { runQuorate } from "./in-process.ts";
-import { spawnQuorate } from "../sweep/processes.ts";
+import { bundledInputs, spawnQuorate } from "../sweep/processes.ts";
 import { slowTest } from "../../support/suite.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
-import { bundledInputs } from "./x.ts";
 
 test("an invalid argument prints one error and exits with 2", async () => {
   const cases = [
