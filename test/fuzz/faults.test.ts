@@ -182,7 +182,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     const { status, stdout, stderr } = await runAndSignal(signal, out);
     // A violation takes precedence over an unknown verdict.
     assert.deepEqual([status, stderr], [1, ""]);
-    assert.match(stdout, /Search incomplete: interrupted/);
+    assert.match(stdout, /the search was\s+interrupted/);
     assertValidTraces(out);
   });
 }
