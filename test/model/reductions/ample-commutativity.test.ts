@@ -16,7 +16,6 @@ import { createTransitionSystemForSetup } from "../../../checker/variants/transi
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import type { ModelMemberTransition } from "../../../model/cluster/member-transition.ts";
 import { arbitraryModelSetup } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { isSlowSuite } from "../../support/suite.ts";
@@ -31,7 +30,7 @@ interface Step {
 
 const listSteps = (system: ClusterTransitionSystem, state: State): readonly Step[] =>
   computeSuccessors(system, state).steps.map(({ transition, after }) => {
-    const { action } = transition as ModelMemberTransition;
+    const { action } = transition;
     return { action: JSON.stringify(action), kind: action.kind, after };
   });
 

@@ -59,7 +59,7 @@ const cases: readonly Case[] = [
         ["etcd-3.4", 4, { delay: "sync", loss: 1, maxCampaigns: 1 }],
         ["etcd-3.4", 3, { delay: 0, maxCampaigns: 1 }],
         ["etcd-3.4", 4, { delay: "sync", loss: 1, order: "any" }],
-        ["etcd-3.4", 2, { delay: 0, loss: 1, maxCampaigns: 1 }],
+        ["etcd-3.4", 4, { delay: 0, loss: 1, maxCampaigns: 1 }],
       ] as const)
     : []),
 ];
@@ -131,7 +131,7 @@ slowTest(
       ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
     ] as const) {
       const setup = buildSetup(variant, electionTick, searchConfig);
-      const limits = { ...noSearchLimits, maxStates: 200_000 };
+      const limits = { ...noSearchLimits, maxStates: 600_000 };
       const { graph, states, stateAt } = await exploreWithTestDefaults(
         createTransitionSystemForSetup(setup),
         {
