@@ -54,6 +54,6 @@ export function listSearchGaps(search: SearchExtent): string[] {
     stopReason === null
       ? "stopped at a counterexample"
       : stopDescriptions[memoryLimit ?? stopReason];
-  const size = `${formatWithThousandsSeparators(states)} states found, ${formatWithThousandsSeparators(frontier)} unexplored`;
+  const size = `${formatWithThousandsSeparators(states)} ${states === 1 ? "state" : "states"} found, ${formatWithThousandsSeparators(frontier)} unexplored`;
   return [`the search ${cause} (${size})`, ...listBoundGaps(search)];
 }

@@ -53,8 +53,8 @@ slowTest(
 slowTest(
   "in 3.4.41, a delayed response to a retried ReadIndex request causes a later read to be stale (etcd#20418)",
   async () => {
+    // The test of the known bugs (checker/examples/bugs) verifies the fix in 3.4.42.
     assert.equal(verdictOf(await checkReads("etcd-3.4.41")), "violated 14");
-    assert.equal(verdictOf(await checkReads("etcd-3.4.42")), "holds");
   },
 );
 

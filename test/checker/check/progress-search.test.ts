@@ -4,13 +4,12 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import { check, replay } from "../../../checker/api.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 import { searchProgress } from "../../../checker/check/methods/progress.ts";
 import { findProgressProperty } from "../../../checker/properties/properties.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
@@ -29,19 +28,22 @@ slowTest("the liveness search stops at the first lasso", async () => {
   assert.ok(replay(trace).ok);
 });
 
-test("reports a possible step-down, not a livelock, if a leader survives the cycle", async () => {
-  const { traces } = await check(
-    { variant: "etcd-3.1.4", scenario: "partition", electionTick: 3 },
-    { properties: ["EventuallyStableLeader"], maxStates: 10_000 },
-  );
-  const trace = traces["EventuallyStableLeader"];
-  assert.equal(trace?.kind, "lasso");
-  assert.match(trace.reason, /can always be forced to step down/);
-  assert.ok(replay(trace).ok);
-});
+fastTest(
+  "reports a possible step-down, not a livelock, if a leader survives the cycle",
+  async () => {
+    const { traces } = await check(
+      { variant: "etcd-3.1.4", scenario: "partition", electionTick: 3 },
+      { properties: ["EventuallyStableLeader"], maxStates: 10_000 },
+    );
+    const trace = traces["EventuallyStableLeader"];
+    assert.equal(trace?.kind, "lasso");
+    assert.match(trace.reason, /can always be forced to step down/);
+    assert.ok(replay(trace).ok);
+  },
+);
 
 for (const reason of ["time", "interrupted"]) {
-  test(`reports unknown if the final analysis is stopped (${reason})`, async () => {
+  fastTest(`reports unknown if the final analysis is stopped (${reason})`, async () => {
     const setup = buildModelSetup("etcd-3.4+prevote", {
       scenario: "partition",
       electionTick: 4,

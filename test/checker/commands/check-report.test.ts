@@ -6,16 +6,15 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test from "node:test";
 
 import { check, parseTrace, replay } from "../../../checker/api.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 import { runQuorate } from "./in-process.ts";
 
-test("prints and saves the etcd 3.1.4 livelock when run with the defaults", async (context) => {
+fastTest("prints and saves the etcd 3.1.4 livelock when run with the defaults", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
   const { code, out } = await runQuorate(
@@ -55,7 +54,7 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
   for (const name of files) assert.ok(out.includes(join(directory, name)), name);
 });
 
-test("reports the bounds of an incomplete search in every output format", async () => {
+fastTest("reports the bounds of an incomplete search in every output format", async () => {
   const args = [
     "check",
     "etcd-3.5",
@@ -88,7 +87,7 @@ test("reports the bounds of an incomplete search in every output format", async 
   assert.equal(summary.scope, "partition, sync, loss 2");
 });
 
-test("shows a cycle of failed elections when no stable leader is reachable", async () => {
+fastTest("shows a cycle of failed elections when no stable leader is reachable", async () => {
   const config = { variant: "etcd-3.5", electionTick: 2, broken: ["1--2", "1--3", "2--3"] };
   const { traces } = await check(config, { properties: ["StableLeaderReachable"] });
   const trace = traces["StableLeaderReachable"];
@@ -97,7 +96,7 @@ test("shows a cycle of failed elections when no stable leader is reachable", asy
   assert.match(formatCounterexample(trace).join("\n"), /Cycle [^]*requests pre-votes/);
 });
 
-test("prints the report even if the traces cannot be saved", async () => {
+fastTest("prints the report even if the traces cannot be saved", async () => {
   const args = ["--property", "ElectionRounds:0", "--out", "package.json/traces", "--quiet"];
   const { code, out, err } = await runQuorate("check", ...args);
   assert.equal(code, 2);
@@ -122,7 +121,7 @@ slowTest("worker threads produce the same report as the main thread", async () =
   assert.deepEqual(parallel, await runQuorate(...args, "--jobs", "1"));
 });
 
-test("replay rejects a liveness trace whose reported violation was edited", () => {
+fastTest("replay rejects a liveness trace whose reported violation was edited", () => {
   const read = (name: string) =>
     parseTrace(
       readFileSync(new URL(`../../../traces/examples/${name}.trace.json`, import.meta.url), "utf8"),

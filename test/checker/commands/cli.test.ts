@@ -3,16 +3,15 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { runQuorate } from "./in-process.ts";
 import { bundledInputs, spawnQuorate } from "../sweep/processes.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 
-test("an invalid argument prints one error and exits with 2", async () => {
+fastTest("an invalid argument prints one error and exits with 2", async () => {
   const cases = [
     [["check", "prevote3"], /unknown variant "prevote3"\. Known values: etcd-3\.1\.4/],
     [["check", "etcd-3.4", "--scenario", "dawn"], /unknown scenario "dawn"\. Known values: rejoin/],
@@ -57,7 +56,7 @@ test("an invalid argument prints one error and exits with 2", async () => {
   assert.match(child.err(), expected);
 });
 
-test("accepts durations with units, and an etcd version as a variant", async () => {
+fastTest("accepts durations with units, and an etcd version as a variant", async () => {
   const checkWith = (variant: string, timeout: string) =>
     runQuorate(
       "check",
@@ -80,7 +79,7 @@ test("accepts durations with units, and an etcd version as a variant", async () 
     assert.equal((await runQuorate("check", name)).code, 2, name);
 });
 
-test("a repeated list option accumulates its values", async () => {
+fastTest("a repeated list option accumulates its values", async () => {
   const checkWith = async (...broken: readonly string[]) => {
     const { code, out } = await runQuorate(
       "check",
@@ -108,7 +107,7 @@ test("a repeated list option accumulates its values", async () => {
   assert.notDeepEqual(await checkWith("--broken", "mn-1--sn-2"), both);
 });
 
-test("help lists the commands and documents the exit codes", async () => {
+fastTest("help lists the commands and documents the exit codes", async () => {
   const { code, out } = await runQuorate("--help");
   assert.equal(code, 0);
   assert.deepEqual(
@@ -122,7 +121,7 @@ test("help lists the commands and documents the exit codes", async () => {
   );
 });
 
-test("loads no log parser and no HTML renderer until a command needs them", () => {
+fastTest("loads no log parser and no HTML renderer until a command needs them", () => {
   const loaded = new Set(["checker/cli.ts"]);
   for (const file of loaded) {
     for (const { path, kind, external } of bundledInputs[file]!.imports)
@@ -135,86 +134,98 @@ test("loads no log parser and no HTML renderer until a command needs them", () =
   );
 });
 
-test("a JSON report matches its schema and is deterministic apart from its timings", async () => {
-  const args = [
-    "check",
-    "etcd-3.4",
-    "--max-entries",
-    "1",
-    "--property",
-    "safety",
-    "--no-out",
-    "--format",
-    "json",
-    "--quiet",
-  ];
-  const [first, second] = [await runQuorate(...args), spawnQuorate(args)];
-  assert.equal(first.code, 0);
-  assert.equal(await second.ended, 0);
-  const report = parseQuorateDocument("quorate-report", first.out);
-  assert.ok(report.ok, report.ok ? "" : report.error);
-  const withoutRun = (text: string): unknown => ({ ...(JSON.parse(text) as object), run: null });
-  assert.deepEqual(withoutRun(first.out), withoutRun(second.out()));
-  assert.ok(report.value.results.every(({ verdict }) => verdict === "holds"));
-  assert.deepEqual(
-    report.value.explorations.map(({ scope, method }) => [scope, method]),
-    [
-      ["any network", "term-by-term"],
-      ["rejoin, sync", "exact"],
-    ],
-  );
-  assert.ok(report.value.explorations.every(({ stopReason }) => stopReason === null));
-  assert.ok(report.value.explorations.at(-1)!.states > 1000);
-});
+fastTest(
+  "a JSON report matches its schema and is deterministic apart from its timings",
+  async () => {
+    const args = [
+      "check",
+      "etcd-3.4",
+      "--max-entries",
+      "1",
+      "--property",
+      "safety",
+      "--no-out",
+      "--format",
+      "json",
+      "--quiet",
+    ];
+    const [first, second] = [await runQuorate(...args), spawnQuorate(args)];
+    assert.equal(first.code, 0);
+    assert.equal(await second.ended, 0);
+    const report = parseQuorateDocument("quorate-report", first.out);
+    assert.ok(report.ok, report.ok ? "" : report.error);
+    const withoutRun = (text: string): unknown => ({ ...(JSON.parse(text) as object), run: null });
+    assert.deepEqual(withoutRun(first.out), withoutRun(second.out()));
+    assert.ok(report.value.results.every(({ verdict }) => verdict === "holds"));
+    assert.deepEqual(
+      report.value.explorations.map(({ scope, method }) => [scope, method]),
+      [
+        ["any network", "term-by-term"],
+        ["rejoin, sync", "exact"],
+      ],
+    );
+    assert.ok(report.value.explorations.every(({ stopReason }) => stopReason === null));
+    assert.ok(report.value.explorations.at(-1)!.states > 1000);
+  },
+);
 
-test("a violation exits with 1 and saves a trace that replays only if it is unmodified", async (context) => {
-  const out = createTempDirectory(context);
-  const args = [
-    "check",
-    "etcd-3.1.4",
-    "--network",
-    "sync",
-    "--property",
-    "ElectionRounds:3",
-    "--out",
-    out,
-  ];
-  assert.equal((await runQuorate(...args, "--quiet")).code, 1);
-  assert.equal(
-    (await runQuorate(...args, "--quiet", "--expect", "ElectionRounds:3=violated")).code,
-    0,
-  );
-  const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
-  assert.deepEqual(others, [], "no temporary file should remain");
-  const path = join(out, name);
-  const trace = parseQuorateDocument("quorate-trace", readFileSync(path, "utf8"));
-  assert.ok(trace.ok);
-  assert.match((await runQuorate("replay", path)).out, /every state, message and log line matches/);
-  assert.match(
-    (await runQuorate("export", path, "--to", "md")).out,
-    /is starting a new election at term 152/,
-  );
-  assert.deepEqual(JSON.parse((await runQuorate("export", path, "--to", "json")).out), trace.value);
-  assert.match(
-    (await runQuorate("export", path, "--to", "log")).out,
-    /8296553e8d2c027d became candidate at term 153/,
-  );
-  const edited = {
-    ...trace.value,
-    steps: trace.value.steps.map((step) => ({ ...step, hash: "0".repeat(12) })),
-  };
-  writeFileSync(path, JSON.stringify(edited));
-  const rejected = await runQuorate("replay", path);
-  assert.equal(rejected.code, 1);
-  assert.match(rejected.out, /steps\[0\]\.hash/);
-  writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
-  const exported = await runQuorate("export", path, "--to", "md");
-  assert.deepEqual([exported.code, exported.out], [2, ""]);
-  assert.match(
-    exported.err,
-    /: the recorded reason differs from the reason that the model reports: 4 election rounds were started\.\n$/,
-  );
-});
+fastTest(
+  "a violation exits with 1 and saves a trace that replays only if it is unmodified",
+  async (context) => {
+    const out = createTempDirectory(context);
+    const args = [
+      "check",
+      "etcd-3.1.4",
+      "--network",
+      "sync",
+      "--property",
+      "ElectionRounds:3",
+      "--out",
+      out,
+    ];
+    assert.equal((await runQuorate(...args, "--quiet")).code, 1);
+    assert.equal(
+      (await runQuorate(...args, "--quiet", "--expect", "ElectionRounds:3=violated")).code,
+      0,
+    );
+    const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
+    assert.deepEqual(others, [], "no temporary file should remain");
+    const path = join(out, name);
+    const trace = parseQuorateDocument("quorate-trace", readFileSync(path, "utf8"));
+    assert.ok(trace.ok);
+    assert.match(
+      (await runQuorate("replay", path)).out,
+      /every state, message and log line matches/,
+    );
+    assert.match(
+      (await runQuorate("export", path, "--to", "md")).out,
+      /is starting a new election at term 152/,
+    );
+    assert.deepEqual(
+      JSON.parse((await runQuorate("export", path, "--to", "json")).out),
+      trace.value,
+    );
+    assert.match(
+      (await runQuorate("export", path, "--to", "log")).out,
+      /8296553e8d2c027d became candidate at term 153/,
+    );
+    const edited = {
+      ...trace.value,
+      steps: trace.value.steps.map((step) => ({ ...step, hash: "0".repeat(12) })),
+    };
+    writeFileSync(path, JSON.stringify(edited));
+    const rejected = await runQuorate("replay", path);
+    assert.equal(rejected.code, 1);
+    assert.match(rejected.out, /steps\[0\]\.hash/);
+    writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
+    const exported = await runQuorate("export", path, "--to", "md");
+    assert.deepEqual([exported.code, exported.out], [2, ""]);
+    assert.match(
+      exported.err,
+      /: the recorded reason differs from the reason that the model reports: 4 election rounds were started\.\n$/,
+    );
+  },
+);
 
 slowTest("reports worst cases and saves lassos as traces", async (context) => {
   const out = createTempDirectory(context);
@@ -259,7 +270,7 @@ slowTest("reports worst cases and saves lassos as traces", async (context) => {
   }
 });
 
-test("an incomplete search reports unknown and exits with 3", async () => {
+fastTest("an incomplete search reports unknown and exits with 3", async () => {
   const args = [
     "check",
     "etcd-3.4",
@@ -296,7 +307,7 @@ const checkState = () => ((calls += 1) === 500 ? (process.stderr.write("started"
 export const property = { name: "SignalsStart", description: "Always holds.", checkState };
 `;
 
-test("Ctrl-C prints a partial report", async (context) => {
+fastTest("Ctrl-C prints a partial report", async (context) => {
   const path = join(createTempDirectory(context), "signals-start.mjs");
   writeFileSync(path, signalingProperty);
   const args = [
@@ -315,7 +326,7 @@ test("Ctrl-C prints a partial report", async (context) => {
   assert.match(out(), /"stopReason": "interrupted"/);
 });
 
-test("checks a valid variant file and rejects an invalid one", async (context) => {
+fastTest("checks a valid variant file and rejects an invalid one", async (context) => {
   const path = join(createTempDirectory(context), "mine.json");
   const document = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
   writeFileSync(path, JSON.stringify({ ...document, rules: { preVote: true } }));

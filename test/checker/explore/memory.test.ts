@@ -2,13 +2,12 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import test from "node:test";
 
 import { PairCache } from "../../../checker/explore/caches.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { ensureCapacity } from "../../../checker/explore/memory.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { createCountersSystem } from "./toys/closed-form-systems.ts";
 
@@ -41,7 +40,7 @@ const exploreUntil = (fail: () => unknown): Promise<SearchResult<number, number>
     { keepsGraph: true },
   );
 
-test("a search stops at each memory limit and names it", async () => {
+fastTest("a search stops at each memory limit and names it", async () => {
   for (const [limit, memoryLimit] of [
     [{ maxBytes: 1 }, "machine"],
     [{ isMachineFull: () => true }, "machine"],
@@ -98,7 +97,7 @@ slowTest("a search stops if any one of its tables cannot grow", async (context) 
   assert.ok(failures > 20, `only ${failures} allocations failed`);
 });
 
-test("a search stops if a table outgrows its 32-bit indexes", async () => {
+fastTest("a search stops if a table outgrows its 32-bit indexes", async () => {
   await assertPartialGraph(await exploreUntil(() => ensureCapacity(new Int32Array(0), 2 ** 31)));
 });
 
@@ -129,14 +128,14 @@ slowTest("quorate check reports the memory limit and exits with 3 when the heap 
   assert.match(stdout, /reached the\s+memory\s+limit/);
 });
 
-test("other range errors are not mistaken for a lack of memory", async () => {
+fastTest("other range errors are not mistaken for a lack of memory", async () => {
   await assert.rejects(
     exploreUntil(() => "".repeat(-1)),
     RangeError,
   );
 });
 
-test("a full cache is emptied, and still returns correct results", () => {
+fastTest("a full cache is emptied, and still returns correct results", () => {
   let calls = 0;
   const cache = new PairCache((a, b) => {
     calls += 1;

@@ -7,14 +7,13 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { splitIntoEpisodes } from "../../../checker/histories/episodes.ts";
 import { reproduceEpisode } from "../../../checker/histories/reproduce.ts";
 import type { EpisodeReproduction } from "../../../checker/histories/reproduce.ts";
 import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { readLogHistoryOrThrow, getVariantByName } from "./helpers.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";
@@ -51,16 +50,19 @@ const shiftTimestamps = (
   })),
 });
 
-test("reproduces a 13-second recovery after a member rejoins, without assuming any faults", async () => {
-  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
-  assert.equal(splitIntoEpisodes(history).length, 4);
-  const { match, trace } = reproduce(history, { episode: 3 });
-  assert.deepEqual([match.restarted, match.matchedLines, match.stopReason], ["sn-2", 148, null]);
-  assert.equal(Math.round(match.durationMs / 1000), 13);
-  const electedAt = trace.steps.findLastIndex(({ log }) => log.join().includes("became leader"));
-  assert.equal(match.durationMs, trace.history!.stepTimesMs[electedAt]);
-  assert.deepEqual([trace.network.delay, trace.scenarioSettings.targets], ["sync", []]);
-});
+fastTest(
+  "reproduces a 13-second recovery after a member rejoins, without assuming any faults",
+  async () => {
+    const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+    assert.equal(splitIntoEpisodes(history).length, 4);
+    const { match, trace } = reproduce(history, { episode: 3 });
+    assert.deepEqual([match.restarted, match.matchedLines, match.stopReason], ["sn-2", 148, null]);
+    assert.equal(Math.round(match.durationMs / 1000), 13);
+    const electedAt = trace.steps.findLastIndex(({ log }) => log.join().includes("became leader"));
+    assert.equal(match.durationMs, trace.history!.stepTimesMs[electedAt]);
+    assert.deepEqual([trace.network.delay, trace.scenarioSettings.targets], ["sync", []]);
+  },
+);
 
 for (const [name, variant, expected] of [
   ["leader-partitioned", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
@@ -78,7 +80,7 @@ for (const [name, variant, expected] of [
   });
 }
 
-test("infers a constant clock offset", async () => {
+fastTest("infers a constant clock offset", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const { match, trace } = reproduce(
     shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
@@ -88,7 +90,7 @@ test("infers a constant clock offset", async () => {
   assert.ok(Math.abs(clocks["mn-0"]! - clocks["sn-2"]! - 7000) < 50);
 });
 
-test("finds no match if the heartbeat interval contradicts the timestamps", async () => {
+fastTest("finds no match if the heartbeat interval contradicts the timestamps", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const maxStates = 1000;
   assert.equal(reproduce(history, { maxStates }).match.stopReason, null);
@@ -96,7 +98,7 @@ test("finds no match if the heartbeat interval contradicts the timestamps", asyn
   assert.notEqual(reproduce(history, { maxStates, tickMs: 600 }).match.stopReason, null);
 });
 
-test("reproduces an election when one member's log is missing", async () => {
+fastTest("reproduces an election when one member's log is missing", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const absent = history.members
     .filter(({ name }) => name === "mn-1")
@@ -106,38 +108,41 @@ test("reproduces an election when one member's log is missing", async () => {
   assert.deepEqual([match.stopReason, match.membersWithoutLog], [null, ["mn-1"]]);
 });
 
-test("validate reports the longest matching prefix and the first unmatched line, and exits with 3", async (context) => {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
-  // In this recording, the operating system delivered a vote request from the killed process after
-  // the member had restarted. The search cannot reproduce that, so it matches only a prefix.
-  const { code, out } = await runQuorate(
-    "validate",
-    recording("killed-without-reboot"),
-    "--out",
-    directory,
-    "--max-states",
-    "500",
-  );
-  assert.equal(code, 3);
-  assert.match(
-    out,
-    /matches 10 of 31 election lines\n +Unmatched +mn-0, .*mn-0\.log\.gz:80\n.*rejected MsgVote/,
-  );
-  assert.deepEqual(readdirSync(directory).sort(), [
-    "episode-1.prefix.html",
-    "episode-1.prefix.trace.json",
-  ]);
-});
+fastTest(
+  "validate reports the longest matching prefix and the first unmatched line, and exits with 3",
+  async (context) => {
+    const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+    context.after(() => rmSync(directory, { recursive: true }));
+    // In this recording, the operating system delivered a vote request from the killed process after
+    // the member had restarted. The search cannot reproduce that, so it matches only a prefix.
+    const { code, out } = await runQuorate(
+      "validate",
+      recording("killed-without-reboot"),
+      "--out",
+      directory,
+      "--max-states",
+      "500",
+    );
+    assert.equal(code, 3);
+    assert.match(
+      out,
+      /matches 10 of 31 election lines\n +Unmatched +mn-0, .*mn-0\.log\.gz:80\n.*rejected MsgVote/,
+    );
+    assert.deepEqual(readdirSync(directory).sort(), [
+      "episode-1.prefix.html",
+      "episode-1.prefix.trace.json",
+    ]);
+  },
+);
 
-test("rejects --max-states without --out", async () => {
+fastTest("rejects --max-states without --out", async () => {
   assert.equal(
     (await runQuorate("validate", recording("leader-partitioned"), "--max-states", "5")).code,
     2,
   );
 });
 
-test("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
+fastTest("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
   const history = await readLogHistoryOrThrow(recording("prevote-leader-partitioned"));
   const { match } = reproduce(history, {
     variant: "etcd-3.4+prevote",

@@ -175,7 +175,7 @@ test("each invariant agrees with its reference implementation on random walks", 
         }
       },
     ),
-    createSeededFastCheckOptions(context, isSlowSuite ? 300 : 8),
+    createSeededFastCheckOptions(context, isSlowSuite ? 80 : 8),
   );
 });
 

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
 
 import { expandSweepPlan, readSweepPlan } from "../../../checker/sweep/plan.ts";
 import { validateJobOutcome } from "../../../checker/sweep/queue.ts";
@@ -17,52 +16,55 @@ import { check } from "../../../checker/api.ts";
 import { buildCheckReport } from "../../../checker/check/results.ts";
 import { WorkerPool } from "../../../checker/sweep/worker-pool.ts";
 import { runSweepJob } from "../../../checker/sweep/executor.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 
-test("a sweep returns the same results as the equivalent commands, and runs only uncached jobs", async (context) => {
-  const directory = createTempDirectory(context);
-  const runSweep = async (matrix: object): Promise<SweepReport> => {
-    const path = join(directory, "plan.json");
-    const head = {
-      format: "quorate-sweep-plan",
-      version: 2,
-      name: "tiny",
-      limits: { maxStates: 500 },
+fastTest(
+  "a sweep returns the same results as the equivalent commands, and runs only uncached jobs",
+  async (context) => {
+    const directory = createTempDirectory(context);
+    const runSweep = async (matrix: object): Promise<SweepReport> => {
+      const path = join(directory, "plan.json");
+      const head = {
+        format: "quorate-sweep-plan",
+        version: 2,
+        name: "tiny",
+        limits: { maxStates: 500 },
+      };
+      writeFileSync(
+        path,
+        JSON.stringify({ ...head, matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...matrix } }),
+      );
+      const { code, out, err } = await runQuorate(
+        "sweep",
+        path,
+        "--store",
+        join(directory, "store"),
+        "--format",
+        "json",
+        "--quiet",
+        "--jobs",
+        "1",
+      );
+      assert.equal(code, 3, `the searches should hit the state limit: ${err}`);
+      const read = parseQuorateDocument("quorate-sweep", out);
+      assert.ok(read.ok, read.ok ? "" : read.error);
+      return read.value;
     };
-    writeFileSync(
-      path,
-      JSON.stringify({ ...head, matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...matrix } }),
-    );
-    const { code, out, err } = await runQuorate(
-      "sweep",
-      path,
-      "--store",
-      join(directory, "store"),
-      "--format",
-      "json",
-      "--quiet",
-      "--jobs",
-      "1",
-    );
-    assert.equal(code, 3, `the searches should hit the state limit: ${err}`);
-    const read = parseQuorateDocument("quorate-sweep", out);
-    assert.ok(read.ok, read.ok ? "" : read.error);
-    return read.value;
-  };
-  const first = await runSweep({
-    electionTick: [3],
-    property: ["liveness", "RecoveryTime", "safety"],
-  });
-  assert.equal(first.run?.["uncachedJobs"], 3);
-  for (const { command, result } of first.cells) {
-    const { out } = await runQuorate(...command.split(" "), "--format", "json");
-    const printed = JSON.parse(out) as object;
-    assert.deepEqual({ ...result, run: null }, { ...printed, run: null }, command);
-  }
-  const second = await runSweep({ electionTick: [3, 4], property: ["liveness"] });
-  assert.equal(second.run?.["uncachedJobs"], 1);
-  assert.deepEqual(second.cells[0], first.cells[0]);
-});
+    const first = await runSweep({
+      electionTick: [3],
+      property: ["liveness", "RecoveryTime", "safety"],
+    });
+    assert.equal(first.run?.["uncachedJobs"], 3);
+    for (const { command, result } of first.cells) {
+      const { out } = await runQuorate(...command.split(" "), "--format", "json");
+      const printed = JSON.parse(out) as object;
+      assert.deepEqual({ ...result, run: null }, { ...printed, run: null }, command);
+    }
+    const second = await runSweep({ electionTick: [3, 4], property: ["liveness"] });
+    assert.equal(second.run?.["uncachedJobs"], 1);
+    assert.deepEqual(second.cells[0], first.cells[0]);
+  },
+);
 
 const createPlan = (overrides: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan => ({
   format: "quorate-sweep-plan",
@@ -82,7 +84,7 @@ async function createFinishedJob() {
   return { cell: cell!, result: buildCheckReport([checked]) };
 }
 
-test("the result cache does not reuse a corrupt or timed-out result", async (context) => {
+fastTest("the result cache does not reuse a corrupt or timed-out result", async (context) => {
   const directory = createTempDirectory(context);
   const store = openResultCache(directory, "rules");
   const { cell, result } = await createFinishedJob();
@@ -109,7 +111,7 @@ test("the result cache does not reuse a corrupt or timed-out result", async (con
   );
 });
 
-test("rejects a result from Redis that is invalid or belongs to another variant", async () => {
+fastTest("rejects a result from Redis that is invalid or belongs to another variant", async () => {
   const { cell, result } = await createFinishedJob();
   assert.deepEqual(validateJobOutcome(cell, { result }).result, JSON.parse(JSON.stringify(result)));
   const foreign = { ...result, results: [{ ...result.results[0], variant: "raft-basic" }] };
@@ -144,7 +146,7 @@ slowTest("a thread that dies fails only its own job", async (context) => {
 const commandsOf = (plan: SweepPlan): readonly string[] =>
   expandSweepPlan(plan, repositoryRoot).map(({ command }) => command);
 
-test("expands a matrix in order, with inclusive ranges", () => {
+fastTest("expands a matrix in order, with inclusive ranges", () => {
   assert.deepEqual(
     commandsOf(
       createPlan({
@@ -160,7 +162,7 @@ test("expands a matrix in order, with inclusive ranges", () => {
   );
 });
 
-test("omits excluded cells and appends included ones", () => {
+fastTest("omits excluded cells and appends included ones", () => {
   const plan = createPlan({
     matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"], loss: [0, 1] },
     exclude: [{ electionTick: "4..9", loss: 1 }, { electionTick: [5, 6] }],
@@ -174,7 +176,7 @@ test("omits excluded cells and appends included ones", () => {
   ]);
 });
 
-test("takes a cell's limits from the last matching override", () => {
+fastTest("takes a cell's limits from the last matching override", () => {
   const plan = createPlan({
     matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"] },
     limits: { maxStates: 10 },
@@ -187,7 +189,7 @@ test("takes a cell's limits from the last matching override", () => {
   assert.deepEqual(limits, [{ maxStates: 10 }, { maxStates: 20 }, { maxSeconds: 1 }]);
 });
 
-test("gives two cells the same ID only if they are equivalent", () => {
+fastTest("gives two cells the same ID only if they are equivalent", () => {
   const ids = (overrides: object): readonly string[] =>
     expandSweepPlan(
       createPlan({
@@ -216,7 +218,7 @@ test("gives two cells the same ID only if they are equivalent", () => {
   );
 });
 
-test("includes the contents of a variant file in the cell ID", (context) => {
+fastTest("includes the contents of a variant file in the cell ID", (context) => {
   const directory = createTempDirectory(context);
   const path = join(directory, "plan.json");
   writeFileSync(
@@ -231,7 +233,7 @@ test("includes the contents of a variant file in the cell ID", (context) => {
   assert.notEqual(idWith(true), idWith(false));
 });
 
-test("reports the location of an error in a plan", () => {
+fastTest("reports the location of an error in a plan", () => {
   const plan = createPlan({ matrix: { variant: ["etcd-3.4"] } });
   const cases: readonly (readonly [unknown, RegExp])[] = [
     [{ ...plan, matrix: { variant: ["etcd-9"] } }, /unknown variant "etcd-9"/],

@@ -4,7 +4,6 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import { UsageError, check } from "../../../checker/api.ts";
 import type { CheckOptions, ModelConfig, ScenarioFile } from "../../../checker/api.ts";
@@ -12,7 +11,7 @@ import { resolveModelOptions, resolveVariant } from "../../../checker/check/setu
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { reductionRegistry } from "../../../model/reductions/registry.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 
@@ -43,7 +42,7 @@ async function verdicts(
 const isUsageError = (pattern: RegExp) => (error: unknown) =>
   error instanceof UsageError && pattern.test(error.message);
 
-test("the API rejects unknown keys and invalid values", async () => {
+fastTest("the API rejects unknown keys and invalid values", async () => {
   const variant = "etcd-3.5";
   const cases: [config: unknown, options: unknown, expected: RegExp][] = [
     [variant, {}, /^config: .*an object/],
@@ -65,44 +64,47 @@ test("the API rejects unknown keys and invalid values", async () => {
   }
 });
 
-test("an option that contradicts another, or cannot take effect, exits with code 2", async () => {
-  const cases = {
-    "--restarts 1": /--restarts has no effect/,
-    "--heals 1": /--heals has no effect/,
-    "--solo-campaigns 1": /--solo-campaigns has no effect/,
-    "--pause-ticks 2": /--pause-ticks has no effect/,
-    "--targets mn-0": /--targets has no effect/,
-    "--read-retries 1": /--read-retries has no effect/,
-    "--expiries 0": /--expiries has no effect/,
-    "--heartbeats 1": /--heartbeats has no effect/,
-    "--flapping 1--2 --partitions 1": /--partitions has no effect/,
-    "--scenario partition --flapping 1--2": /cannot be combined/,
-    "--scenario replace-dead-member --crashes 1 --targets mn-1": /--crashes has no effect/,
-    "--scenario bootstrap --term 5": /cannot be changed/,
-    "--election-tick 4 --election-timeout 9s": /conflicts/,
-    "--network sync --delay 1": /conflicts/,
-    "--skew async --property TimeToStableLeader:0": /no notion of elapsed time/,
-    "--scenario rejoin --property LinearizableReads": /no client reads/,
-    "--scenario bootstrap --broken 1--2,1--3,2--3 --proposals 1": /--proposals has no effect/,
-    "--scenario bootstrap --broken 1->2,1->3,2->3 --transfers 1": /--transfers has no effect/,
-    "--verbose --json": /--verbose has no effect/,
-    "--property ,": /without empty items/,
-    "--expect NoPanic=holds,NoPanic=unknown": /conflicts/,
-  };
-  for (const [flags, expected] of Object.entries(cases)) {
-    const { code, err } = await runQuorate(
-      "check",
-      "etcd-3.5",
-      "--max-states",
-      "1",
-      ...flags.split(" "),
-    );
-    assert.equal(code, 2, flags);
-    assert.match(err, expected);
-  }
-});
+fastTest(
+  "an option that contradicts another, or cannot take effect, exits with code 2",
+  async () => {
+    const cases = {
+      "--restarts 1": /--restarts has no effect/,
+      "--heals 1": /--heals has no effect/,
+      "--solo-campaigns 1": /--solo-campaigns has no effect/,
+      "--pause-ticks 2": /--pause-ticks has no effect/,
+      "--targets mn-0": /--targets has no effect/,
+      "--read-retries 1": /--read-retries has no effect/,
+      "--expiries 0": /--expiries has no effect/,
+      "--heartbeats 1": /--heartbeats has no effect/,
+      "--flapping 1--2 --partitions 1": /--partitions has no effect/,
+      "--scenario partition --flapping 1--2": /cannot be combined/,
+      "--scenario replace-dead-member --crashes 1 --targets mn-1": /--crashes has no effect/,
+      "--scenario bootstrap --term 5": /cannot be changed/,
+      "--election-tick 4 --election-timeout 9s": /conflicts/,
+      "--network sync --delay 1": /conflicts/,
+      "--skew async --property TimeToStableLeader:0": /no notion of elapsed time/,
+      "--scenario rejoin --property LinearizableReads": /no client reads/,
+      "--scenario bootstrap --broken 1--2,1--3,2--3 --proposals 1": /--proposals has no effect/,
+      "--scenario bootstrap --broken 1->2,1->3,2->3 --transfers 1": /--transfers has no effect/,
+      "--verbose --json": /--verbose has no effect/,
+      "--property ,": /without empty items/,
+      "--expect NoPanic=holds,NoPanic=unknown": /conflicts/,
+    };
+    for (const [flags, expected] of Object.entries(cases)) {
+      const { code, err } = await runQuorate(
+        "check",
+        "etcd-3.5",
+        "--max-states",
+        "1",
+        ...flags.split(" "),
+      );
+      assert.equal(code, 2, flags);
+      assert.match(err, expected);
+    }
+  },
+);
 
-test("a report lists the fault budgets that no execution used", async () => {
+fastTest("a report lists the fault budgets that no execution used", async () => {
   // Two of the three members are up, but one of them is a learner, so no leader is elected and no
   // write can be proposed.
   const cluster = downMembers.map((member, i) =>
@@ -116,33 +118,39 @@ test("a report lists the fault budgets that no execution used", async () => {
   assert.match(checks[0]?.notes?.join() ?? "", /do not occur in any execution: client writes/);
 });
 
-test("the term-by-term search reports unknown if the rules break one of its assumptions", async () => {
-  const variant = "mutant:pre-vote-changes-term";
-  const { results } = await check(
-    { variant, maxEntries: 1, electionTick: 2 },
-    { properties: ["NoPanic"], maxStates: 200 },
-  );
-  assert.match(results[0]!.reason!, /violate the assumption/);
-  assert.equal(results[0]?.verdict, "unknown");
-  assert.equal(computeCheckExitCode(results), 3);
-});
+fastTest(
+  "the term-by-term search reports unknown if the rules break one of its assumptions",
+  async () => {
+    const variant = "mutant:pre-vote-changes-term";
+    const { results } = await check(
+      { variant, maxEntries: 1, electionTick: 2 },
+      { properties: ["NoPanic"], maxStates: 200 },
+    );
+    assert.match(results[0]!.reason!, /violate the assumption/);
+    assert.equal(results[0]?.verdict, "unknown");
+    assert.equal(computeCheckExitCode(results), 3);
+  },
+);
 
-test("a stale read on the synchronous network is also found on the asynchronous network if --expiries allows an election timeout", async () => {
-  const config = { variant: "etcd-3.1.1", scenario: "reads", reads: 1, broken: ["1--3", "2--3"] };
-  assert.equal(await verdicts({ ...config, network: "sync" }, "LinearizableReads"), "violated");
-  assert.equal(await verdicts({ ...config, expiries: 1 }, "LinearizableReads"), "violated");
-  const { results } = await check(
-    { ...config, expiries: 0 },
-    { properties: ["LinearizableReads"] },
-  );
-  assert.notEqual(results[0]?.verdict, "violated");
-  assert.match(
-    results[0]?.notes?.join() ?? "",
-    /--expiries 0 .*--network sync .* may find violations/,
-  );
-});
+fastTest(
+  "a stale read on the synchronous network is also found on the asynchronous network if --expiries allows an election timeout",
+  async () => {
+    const config = { variant: "etcd-3.1.1", scenario: "reads", reads: 1, broken: ["1--3", "2--3"] };
+    assert.equal(await verdicts({ ...config, network: "sync" }, "LinearizableReads"), "violated");
+    assert.equal(await verdicts({ ...config, expiries: 1 }, "LinearizableReads"), "violated");
+    const { results } = await check(
+      { ...config, expiries: 0 },
+      { properties: ["LinearizableReads"] },
+    );
+    assert.notEqual(results[0]?.verdict, "violated");
+    assert.match(
+      results[0]?.notes?.join() ?? "",
+      /--expiries 0 .*--network sync .* may find violations/,
+    );
+  },
+);
 
-test("inconsistent scenario files are rejected", () => {
+fastTest("inconsistent scenario files are rejected", () => {
   const cases: [Partial<ScenarioFile>, RegExp][] = [
     [{ cluster: downMembers, voters: ["mn-0", "mn-0"] }, /listed twice/],
     [{ cluster: downMembers.map((member) => ({ ...member, compacted: 21 })) }, /compacted/],
@@ -158,25 +166,28 @@ test("inconsistent scenario files are rejected", () => {
   }
 });
 
-test("a variant may extend a release, but unknown releases and reused names are rejected", () => {
-  const file = {
-    format: "quorate-variant",
-    version: 2,
-    name: "mine",
-    extends: "etcd-3.4.41",
-    rules: {},
-  } as const;
-  assert.equal(resolveModelOptions(file, {}).variant.rules.repeatedRead, "sameId");
-  assert.throws(() => resolveModelOptions({ ...file, name: "etcd-3.4.42" }, {}), UsageError);
-  assert.throws(() => resolveVariant("etcd-3.5.999"), /latest known release/);
-  assert.equal(resolveVariant("etcd-3.3.2").rules.restartTicks, "electionTickLess1AtOnce");
-  assert.equal(
-    resolveVariant("etcd-3.3.3").rules.restartTicks,
-    "electionTickLess2OncePeersConnect",
-  );
-});
+fastTest(
+  "a variant may extend a release, but unknown releases and reused names are rejected",
+  () => {
+    const file = {
+      format: "quorate-variant",
+      version: 2,
+      name: "mine",
+      extends: "etcd-3.4.41",
+      rules: {},
+    } as const;
+    assert.equal(resolveModelOptions(file, {}).variant.rules.repeatedRead, "sameId");
+    assert.throws(() => resolveModelOptions({ ...file, name: "etcd-3.4.42" }, {}), UsageError);
+    assert.throws(() => resolveVariant("etcd-3.5.999"), /latest known release/);
+    assert.equal(resolveVariant("etcd-3.3.2").rules.restartTicks, "electionTickLess1AtOnce");
+    assert.equal(
+      resolveVariant("etcd-3.3.3").rules.restartTicks,
+      "electionTickLess2OncePeersConnect",
+    );
+  },
+);
 
-test("fault budgets apply to every member unless targets are given", async () => {
+fastTest("fault budgets apply to every member unless targets are given", async () => {
   const faults = { scenario: "rejoin", crashes: 1, restarts: 1 };
   assert.deepEqual(resolveModelOptions("etcd-3.5", faults).scenario.targets, [1, 2, 3]);
   assert.deepEqual(
@@ -189,91 +200,113 @@ test("fault budgets apply to every member unless targets are given", async () =>
   );
 });
 
-test("enabling client reads does not implicitly limit the number of election timeouts", async () => {
-  const config = { variant: "mutant:two-votes-in-one-term", scenario: "bootstrap", reads: 1 };
-  const { scenario, searchConfig } = resolveModelOptions(config.variant, {
-    reads: 1,
-    network: "async",
-  });
-  assert.deepEqual(
-    [scenario.budgets.expiries, searchConfig.network.timers],
-    [undefined, undefined],
-  );
-  const budgeted = { ...config, network: "async", crashes: 0, reads: 0 } as const;
-  assert.equal(await verdicts({ ...budgeted, expiries: 2 }, "ElectionSafety"), "violated");
-  const { checks, results } = await check(
-    { ...budgeted, expiries: 1 },
-    { properties: ["ElectionSafety"] },
-  );
-  assert.equal(results[0]?.verdict, "unknown");
-  assert.ok(checks[0]?.assumptions.bounds.includes("1 election timeout"));
-});
-
-test("a property uses its default scenario regardless of the other requested properties", () => {
-  const setups = (options: object, ...names: string[]) =>
-    resolveQuestions("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
-  const reads = setups({ scenario: "reads" }, "LinearizableReads");
-  assert.deepEqual(setups({}, "StepDowns", "LinearizableReads"), [
-    ...setups({}, "StepDowns"),
-    ...reads,
-  ]);
-});
-
-test("the verdict is vacuous and the exit code is 3 when no state exercises a property", async () => {
-  const config = { variant: "etcd-3.5", scenario: scenarioFile({ cluster: downMembers }) };
-  for (const property of ["safety", "TimeToStableLeader", "ElectionRounds:1"]) {
-    const { results } = await check(config, { properties: [property] });
-    for (const { verdict, worst } of results)
-      assert.deepEqual([verdict, worst], ["vacuous", undefined]);
-    assert.equal(computeCheckExitCode(results), 3);
-  }
-  assert.equal(
-    await verdicts({ network: "sync", reads: 1, readRetries: 0 }, "LinearizableReads"),
-    "vacuous",
-  );
-  const leaderless = {
-    scenario: "bootstrap",
-    electionTick: 2,
-    crashes: 0,
-    broken: ["1--2", "1--3", "2--3"],
-  };
-  assert.equal(await verdicts(leaderless, "StepDowns", "StepDowns:0"), "vacuous,vacuous");
-});
-
-test("reports unknown when the limit on an isolated member's campaigns blocks further ticks", async () => {
-  const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
-  assert.equal(await verdicts({ ...config, soloCampaigns: 0 }, "ElectionRounds:0"), "holds");
-  assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");
-});
-
-test("reports unknown when the search reaches --max-campaigns, regardless of the property's name", async () => {
-  const mine = { name: "ElectionRounds:mine", description: "Always true.", checkState: () => null };
-  assert.equal(
-    await verdicts({ variant: "etcd-3.1.4", maxCampaigns: 0 }, "ElectionRounds:3", mine),
-    "unknown,unknown",
-  );
-});
-
-test("every registered reduction is used by some search, and its option disables it", async () => {
-  const listApplied = async (options: object) => {
-    const config = { variant: "etcd-3.5", ...options };
-    const reports = [
-      await check(config, { properties: ["safety", "LinearizableReads"], maxStates: 1 }),
-      await check({ ...config, scenario: scenarioFile({ cluster: downMembers }) }),
-    ];
-    return reports.flatMap(({ explorations }) =>
-      explorations.flatMap(({ reductions = [] }) => reductions),
+fastTest(
+  "enabling client reads does not implicitly limit the number of election timeouts",
+  async () => {
+    const config = { variant: "mutant:two-votes-in-one-term", scenario: "bootstrap", reads: 1 };
+    const { scenario, searchConfig } = resolveModelOptions(config.variant, {
+      reads: 1,
+      network: "async",
+    });
+    assert.deepEqual(
+      [scenario.budgets.expiries, searchConfig.network.timers],
+      [undefined, undefined],
     );
-  };
-  const applied = await listApplied({});
-  for (const [name, { option }] of Object.entries(reductionRegistry)) {
-    assert.ok(applied.includes(name), name);
-    const disabled = { [option]: option === "timeouts" ? "eager" : false };
-    assert.ok(!(await listApplied(disabled)).includes(name), name);
-  }
-});
+    const budgeted = { ...config, network: "async", crashes: 0, reads: 0 } as const;
+    assert.equal(await verdicts({ ...budgeted, expiries: 2 }, "ElectionSafety"), "violated");
+    const { checks, results } = await check(
+      { ...budgeted, expiries: 1 },
+      { properties: ["ElectionSafety"] },
+    );
+    assert.equal(results[0]?.verdict, "unknown");
+    assert.ok(checks[0]?.assumptions.bounds.includes("1 election timeout"));
+  },
+);
 
-test("a flag that disables a reduction never narrows what is checked", async () => {
+fastTest(
+  "a property uses its default scenario regardless of the other requested properties",
+  () => {
+    const setups = (options: object, ...names: string[]) =>
+      resolveQuestions("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
+    const reads = setups({ scenario: "reads" }, "LinearizableReads");
+    assert.deepEqual(setups({}, "StepDowns", "LinearizableReads"), [
+      ...setups({}, "StepDowns"),
+      ...reads,
+    ]);
+  },
+);
+
+fastTest(
+  "the verdict is vacuous and the exit code is 3 when no state exercises a property",
+  async () => {
+    const config = { variant: "etcd-3.5", scenario: scenarioFile({ cluster: downMembers }) };
+    for (const property of ["safety", "TimeToStableLeader", "ElectionRounds:1"]) {
+      const { results } = await check(config, { properties: [property] });
+      for (const { verdict, worst } of results)
+        assert.deepEqual([verdict, worst], ["vacuous", undefined]);
+      assert.equal(computeCheckExitCode(results), 3);
+    }
+    assert.equal(
+      await verdicts({ network: "sync", reads: 1, readRetries: 0 }, "LinearizableReads"),
+      "vacuous",
+    );
+    const leaderless = {
+      scenario: "bootstrap",
+      electionTick: 2,
+      crashes: 0,
+      broken: ["1--2", "1--3", "2--3"],
+    };
+    assert.equal(await verdicts(leaderless, "StepDowns", "StepDowns:0"), "vacuous,vacuous");
+  },
+);
+
+fastTest(
+  "reports unknown when the limit on an isolated member's campaigns blocks further ticks",
+  async () => {
+    const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
+    assert.equal(await verdicts({ ...config, soloCampaigns: 0 }, "ElectionRounds:0"), "holds");
+    assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");
+  },
+);
+
+fastTest(
+  "reports unknown when the search reaches --max-campaigns, regardless of the property's name",
+  async () => {
+    const mine = {
+      name: "ElectionRounds:mine",
+      description: "Always true.",
+      checkState: () => null,
+    };
+    assert.equal(
+      await verdicts({ variant: "etcd-3.1.4", maxCampaigns: 0 }, "ElectionRounds:3", mine),
+      "unknown,unknown",
+    );
+  },
+);
+
+fastTest(
+  "every registered reduction is used by some search, and its option disables it",
+  async () => {
+    const listApplied = async (options: object) => {
+      const config = { variant: "etcd-3.5", ...options };
+      const reports = [
+        await check(config, { properties: ["safety", "LinearizableReads"], maxStates: 1 }),
+        await check({ ...config, scenario: scenarioFile({ cluster: downMembers }) }),
+      ];
+      return reports.flatMap(({ explorations }) =>
+        explorations.flatMap(({ reductions = [] }) => reductions),
+      );
+    };
+    const applied = await listApplied({});
+    for (const [name, { option }] of Object.entries(reductionRegistry)) {
+      assert.ok(applied.includes(name), name);
+      const disabled = { [option]: option === "timeouts" ? "eager" : false };
+      assert.ok(!(await listApplied(disabled)).includes(name), name);
+    }
+  },
+);
+
+fastTest("a flag that disables a reduction never narrows what is checked", async () => {
   const flags = ["symmetry", "abstraction", "term-normalization", "por"].map(
     (name) => `--no-${name}`,
   );
@@ -288,7 +321,7 @@ test("a flag that disables a reduction never narrows what is checked", async () 
   assert.equal(await verdicts(config, "ElectionRounds:5"), "violated");
 });
 
-test("a property that is skipped after a safety violation is unknown", async () => {
+fastTest("a property that is skipped after a safety violation is unknown", async () => {
   const { code, out } = await runQuorate(
     "check",
     "mutant:minority-quorum",

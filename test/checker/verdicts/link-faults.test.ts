@@ -1,11 +1,10 @@
 /** Tests broken and flapping links, process pauses and per-member rules. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import { check, replay } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile } from "../../../checker/api.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 
 /**
  * A healthy cluster of the members mn-0, mn-1 and sn-2 (the leader), with short timeouts and no
@@ -36,7 +35,7 @@ async function checkWithOverrides(
   );
 }
 
-test("a follower cut off from the leader campaigns forever, but cannot depose it", async () => {
+fastTest("a follower cut off from the leader campaigns forever, but cannot depose it", async () => {
   const overrides = { broken: ["mn-0--sn-2"] };
   const found = await checkWithOverrides("etcd-3.4", overrides, [
     "StepDowns",
@@ -75,36 +74,42 @@ slowTest("a flapping link deposes the leader only without PreVote", async () => 
   });
 });
 
-test("one-way link failures toward and away from the leader have different outcomes", async () => {
-  const properties = ["Elections"];
-  const inboundBroken = await checkWithOverrides(
-    "etcd-3.4+prevote",
-    { broken: ["mn-0->sn-2", "mn-1->sn-2"] },
-    properties,
-  );
-  const outboundBroken = await checkWithOverrides(
-    "etcd-3.4+prevote",
-    { broken: ["sn-2->mn-0"] },
-    properties,
-  );
-  assert.notDeepEqual(inboundBroken, outboundBroken);
-  assert.deepEqual(outboundBroken, { Elections: 0 });
-});
+fastTest(
+  "one-way link failures toward and away from the leader have different outcomes",
+  async () => {
+    const properties = ["Elections"];
+    const inboundBroken = await checkWithOverrides(
+      "etcd-3.4+prevote",
+      { broken: ["mn-0->sn-2", "mn-1->sn-2"] },
+      properties,
+    );
+    const outboundBroken = await checkWithOverrides(
+      "etcd-3.4+prevote",
+      { broken: ["sn-2->mn-0"] },
+      properties,
+    );
+    assert.notDeepEqual(inboundBroken, outboundBroken);
+    assert.deepEqual(outboundBroken, { Elections: 0 });
+  },
+);
 
-test("with an election timeout of 5 ticks, a pause of 3 ticks can depose the leader but a pause of 2 cannot", async () => {
-  const paused = (pauseTicks: number): Partial<ScenarioFile> => ({
-    electionTick: 5,
-    pauseTicks,
-    targets: ["sn-2"],
-    budgets: { ...healthy.budgets, partitions: 1 },
-  });
-  const checkPause = async (ticks: number) =>
-    await checkWithOverrides("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
-  assert.deepEqual(await checkPause(2), { StepDowns: 0 });
-  assert.deepEqual(await checkPause(3), { StepDowns: 1 });
-});
+fastTest(
+  "with an election timeout of 5 ticks, a pause of 3 ticks can depose the leader but a pause of 2 cannot",
+  async () => {
+    const paused = (pauseTicks: number): Partial<ScenarioFile> => ({
+      electionTick: 5,
+      pauseTicks,
+      targets: ["sn-2"],
+      budgets: { ...healthy.budgets, partitions: 1 },
+    });
+    const checkPause = async (ticks: number) =>
+      await checkWithOverrides("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
+    assert.deepEqual(await checkPause(2), { StepDowns: 0 });
+    assert.deepEqual(await checkPause(3), { StepDowns: 1 });
+  },
+);
 
-test("applies per-member rules and timeouts", async () => {
+fastTest("applies per-member rules and timeouts", async () => {
   const flapping = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
   const properties = ["StepDowns:0"];
   const onFlappingMember = { ...flapping, memberOverrides: { "mn-0": { preVote: false } } };
@@ -126,7 +131,7 @@ test("applies per-member rules and timeouts", async () => {
   assert.deepEqual(found["Elections"], 1);
 });
 
-test("rejects a malformed link and shows an example", async () => {
+fastTest("rejects a malformed link and shows an example", async () => {
   const checkLink = async (broken: string) =>
     await checkWithOverrides("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
   await assert.rejects(

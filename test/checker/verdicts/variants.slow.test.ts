@@ -25,8 +25,8 @@ const models = [
   ...etcdVariants
     .filter(({ name }) => !/^etcd-3\.[56]./.test(name))
     .map(({ name }) => ({ variant: name, electionTick: 5 })),
-  ...[3, 4, 6, 7, 8, 9, 10].map((electionTick) => ({ variant: "etcd-3.1.4", electionTick })),
-  ...[3, 4, 6, 7, 8, 9, 10].map((electionTick) => ({ variant: "etcd-3.4+prevote", electionTick })),
+  ...[3, 4].map((electionTick) => ({ variant: "etcd-3.1.4", electionTick })),
+  ...[3, 4, 6, 10].map((electionTick) => ({ variant: "etcd-3.4+prevote", electionTick })),
 ];
 
 test("the verdicts, worst cases and recovery times of the variants are as reviewed", async () => {

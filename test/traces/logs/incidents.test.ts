@@ -21,13 +21,13 @@ import {
 import { generateRearrangedLogs } from "../../integration/incidents/collections.ts";
 import type { IncidentRecording } from "../../integration/incidents/recording.ts";
 import { shiftLogClock } from "../../integration/incidents/timed-lines.ts";
-import { slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 
 const corpus = readIncidentCorpus();
 
 for (const { truth, logs } of corpus) {
   const faults = truth.faults.map(({ fault }) => fault.kind).join(", ") || "no fault";
-  test(`explains incident ${formatIncidentName(truth.schedule)} (${faults})`, async () => {
+  fastTest(`explains incident ${formatIncidentName(truth.schedule)} (${faults})`, async () => {
     const explanation = await explainLogs(logs);
     const score = scoreExplanation(explanation, truth);
     const details = JSON.stringify([score, explanation, truth.journal], null, 2);
@@ -49,8 +49,9 @@ async function assertCorrectForAllLogLayouts(recording: IncidentRecording): Prom
   }
 }
 
-test("explains an incident correctly regardless of how its logs were collected", () =>
-  assertCorrectForAllLogLayouts(findRecording(1041)));
+fastTest("explains an incident correctly regardless of how its logs were collected", () =>
+  assertCorrectForAllLogLayouts(findRecording(1041)),
+);
 
 slowTest(
   "explains every incident correctly regardless of how its logs were collected",
@@ -59,7 +60,7 @@ slowTest(
   },
 );
 
-test("reports clock skew only if one log's timestamps are shifted by 45 s", async () => {
+fastTest("reports clock skew only if one log's timestamps are shifted by 45 s", async () => {
   const { logs } = findRecording(1024);
   assert.deepEqual((await explainLogs(logs)).notes, []);
   const { notes } = await explainLogs(logs.with(1, shiftLogClock(logs[1]!, 45_000)));
@@ -81,12 +82,12 @@ slowTest("fewer than 1% of the answers for truncated logs are wrong", async () =
   assert.ok(problems.length < 0.01 * count, problems.join("\n"));
 });
 
-test("regenerates each recorded fault schedule from its seed", () => {
+fastTest("regenerates each recorded fault schedule from its seed", () => {
   for (const { truth } of corpus)
     assert.deepEqual(generateFaultInjectionSchedule(truth.schedule.seed), truth.schedule);
 });
 
-test("the scorer detects each kind of wrong or incomplete answer", async () => {
+fastTest("the scorer detects each kind of wrong or incomplete answer", async () => {
   // In this recording, the members kv2, kv3 and kv5 were killed, which left kv1 and kv4 without a
   // quorum for 31 s.
   const { truth, logs } = findRecording(1050);

@@ -15,16 +15,17 @@ import { readRecordedClusterRuns } from "../../support/recorded-clusters.ts";
 import type { RecordedClusterRun } from "../../support/recorded-clusters.ts";
 
 /**
- * The error allowed in measured times. Some timestamps have a resolution of one second, and a
- * process took up to 200 ms to log its first line on the machine that made the recordings.
+ * The error allowed in measured times, by the extension of the log files. The timestamps of a
+ * journal have a resolution of one second.
  */
-const toleranceMs = 1200;
+const tolerancesMs = { ".log": 350, ".journal": 1000 };
 
 test("finds the election events that were recorded on real clusters", async () => {
   for (const { name, logs, outcome } of readRecordedClusterRuns()) {
-    for (const extension of [".log", ".journal"]) {
+    for (const [extension, toleranceMs] of Object.entries(tolerancesMs)) {
       const files = logs.filter((log) => log.name.endsWith(extension));
-      if (files.length === 3) await assertMatchesOutcome(`${name} ${extension}`, files, outcome);
+      if (files.length === 3)
+        await assertMatchesOutcome(`${name} ${extension}`, files, outcome, toleranceMs);
     }
   }
 });
@@ -33,6 +34,7 @@ async function assertMatchesOutcome(
   name: string,
   files: RecordedClusterRun["logs"],
   outcome: RecordedClusterRun["outcome"],
+  toleranceMs: number,
 ): Promise<void> {
   const read = await readHistoryFromFiles(files);
   assert.ok(read.ok, name);
