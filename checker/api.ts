@@ -295,7 +295,7 @@ export interface ValidateOptions {
   readonly variant?: string;
   /** The election timeout in ticks, if the logs do not state it. */
   readonly electionTick?: number;
-  /** The time limit in seconds. If it is reached, the verdict is "unknown". Default: 10. */
+  /** The time limit in seconds. If it is reached, the verdict is "unknown". Default: 60. */
   readonly maxSeconds?: number;
 }
 
@@ -325,7 +325,7 @@ export function validate(
   options: ValidateOptions = {},
 ): { readonly validation: LogValidationReport } {
   requireHistory(history);
-  const { variant = "auto", maxSeconds = 10, ...settings } = validateValidationOptions(options);
+  const { variant = "auto", maxSeconds = 60, ...settings } = validateValidationOptions(options);
   const endMs = Date.now() + maxSeconds * 1000;
   return {
     validation: validateLogsAgainstVariants(

@@ -3,13 +3,15 @@
  */
 
 import type { FaultBudgets } from "../../model/cluster/config.ts";
-import type { FaultyLinkWithBothEnds } from "../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { CheckAssumptions, SearchStatistics } from "../../traces/format/documents.ts";
 import { formatDuration, formatCountWithNoun } from "../../traces/util/format.ts";
 import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
 import { findUnusableBudgets } from "./ineffective-options.ts";
 import type { Question } from "./methods/method.ts";
+import type { FaultyLinkWithBothEnds, Scenario } from "../../model/cluster/scenarios.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
+import { toFlagName } from "../../traces/format/options.ts";
 
 const budgetNouns: Readonly<
   Record<keyof FaultBudgets, readonly [singular: string, plural: string]>
@@ -31,11 +33,12 @@ const fairness =
   "the clock of every running member keeps ticking, and every message that is not lost is eventually delivered";
 
 /**
- * Returns a short name for the executions that a question is about, such as "any network" or
- * "rejoin, delay 1, loss 1". The questions of one check have distinct names.
+ * Returns a short name for the executions of a model, such as "rejoin, delay 1, crashes 1".
+ *
+ * @param original - The scenario before options were applied to it. The name lists the size and the
+ *   faults that differ from it.
  */
-export function nameScope({ setup: { scenario, searchConfig }, anyNetwork }: Question): string {
-  if (anyNetwork !== null) return "any network";
+export function nameScope({ scenario, searchConfig }: ModelSetup, original: Scenario): string {
   const { delay, order, loss, dup, skew } = searchConfig.network;
   const { maxCampaigns } = searchConfig.bounds;
   const parts = [scenario.name, typeof delay === "number" ? `delay ${delay}` : delay];
@@ -43,6 +46,15 @@ export function nameScope({ setup: { scenario, searchConfig }, anyNetwork }: Que
   if (loss > 0) parts.push(`loss ${loss}`);
   if (dup > 0) parts.push(`dup ${dup}`);
   if (skew !== (delay === "async" ? "async" : 1)) parts.push(`skew ${skew}`);
+  if (scenario.members !== original.members) parts.push(`${scenario.members} members`);
+  for (const name of Object.keys(budgetNouns) as (keyof FaultBudgets)[]) {
+    const count = scenario.budgets[name];
+    if (count !== original.budgets[name]) parts.push(`${toFlagName(name)} ${count}`);
+  }
+  if (!isJsonEqual(scenario.broken, original.broken)) parts.push("broken links");
+  if (!isJsonEqual(scenario.flappingLinks, original.flappingLinks)) parts.push("flapping links");
+  if (scenario.pauseTicks !== original.pauseTicks) parts.push("pauses");
+  if (!isJsonEqual(scenario.steps, original.steps)) parts.push(scenario.steps!.join("-"));
   if (maxCampaigns !== null) parts.push(formatCountWithNoun(maxCampaigns, "campaign"));
   return parts.join(", ");
 }

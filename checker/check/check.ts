@@ -18,12 +18,12 @@ import type { CheckResult, MethodRun } from "./results.ts";
 
 /** The ways to decide a property, in the order in which they are tried. */
 const methods: readonly Method[] = [
-  termByTermProof,
-  absentMemberProof,
-  invariantSearch,
-  stricterNetworkSearch,
-  progressSearch,
-  markovChainAnalysis,
+  termByTermProof, // safety on any network
+  absentMemberProof, // progress, if only one member can fail
+  invariantSearch, // invariants in a scenario
+  stricterNetworkSearch, // lassos, if messages can be delayed or lost
+  progressSearch, // liveness and worst cases in a scenario
+  markovChainAnalysis, // RecoveryTime
 ];
 
 /**

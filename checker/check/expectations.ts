@@ -30,7 +30,7 @@ export function parseExpectedVerdicts(
     if (!properties.includes(name)) {
       const known = [...new Set(properties)].join(", ");
       throw new UsageError(
-        `--expect ${text}: "${name}" is not being checked; expected one of ${known}.`,
+        `--expect ${text}: "${name}" is not one of the checked properties; expected one of ${known}.`,
       );
     }
     const earlier = expectations.get(name) ?? verdict;
@@ -78,18 +78,27 @@ export const isInconclusiveVerdict = (verdict: Verdict): boolean =>
   verdict === "unknown" || verdict === "vacuous";
 
 /**
- * Returns the exit code of a check. It is 0 if every verdict is as expected, and 1 if an unexpected
- * verdict is "holds" or "violated". It is 3 if all unexpected verdicts are inconclusive, or if
- * every property is vacuous and none has an explicit expectation.
+ * Returns the results that make a check fail: those without their expected verdict, and all results
+ * of a variant for which every property is vacuous and none has an explicit expectation.
+ */
+export function listUnexpectedResults(results: readonly PropertyResult[]): PropertyResult[] {
+  const hasChecked = (variant: string): boolean =>
+    results.some(
+      (result) =>
+        result.variant === variant &&
+        (result.verdict !== "vacuous" || result.expected !== undefined),
+    );
+  return results.filter((result) => !hasExpectedVerdict(result) || !hasChecked(result.variant));
+}
+
+/**
+ * Returns the exit code of a check. It is 0 if no result is unexpected, 1 if an unexpected verdict
+ * is "holds" or "violated", and 3 if all unexpected verdicts are inconclusive.
  */
 export function computeCheckExitCode(results: readonly PropertyResult[]): 0 | 1 | 3 {
-  const unexpected = results.filter((result) => !hasExpectedVerdict(result));
-  if (unexpected.length > 0)
-    return unexpected.every(({ verdict }) => isInconclusiveVerdict(verdict)) ? 3 : 1;
-  const isAllVacuous = results.every(
-    ({ verdict, expected }) => verdict === "vacuous" && expected === undefined,
-  );
-  return results.length > 0 && isAllVacuous ? 3 : 0;
+  const unexpected = listUnexpectedResults(results);
+  if (unexpected.length === 0) return 0;
+  return unexpected.every(({ verdict }) => isInconclusiveVerdict(verdict)) ? 3 : 1;
 }
 
 /** Summarizes verdicts, such as "2 violated, 10 hold". */

@@ -203,9 +203,9 @@ function rejectModelWithoutProbabilities(
     );
   }
   const isDefaultNetwork = isJsonEqual(network, { ...defaultSearchConfig.network, delay: "sync" });
-  if (!isDefaultNetwork || bounds.maxCampaigns !== null) {
+  if (!isDefaultNetwork || !isJsonEqual(bounds, defaultSearchConfig.bounds)) {
     throw new UsageError(
-      `${property} is computed on the synchronous network, without --delay, --order, --loss, --dup, --skew or --max-campaigns. ${alternative}`,
+      `${property} is computed on the synchronous network, without --delay, --order, --loss, --dup, --skew, --capacity or --max-campaigns. ${alternative}`,
     );
   }
 }

@@ -1,6 +1,6 @@
 /** Turns the options of a check, as the user gave them, into the questions that it answers. */
 
-import { groupBy, once } from "es-toolkit";
+import { once } from "es-toolkit";
 
 import { overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
@@ -13,9 +13,10 @@ import { nameScope } from "./assumptions.ts";
 import { rejectUndecidableProperty } from "./ineffective-options.ts";
 import type { Question } from "./methods/method.ts";
 import { withoutTermNormalization, withoutStateSpaceReductions } from "./methods/reductions.ts";
-import { buildModel, resolveModelOptions } from "./setup.ts";
+import { buildModel, resolveModelOptions, resolveScenario } from "./setup.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { resolveProperties } from "./user-files.ts";
+import { reductionOptionNames, toCliArguments } from "../../traces/format/options.ts";
 
 /**
  * The default maximum length of a Raft log on any network. Two entries are enough to expose the bug
@@ -56,23 +57,41 @@ export function resolveQuestions(
     );
   }
 
-  const inScenarios: Question[] = [];
+  const inScenarios = new Map<string, Question>();
   for (const property of properties) {
     const setup = property.kind === "reads" ? resolveForReads() : resolveGeneral();
     rejectUndecidableProperty(setup, property);
     if (invariants.includes(property) && asksOnlyAboutAnyNetwork(setup, options)) continue;
-    inScenarios.push({
-      setup: boundCampaignsIfNeeded(setup, property),
+    const bounded = boundCampaignsIfNeeded(setup, property);
+    const scope = nameScope(bounded, resolveScenario(options.scenario ?? setup.scenario.name));
+    const asked = inScenarios.get(scope)?.properties ?? [];
+    inScenarios.set(scope, {
+      scope,
+      setup: bounded,
       anyNetwork: null,
-      properties: [property],
+      properties: [...asked, property],
     });
   }
-  const questions = Object.values(groupBy(inScenarios, nameScope)).map((group) => ({
-    ...group[0]!,
-    properties: group.flatMap((question) => question.properties),
-  }));
+  const questions = [...inScenarios.values()];
+  rejectUnusedReductionOptions(options, questions);
   if (invariants.length === 0) return questions;
   return [createAnyNetworkQuestion(resolveGeneral(), options, invariants), ...questions];
+}
+
+/** Throws `UsageError` if a reduction is disabled although no exact search will run. */
+function rejectUnusedReductionOptions(
+  options: ModelOptions,
+  inScenarios: readonly Question[],
+): void {
+  const name = reductionOptionNames.find(
+    (name) => options[name] === false || options[name] === "eager",
+  );
+  const properties = inScenarios.flatMap((question) => question.properties);
+  if (name === undefined || properties.some(({ kind }) => kind !== "recovery")) return;
+  throw new UsageError(
+    `${toCliArguments({ [name]: options[name] }).join(" ")} has no effect: it applies to the exact search of a scenario, ` +
+      "which RecoveryTime does not use, and which --network async runs only with --scenario.",
+  );
 }
 
 const timingOptions = ["tickMs", "electionTick", "electionTimeout"] as const;
@@ -93,6 +112,7 @@ function createAnyNetworkQuestion(
     order: "any",
   });
   return {
+    scope: members === 3 ? "any network" : `any network, ${members} members`,
     setup: { ...setup, searchConfig: withoutStateSpaceReductions(setup.searchConfig) },
     anyNetwork: { maxEntries: options.maxEntries ?? defaultMaxEntries },
     properties,
@@ -106,6 +126,7 @@ const anyNetworkOptions = [
   "preVote",
   "maxEntries",
   ...timingOptions,
+  ...reductionOptionNames,
 ];
 
 /**

@@ -11,7 +11,7 @@ import type {
 import { listBoundGaps } from "../analysis/search-gaps.ts";
 import { deriveVerdict } from "../properties/evidence.ts";
 import type { Property } from "../properties/properties.ts";
-import { describeAssumptions, describeUnspentBudgets, nameScope } from "./assumptions.ts";
+import { describeAssumptions, describeUnspentBudgets } from "./assumptions.ts";
 import type { Finding, MethodOutcome, Question } from "./methods/method.ts";
 
 /** The verdicts of a check, with their bounds and traces. */
@@ -38,7 +38,7 @@ export function buildCheckResult(
   const explorations: SearchStatistics[] = [];
   const traces: Record<string, Trace> = {};
   for (const question of questions) {
-    const subject = { variant: question.setup.variant.name, scope: nameScope(question) };
+    const subject = { variant: question.setup.variant.name, scope: question.scope };
     const ownRuns = runs.filter((run) => run.question === question);
     const findings = ownRuns.flatMap(({ method, findings }) =>
       findings.map((finding) => ({ method, finding })),
@@ -91,7 +91,7 @@ function reportFinding(finding: Finding): Omit<PropertyResult, "variant" | "scop
   if (reason !== null) result.reason = reason;
   if (largest !== undefined && verdict !== "vacuous") {
     if (largest === "unbounded" || gaps.length === 0) result.worst = largest;
-    else result.atLeast = largest;
+    else if (largest > 0) result.atLeast = largest;
   }
   if (recovery !== undefined) result.recovery = recovery;
   if (trace !== undefined) result.depth = trace.steps.length;

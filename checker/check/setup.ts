@@ -83,7 +83,7 @@ export function buildModel(
   options: ModelOptions = {},
 ): ModelSetup {
   const variant = withPreVote(toVariant(given), options.preVote);
-  const scenario = toScenario(options.scenario ?? "rejoin");
+  const scenario = resolveScenario(options.scenario ?? "rejoin");
   const { members = scenario.members, term = scenario.term, tickMs = scenario.tickMs } = options;
   const { electionTimeout } = options;
   const ticks =
@@ -143,7 +143,8 @@ function toVariant(given: string | VariantFile | RaftVariant): RaftVariant {
   return "format" in given ? parseVariantDocument(given, "variant") : given;
 }
 
-const toScenario = (given: string | ScenarioFile): Scenario =>
+/** Resolves the name of a built-in scenario, or the path or contents of a scenario file. */
+export const resolveScenario = (given: string | ScenarioFile): Scenario =>
   typeof given === "string" ? findScenario(given) : parseScenarioDocument(given, "scenario");
 
 /**

@@ -380,7 +380,9 @@ export function resolveProperties(given: readonly string[]): Property[] {
     const property = findProperty(name);
     if (property !== null) return property;
     if (name.startsWith("RecoveryTime:"))
-      throw new UsageError(`${name}: expected a duration with a unit, as in RecoveryTime:3s.`);
+      throw new UsageError(
+        `${name}: expected a positive duration with a unit, as in RecoveryTime:3s.`,
+      );
     const known = [...propertyGroups.keys(), ...propertyCatalog.map((entry) => entry.name)];
     throw new UsageError(
       `${formatUnknownNameError("property", name, known)} Run "quorate list properties" to see the built-in properties. To use a custom property, specify a .ts or .js file.`,

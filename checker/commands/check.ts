@@ -186,7 +186,13 @@ function isSmall({ setup: { scenario, searchConfig }, anyNetwork }: Question): b
   const { members, electionTick, budgets, broken, flappingLinks } = scenario;
   if (anyNetwork !== null) return members <= 3;
   const { delay, skew, loss, dup } = searchConfig.network;
-  const faults = [loss, dup, broken?.length, flappingLinks?.length, ...Object.values(budgets)];
+  const faults = [
+    loss,
+    dup,
+    broken?.length,
+    flappingLinks?.length,
+    ...Object.values({ ...budgets }),
+  ];
   return (
     delay === "sync" && skew === 1 && members <= 3 && electionTick <= 5 && !faults.some(Boolean)
   );

@@ -7,7 +7,7 @@ import { availableParallelism } from "node:os";
 
 import { Option } from "commander";
 import type { Command } from "commander";
-import { partition, sumBy, uniq } from "es-toolkit";
+import { partition, sumBy, uniq, without } from "es-toolkit";
 
 import type { CheckReport, PropertyResult } from "../../traces/format/documents.ts";
 import type { SweepReport, SweepCell } from "../../traces/format/sweep.ts";
@@ -32,7 +32,7 @@ import { formatCsvTable, formatTerminalTable } from "./output/table.ts";
 import type { TextTable } from "./output/table.ts";
 
 interface SweepCommandOptions {
-  readonly jobs: number;
+  readonly jobs?: number;
   /** The Redis URL. If it is absent, jobs run on local threads. */
   readonly queue?: string;
   readonly store?: string;
@@ -49,9 +49,8 @@ export function addSweepCommand(program: Command, { out, setExitCode }: CommandC
     .argument("[plan]", "JSON file that lists the checks to run")
     .option(
       "--jobs <n>",
-      "number of checks to run in parallel",
+      "number of checks to run in parallel on this machine; default: one per core",
       createIntegerParser(1),
-      availableParallelism(),
     )
     .addOption(
       new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env("QUORATE_QUEUE"),
@@ -84,7 +83,7 @@ const createLogger =
 
 /** Runs the jobs of other sweeps until the process is stopped. */
 async function runWorkerCommand(options: SweepCommandOptions): Promise<void> {
-  const { queue: url, jobs, variant = [], quiet } = options;
+  const { queue: url, jobs = availableParallelism(), variant = [], quiet } = options;
   if (url === undefined) throw new UsageError("--worker requires --queue or QUORATE_QUEUE.");
   for (const name of variant) {
     if (resolveVariant(name).rules.module === undefined) {
@@ -122,6 +121,8 @@ async function runSweepCommand(
 ): Promise<number> {
   if (options.variant !== undefined)
     throw new UsageError("--variant has no effect without --worker. List variants in the plan.");
+  if (options.jobs !== undefined && options.queue !== undefined)
+    throw new UsageError("--jobs has no effect with a queue. Give it to each worker instead.");
   const { found: report, hasUsageError } = await runSweepJobs(path, options);
   const table = buildSweepTable(report);
   const formatters = {
@@ -148,7 +149,7 @@ async function runSweepCommand(
 
 async function runSweepJobs(
   path: string,
-  { jobs, queue, store: directory, quiet }: SweepCommandOptions,
+  { jobs = availableParallelism(), queue, store: directory, quiet }: SweepCommandOptions,
 ): Promise<{ found: SweepReport; hasUsageError: boolean }> {
   const { plan, cells } = readSweepPlan(path);
   const sourceVersion = getQuorateSourceHash();
@@ -250,7 +251,7 @@ function buildSweepTable(report: SweepReport): TextTable {
       : listMeasurements(result),
   );
   const varied = listVariedParameters(report);
-  const measures = [...new Set(measurements.flatMap(Object.keys))];
+  const measures = [...without(uniq(measurements.flatMap(Object.keys)), "states"), "states"];
   return {
     head: [...varied, ...measures],
     rows: cells.map(({ parameters }, i) => [
@@ -262,22 +263,24 @@ function buildSweepTable(report: SweepReport): TextTable {
 
 function listMeasurements({ results, explorations }: CheckReport): Measurements {
   const [safety, others] = partition(results, isSafetyResult);
-  const states = sumBy(explorations, (search) => search.states).toLocaleString("en");
+  const states = sumBy(explorations, (search) => search.states);
   const isStopped = explorations.some(({ stopReason }) => stopReason !== null);
   return {
     ...(safety.length > 0 && { safety: combineVerdicts(safety) }),
     ...Object.fromEntries(others.flatMap(listResultCells)),
-    states: isStopped ? `${states} (incomplete)` : states,
+    states: isStopped ? `${states} (incomplete)` : String(states),
   };
 }
 
-/** Returns the title and text of each column of a result. An exact value replaces the verdict. */
+/** Returns the title and text of each column of a result. An exact value replaces "holds". */
 function listResultCells({
   property,
   verdict,
   worst,
   recovery,
 }: PropertyResult): [string, string][] {
+  if (typeof worst === "number" && verdict === "violated")
+    return [[property, `violated, up to ${worst}`]];
   if (recovery === undefined) return [[property, String(worst ?? verdict)]];
   const format = (value: number | null, toText: (value: number) => string): string =>
     verdict === "holds" && value !== null ? toText(value) : verdict;

@@ -165,7 +165,7 @@ export function assertDistinctVariantNames(variants: readonly RaftVariant[]): vo
   const clash = names.find((name, i) => names.indexOf(name) !== i);
   if (clash === undefined) return;
   throw new UsageError(
-    `two variants are named ${clash}; remove one, rename its file or set its name.`,
+    `two variants are named ${clash} once the options are applied; expected distinct names. Remove one, or give a custom variant another name.`,
   );
 }
 

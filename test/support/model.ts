@@ -51,7 +51,17 @@ export const checkSetup = (
   properties: readonly string[],
   context = createSilentSearchContext(noSearchLimits),
 ): Promise<CheckResult> =>
-  check([{ setup, anyNetwork: null, properties: resolveProperties(properties) }], context);
+  check(
+    [
+      {
+        scope: setup.scenario.name,
+        setup,
+        anyNetwork: null,
+        properties: resolveProperties(properties),
+      },
+    ],
+    context,
+  );
 
 /** Returns the distribution that `RecoveryTime` computes through the API, whatever its verdict. */
 export async function checkRecoveryTime(config: ModelConfig): Promise<RecoveryTimeOdds> {

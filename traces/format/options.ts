@@ -262,11 +262,17 @@ const reductionOptions = {
     syntax: "name",
     help: "when a random timeout is drawn: lazy (when first needed) or eager (at every reset)",
   },
-  termNormalization: defineReduction("keep states apart that differ only in terms and log indexes"),
+  termNormalization: defineReduction(
+    "keep states apart that differ only in terms and log indexes; --max-campaigns then defaults to 4, because a livelock has infinitely many states",
+  ),
   por: defineReduction("explore every order of independent deliveries"),
   symmetry: defineReduction("keep states apart that differ only by a permutation of members"),
   abstraction: defineReduction("keep states apart that are equivalent for the checked properties"),
 } as const;
+
+export const reductionOptionNames = Object.keys(
+  reductionOptions,
+) as (keyof typeof reductionOptions)[];
 
 const limitOptions: Record<keyof SearchLimitOptions, OptionDefinition> = {
   maxStates: defineCount("stop each search after this many states", positiveInteger),

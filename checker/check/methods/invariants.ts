@@ -22,13 +22,9 @@ import {
   substituteMemberNames,
 } from "../../analysis/concretize.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
-import {
-  labelSearch,
-  noStepsVacuity,
-  searchWithModuleSafeguards,
-  summarizeSearch,
-} from "./exact-search.ts";
-import type { FinishedSearch } from "./exact-search.ts";
+import { labelSearch, noStepsVacuity, toMethodSearch } from "./finished-search.ts";
+import { searchWithModuleSafeguards } from "./module-safeguards.ts";
+import type { FinishedSearch } from "./finished-search.ts";
 import { selectScenarioProperties } from "./method.ts";
 import type { Finding, Method, MethodOutcome } from "./method.ts";
 import {
@@ -51,10 +47,13 @@ export const invariantSearch: Method<ClusterInvariant> = {
       selectScenarioProperties(question, "user"),
     ].filter((group) => group.length > 0),
 
-  run({ setup, properties }, parentContext) {
+  run({ setup, properties }, context) {
     const searchConfig = withInvariantReductions(setup.searchConfig, properties[0]!);
-    return searchWithModuleSafeguards({ ...setup, searchConfig }, parentContext, (model, context) =>
-      searchInvariants(model, properties, context),
+    return searchWithModuleSafeguards(
+      searchInvariants,
+      { ...setup, searchConfig },
+      properties,
+      context,
     );
   },
 };
@@ -99,7 +98,7 @@ export async function searchInvariants(
     const notes = counterexample.isShortest ? [] : [notShortestNote];
     findings.push({ property, violation: trace.reason, gaps: [], vacuity: null, trace, notes });
   }
-  return { findings, searches: [summarizeSearch(search)] };
+  return { findings, searches: [toMethodSearch(search)] };
 }
 
 const createClusterForProperties = (

@@ -13,6 +13,8 @@ import type { Property } from "../../properties/properties.ts";
 
 /** Asks whether properties hold in one scope, which is a set of executions of one variant. */
 export interface Question<Asked extends Property = Property> {
+  /** A short name for the scope, such as "any network" or "rejoin, sync, crashes 1". */
+  readonly scope: string;
   readonly setup: ModelSetup;
   /**
    * If it is null, the scope consists of the executions of `setup`. Otherwise, it consists of all

@@ -8,7 +8,7 @@ import type { StatePathEdge } from "../../analysis/concretize.ts";
 import type { GraphPath } from "../../analysis/paths.ts";
 import type { WorstCasePathOrLasso } from "../../analysis/progress.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
-import type { FinishedSearch } from "./exact-search.ts";
+import type { FinishedSearch } from "./finished-search.ts";
 import { withoutAbstraction } from "./reductions.ts";
 
 const noConcretePath = "cannot concretize the path";

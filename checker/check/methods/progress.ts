@@ -20,8 +20,9 @@ import type { SearchContext } from "../../explore/search-context.ts";
 import { metricUnitNames } from "../../properties/properties.ts";
 import type { ProgressProperty, WorstCaseMetric } from "../../properties/properties.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
-import { labelSearch, searchWithModuleSafeguards, summarizeSearch } from "./exact-search.ts";
-import type { FinishedSearch } from "./exact-search.ts";
+import { labelSearch, toMethodSearch } from "./finished-search.ts";
+import { searchWithModuleSafeguards } from "./module-safeguards.ts";
+import type { FinishedSearch } from "./finished-search.ts";
 import { selectScenarioProperties } from "./method.ts";
 import type { Finding, Method, MethodOutcome } from "./method.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
@@ -36,13 +37,16 @@ export const progressSearch: Method<ProgressProperty> = {
       (group) => group.length > 0,
     ),
 
-  run({ setup, properties }, parentContext) {
+  run({ setup, properties }, context) {
     const reduced = withProgressReductions(setup.searchConfig);
     const searchConfig = properties.every(allowsAbstraction)
       ? reduced
       : withoutAbstraction(reduced);
-    return searchWithModuleSafeguards({ ...setup, searchConfig }, parentContext, (model, context) =>
-      searchProgress(model, properties, context),
+    return searchWithModuleSafeguards(
+      searchProgress,
+      { ...setup, searchConfig },
+      properties,
+      context,
     );
   },
 };
@@ -179,7 +183,7 @@ export async function searchProgress(
     explored = { ...explored, stopReason };
     findings = findings.map((finding) => ({ ...finding, gaps: listSearchGaps(explored) }));
   }
-  return { findings, searches: [summarizeSearch({ setup, cluster, explored })] };
+  return { findings, searches: [toMethodSearch({ setup, cluster, explored })] };
 }
 
 /** Lists the properties whose result no larger graph can change. */

@@ -8,7 +8,7 @@ import { EndlessDeliveryError } from "../../analysis/markov/schedule.ts";
 import { AnalysisAborted, throwIfOutOfTime } from "../../explore/search-context.ts";
 import type { RecoveryTimeProperty } from "../../properties/properties.ts";
 import { TermNormalizationError } from "../../variants/normalization-audit.ts";
-import { labelSearch } from "./exact-search.ts";
+import { labelSearch } from "./finished-search.ts";
 import { selectScenarioProperties } from "./method.ts";
 import type { Finding, Method, MethodOutcome, MethodSearch } from "./method.ts";
 

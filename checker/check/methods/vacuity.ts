@@ -8,8 +8,8 @@ import { checkAlwaysReachable } from "../../analysis/liveness.ts";
 import type { ProgressPropertyName } from "../../analysis/progress.ts";
 import { flagStatesWithEdge } from "../../analysis/scc.ts";
 import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
-import { noStepsVacuity } from "./exact-search.ts";
-import type { FinishedSearch } from "./exact-search.ts";
+import { noStepsVacuity } from "./finished-search.ts";
+import type { FinishedSearch } from "./finished-search.ts";
 
 /** Returns the reason why no execution exercises a property, or null if one does. */
 export function findProgressVacuity(

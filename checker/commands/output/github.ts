@@ -3,7 +3,7 @@
 import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
 import {
-  hasExpectedVerdict,
+  listUnexpectedResults,
   summarizeVerdicts,
   isInconclusiveVerdict,
 } from "../../check/expectations.ts";
@@ -14,7 +14,7 @@ import {
  */
 export function formatGithubAnnotations(report: CheckReport): string {
   const { results } = report;
-  const unexpected = results.filter((result) => !hasExpectedVerdict(result));
+  const unexpected = listUnexpectedResults(results);
   const totals = `Properties: ${summarizeVerdicts(results)}. Unexpected verdicts: ${unexpected.length}.`;
   const notice = [totals, ...formatScopeBounds(report).map((lines) => lines.join("\n"))].join(
     "\n\n",

@@ -2,29 +2,30 @@
 
 import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
-import { hasExpectedVerdict } from "../../check/expectations.ts";
+import { listUnexpectedResults } from "../../check/expectations.ts";
 
 export function formatJunitReport(report: CheckReport): string {
   const { results } = report;
   const bounds = formatScopeBounds(report).map((lines) => lines.join("\n"));
-  const failures = results.filter((result) => !hasExpectedVerdict(result)).length;
+  const unexpected = new Set(listUnexpectedResults(results));
+  const failures = unexpected.size;
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
     `<testsuites tests="${results.length}" failures="${failures}">`,
     `  <testsuite name="quorate" tests="${results.length}" failures="${failures}">`,
-    ...results.flatMap(formatTestCase),
+    ...results.flatMap((result) => formatTestCase(result, !unexpected.has(result))),
     `    <system-out>${escapeXml(bounds.join("\n\n"))}</system-out>`,
     "  </testsuite>",
     "</testsuites>",
   ].join("\n");
 }
 
-function formatTestCase(result: PropertyResult): readonly string[] {
+function formatTestCase(result: PropertyResult, isExpected: boolean): readonly string[] {
   const { variant, scope, property, verdict, reason } = result;
   const start = `    <testcase classname="${escapeXml(`${variant}.${scope}`)}" name="${escapeXml(property)}"`;
-  if (verdict === "vacuous" && hasExpectedVerdict(result))
+  if (verdict === "vacuous" && isExpected)
     return [`${start}>`, '      <skipped message="vacuous"/>', "    </testcase>"];
-  if (hasExpectedVerdict(result)) return [`${start}/>`];
+  if (isExpected) return [`${start}/>`];
   const message = escapeXml(reason === undefined ? verdict : `${verdict}: ${reason}`);
   return [`${start}>`, `      <failure message="${message}"/>`, "    </testcase>"];
 }

@@ -12,14 +12,14 @@ import type { CheckResult } from "../../check/results.ts";
 import { UsageError } from "../../usage-error.ts";
 
 /**
- * Saves traces in one directory. A failed write does not throw, so that the command can print its
+ * Saves traces in one directory. A failure does not throw, so that the command can print its
  * results before it reports the error.
  */
 export class TraceFileSaver {
   /** The output directory, or null if nothing is saved. */
   readonly directory: string | null;
   readonly #savesWorstCases: boolean;
-  #error: string | null = null;
+  #error: Error | null = null;
 
   /**
    * @param out - The value of `--out`: false for `--no-out`, undefined for the default directory.
@@ -59,22 +59,27 @@ export class TraceFileSaver {
   /** Saves a trace as an HTML report. Returns the file name, or null if it was not saved. */
   async #saveHtml(trace: Trace): Promise<string | null> {
     if (this.directory === null || this.#error !== null) return null;
-    const { renderTracePage } = await import("../../../traces/render/html/page.tsx");
     const name = formatTraceFileName(trace);
-    const html = await renderTracePage(trace, { jsonPath: join(this.directory, name) });
-    return this.#save(name.replace(/\.trace\.json$/, ".html"), html);
+    try {
+      const { renderTracePage } = await import("../../../traces/render/html/page.tsx");
+      const html = await renderTracePage(trace, { jsonPath: join(this.directory, name) });
+      return this.#save(name.replace(/\.trace\.json$/, ".html"), html);
+    } catch (error) {
+      this.#error = error as Error;
+      return null;
+    }
   }
 
-  /** Throws a `UsageError` for the first failed write, if there was one. */
+  /** Throws the first failure, if there was one. A failed write is a `UsageError`. */
   throwIfFailed(): void {
-    if (this.#error !== null) throw new UsageError(this.#error);
+    if (this.#error !== null) throw this.#error;
   }
 
   #save(name: string, text: string): string | null {
     if (this.directory === null) return null;
     const written = writeFileAtomic(this.directory, name, text);
     if (written.ok) return name;
-    this.#error ??= written.error;
+    this.#error ??= new UsageError(written.error);
     return null;
   }
 }

@@ -7,6 +7,8 @@ import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluste
 import { describeNetworkModel } from "../../../checker/histories/describe-network.ts";
 import { nameScope } from "../../../checker/check/assumptions.ts";
 import { buildModel } from "../../../checker/check/setup.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
 
 test("each network has a distinct description", () => {
   const delays = (["sync", "async", 0, 1, 2] as const).map((delay) => ({ delay }));
@@ -19,7 +21,19 @@ test("each network has a distinct description", () => {
   assert.equal(new Set(configs.map(describeNetworkModel)).size, configs.length);
   const setup = buildModel("etcd-3.4");
   const scopes = configs.map((searchConfig) =>
-    nameScope({ setup: { ...setup, searchConfig }, anyNetwork: null, properties: [] }),
+    nameScope({ ...setup, searchConfig }, setup.scenario),
   );
   assert.equal(new Set(scopes).size, configs.length);
+});
+
+test("a scope names the size and the faults that options changed", () => {
+  const nameScopes = (options: ModelOptions) =>
+    resolveQuestions("etcd-3.5", options).map(({ scope }) => scope);
+  assert.deepEqual(nameScopes({ members: 5, crashes: 1, broken: ["1--2"] }), [
+    "any network, 5 members",
+    "rejoin, sync, 5 members, crashes 1, broken links",
+  ]);
+  assert.deepEqual(nameScopes({ scenario: "partition", crashes: 1, transfers: 1 }), [
+    "partition, sync, transfers 1",
+  ]);
 });

@@ -84,7 +84,7 @@ fastTest("reports the bounds of an incomplete search in every output format", as
   assert.equal(summary.scenarioSettings.members, 5);
   assert.equal(results.length, 12);
   for (const { scope } of results) assert.equal(scope, summary.scope);
-  assert.equal(summary.scope, "partition, sync, loss 2");
+  assert.equal(summary.scope, "partition, sync, loss 2, 5 members");
 });
 
 fastTest("shows a cycle of failed elections when no stable leader is reachable", async () => {

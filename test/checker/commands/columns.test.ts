@@ -49,8 +49,17 @@ test("exits with 3 and gives the reason when a verdict is vacuous", async () => 
     "etcd-3.5 etcd-3.6 --scenario bootstrap --crashes 0 --broken 1--2,1--3,2--3 --property StepDowns",
   );
   assert.equal(code, 3);
-  assert.match(out, /^StepDowns +bootstrap, sync +vacuous +vacuous$/m);
+  assert.match(out, /^StepDowns +bootstrap, sync, crashes 0, broken links +vacuous +vacuous$/m);
   assert.match(out, /^StepDowns in etcd-3\.6: no member is ever leader\.$/m);
+});
+
+test("a variant for which every property is vacuous fails the check beside one that passes", async () => {
+  const args =
+    "mutant:minority-quorum etcd-3.5 --scenario bootstrap --crashes 0 --broken 1--2,1--3,2--3 --property TermMonotonic";
+  const { code, results } = await readReport(args);
+  assert.deepEqual([code, ...results.map(({ verdict }) => verdict)], [3, "holds", "vacuous"]);
+  assert.match((await runCheck(`${args} --format github`)).out, /^::warning /);
+  assert.match((await runCheck(`${args} --format junit`)).out, /tests="2" failures="1"/);
 });
 
 test("a field that differs between variants is printed once per value", () => {

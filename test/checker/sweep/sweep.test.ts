@@ -141,6 +141,19 @@ slowTest("a thread that dies fails only its own job", async (context) => {
   assert.deepEqual(next.result, result);
 });
 
+slowTest("the table of a sweep shows that a bound is violated", async (context) => {
+  const directory = createTempDirectory(context);
+  const path = join(directory, "plan.json");
+  const property = ["TimeToStableLeader:2,ElectionRounds"];
+  writeFileSync(
+    path,
+    JSON.stringify(createPlan({ matrix: { variant: ["etcd-3.5"], electionTick: [3], property } })),
+  );
+  const { code, out } = await runQuorate("sweep", path, "--store", directory, "--format", "csv");
+  assert.equal(code, 1);
+  assert.match(out, /^TimeToStableLeader:2,ElectionRounds,states\n"violated, up to 6",1,\d+\n$/);
+});
+
 /* Plan expansion. */
 
 const commandsOf = (plan: SweepPlan): readonly string[] =>

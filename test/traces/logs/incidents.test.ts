@@ -4,7 +4,6 @@
  */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 
 import type { Explanation } from "../../../traces/format/explanation.ts";
 import {

@@ -1,40 +1,10 @@
-/** Provides what the exact searches for invariants and for progress properties have in common. */
+/** Ensures that searches remain sound and terminate when the variant is a user-supplied module. */
 
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
-import { withZeroCounts } from "../../explore/counters.ts";
 import type { SearchContext } from "../../explore/search-context.ts";
 import { TermNormalizationError } from "../../variants/normalization-audit.ts";
-import type { MethodOutcome, MethodSearch } from "./method.ts";
-import { listAppliedReductions, withoutTermNormalization } from "./reductions.ts";
-
-/** The outcome of a search, together with the model that was explored. */
-export interface FinishedSearch {
-  readonly setup: ModelSetup;
-  readonly cluster: ClusterTransitionSystem;
-  readonly explored: ClusterSearchResult;
-}
-
-/** Names a search in progress messages. */
-export const labelSearch = ({ variant, scenario }: ModelSetup): string =>
-  `${variant.name}, ${scenario.name}`;
-
-export function summarizeSearch({ setup, cluster, explored }: FinishedSearch): MethodSearch {
-  const { states, transitions, depth, frontier, stopReason } = explored;
-  return {
-    states,
-    transitions,
-    depth,
-    frontier,
-    stopReason,
-    reductions: listAppliedReductions(setup),
-    boundHits: withZeroCounts(cluster.bounds, explored.boundHits),
-    actions: withZeroCounts(cluster.actionKinds, explored.actions),
-  };
-}
-
-export const noStepsVacuity = "no member ever takes a step";
+import type { MethodOutcome } from "./method.ts";
+import { withoutTermNormalization } from "./reductions.ts";
 
 /**
  * The default state limit for a variant module. Its search might otherwise never end, because most
@@ -48,10 +18,15 @@ const defaultMaxModuleStates = 3_000_000;
  * assumption of term normalization (the reduction that renumbers terms and log indexes), `search`
  * is called again with normalization disabled and with a bound on campaigns.
  */
-export async function searchWithModuleSafeguards(
+export async function searchWithModuleSafeguards<Properties>(
+  search: (
+    setup: ModelSetup,
+    properties: Properties,
+    context: SearchContext,
+  ) => Promise<MethodOutcome>,
   setup: ModelSetup,
+  properties: Properties,
   parentContext: SearchContext,
-  search: (setup: ModelSetup, context: SearchContext) => Promise<MethodOutcome>,
 ): Promise<MethodOutcome> {
   const { limits } = parentContext;
   const isUnlimited = limits.maxStates === Infinity && limits.maxSeconds === Infinity;
@@ -60,11 +35,11 @@ export async function searchWithModuleSafeguards(
       ? { ...parentContext, limits: { ...limits, maxStates: defaultMaxModuleStates } }
       : parentContext;
   try {
-    return await search(setup, context);
+    return await search(setup, properties, context);
   } catch (error) {
     if (!(error instanceof TermNormalizationError)) throw error;
     const searchConfig = withoutTermNormalization(setup.searchConfig);
-    const { findings, searches } = await search({ ...setup, searchConfig }, context);
+    const { findings, searches } = await search({ ...setup, searchConfig }, properties, context);
     const note =
       `term normalization is disabled and campaigns are limited to ${searchConfig.bounds.maxCampaigns}, ` +
       `because ${error.reason}`;

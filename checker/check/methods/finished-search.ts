@@ -1,0 +1,35 @@
+/** Describes a finished search of a scenario, for invariants and for progress properties. */
+
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
+import { withZeroCounts } from "../../explore/counters.ts";
+import type { MethodSearch } from "./method.ts";
+import { listAppliedReductions } from "./reductions.ts";
+
+/** The outcome of a search, together with the model that was explored. */
+export interface FinishedSearch {
+  readonly setup: ModelSetup;
+  readonly cluster: ClusterTransitionSystem;
+  readonly explored: ClusterSearchResult;
+}
+
+/** Names a search in progress messages. */
+export const labelSearch = ({ variant, scenario }: ModelSetup): string =>
+  `${variant.name}, ${scenario.name}`;
+
+export function toMethodSearch({ setup, cluster, explored }: FinishedSearch): MethodSearch {
+  const { states, transitions, depth, frontier, stopReason } = explored;
+  return {
+    states,
+    transitions,
+    depth,
+    frontier,
+    stopReason,
+    reductions: listAppliedReductions(setup),
+    boundHits: withZeroCounts(cluster.bounds, explored.boundHits),
+    actions: withZeroCounts(cluster.actionKinds, explored.actions),
+  };
+}
+
+export const noStepsVacuity = "no member ever takes a step";
