@@ -3,6 +3,7 @@
 import type { SearchLimitOptions } from "../../traces/format/options.ts";
 import type { Question } from "../check/methods/method.ts";
 import { resolveProperties } from "../check/user-files.ts";
+import { ensureVariantModuleLoaded } from "../variants/load.ts";
 
 /**
  * The arguments of one call of `check`, with built-in properties given by name. A variant module is
@@ -26,9 +27,15 @@ export const createCheckJob = (
   limits,
 });
 
-/** Returns the questions from which a job was created. */
-export const restoreQuestions = ({ questions }: CheckJob): Question[] =>
-  questions.map((question) => ({
-    ...question,
-    properties: resolveProperties(question.properties),
-  }));
+/**
+ * Returns the questions from which a job was created, and makes their variant module available on
+ * this thread.
+ *
+ * @throws UsageError if the main thread has not loaded that module.
+ */
+export function restoreQuestions({ questions }: CheckJob): Question[] {
+  return questions.map((question) => {
+    ensureVariantModuleLoaded(question.setup.variant);
+    return { ...question, properties: resolveProperties(question.properties) };
+  });
+}

@@ -325,8 +325,10 @@ fastTest(
 slowTest(
   "a worker thread rejects a job whose module has not already been loaded",
   async (context) => {
-    const properties = resolveProperties(["RecoveryTime"]);
-    const [question] = resolveQuestions(writeModule(""), { electionTick: 2 }, properties);
+    // The absent-member proof runs first here, and builds its cluster without loading the module.
+    const options = { scenario: "partition", electionTick: 3, preVote: true };
+    const properties = resolveProperties(["ElectionRounds:0"]);
+    const [question] = resolveQuestions(writeModule(""), options, properties);
     const pool = new WorkerPool(1, new AbortController().signal);
     context.after(() => pool.close());
     assert.equal((await pool.run(createCheckJob([question!], {}))).results[0]?.verdict, "holds");

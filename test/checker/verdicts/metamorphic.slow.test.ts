@@ -407,9 +407,15 @@ relation(
       );
       assert.equal(err, "");
       const report = JSON.parse(out) as CheckReport;
-      const { results, explorations } = await check(config, { properties, maxStates });
-      assert.deepEqual([report.results, report.explorations], [results, explorations]);
-      return results.length;
+      const expected = await check(config, { properties, maxStates });
+      // A scope's name lists the faults that flags added to the scenario file, so the names differ.
+      // The faults themselves must be the same.
+      const describe = ({ results, explorations, checks }: Omit<typeof expected, "traces">) => [
+        [...results, ...explorations].map((entry) => ({ ...entry, scope: null })),
+        checks.map(({ assumptions: { faults, bounds } }) => [faults, bounds]),
+      ];
+      assert.deepEqual(describe(report), describe(expected));
+      return expected.results.length;
     } finally {
       rmSync(directory, { recursive: true });
     }

@@ -7,6 +7,8 @@ import { join } from "node:path";
 import test from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { Redis } from "ioredis";
+
 import { runQuorate } from "../../checker/commands/in-process.ts";
 import {
   findFreePort,
@@ -109,4 +111,44 @@ test("does not reuse a timed-out result in the next sweep", async (context) => {
   await pollUntil("the second sweep to request a worker", 120, () =>
     second.err().includes("waiting for a worker"),
   );
+});
+
+test("reassigns the job of a worker that is killed", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const redis = await startRedisServer(directory, []);
+  const client = new Redis(redis.url);
+  context.after(() => client.disconnect());
+  context.after(redis.kill);
+  const plan = join(directory, "plan.json");
+  // This search is too large to finish, so the job runs until its time limit.
+  const matrix = {
+    variant: ["etcd-3.4"],
+    members: [5],
+    delay: [1],
+    property: ["ElectionRounds:50"],
+  };
+  const limits = { maxSeconds: 3 };
+  writeFileSync(
+    plan,
+    JSON.stringify({ format: "quorate-sweep-plan", version: 2, name: "large", matrix, limits }),
+  );
+  const env = { QUORATE_QUEUE: redis.url };
+  const start = (...args: readonly string[]) => {
+    const process = spawnQuorate(["sweep", ...args], env);
+    context.after(() => process.child.kill("SIGKILL"));
+    return process;
+  };
+
+  const sweep = start(plan, "--store", join(directory, "store"), "--format", "csv");
+  const first = start("--worker", "--jobs", "1");
+  await pollUntil(
+    "the job to start",
+    60,
+    async () => (await client.keys("quorate:*:active")).length > 0,
+  );
+  first.child.kill("SIGKILL");
+  start("--worker", "--jobs", "1");
+  assert.equal(await sweep.ended, 3, sweep.err());
+  assert.match(sweep.out(), /^ElectionRounds:50,states\nunknown,\d+ \(incomplete\)\n$/);
 });
