@@ -106,10 +106,14 @@ function summarizeScope(
   searches: readonly SearchStatistics[],
 ): Omit<CheckConfigurationSummary, "variant" | "scope"> {
   const { scenario, searchConfig } = question.setup;
-  const complete = searches.every(
-    (search) =>
-      search.stopReason === null && !search.frontier && listBoundGaps(search).length === 0,
-  );
+  // A stricter network has only some of the executions in the scope.
+  const coversScope = searches.some(({ method }) => method !== "stricter-network");
+  const complete =
+    coversScope &&
+    searches.every(
+      (search) =>
+        search.stopReason === null && !search.frontier && listBoundGaps(search).length === 0,
+    );
   const exactSearches = searches.filter(({ method }) => method === "exact");
   return {
     scenarioSettings: scenario,

@@ -303,7 +303,7 @@ const checkSummarySchema = strictObject({
    */
   maxEntries: optional(countSchema),
   assumptions: assumptionsSchema,
-  /** Whether every search visited every state within the bounds. */
+  /** Whether the scope itself was searched, and every search visited all of its states. */
   complete: Type.Boolean(),
   notes: Type.Array(singleLineTextSchema),
 });

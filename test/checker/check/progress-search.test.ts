@@ -67,3 +67,15 @@ for (const reason of ["time", "interrupted"]) {
     assert.deepEqual(findings.map(deriveVerdict), ["unknown", "unknown"]);
   });
 }
+
+fastTest("a scope is not complete if only a stricter network was searched", async () => {
+  const { checks, results, explorations } = await check(
+    { variant: "etcd-3.4", electionTick: 3, loss: 1 },
+    { properties: ["EventuallyStableLeader"] },
+  );
+  assert.deepEqual(
+    explorations.map(({ method, frontier }) => [method, frontier]),
+    [["stricter-network", 0]],
+  );
+  assert.deepEqual([results[0]?.verdict, checks[0]?.complete], ["violated", false]);
+});
