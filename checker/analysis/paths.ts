@@ -44,6 +44,12 @@ export function findShortestPath(
 /** The path that stays in the initial state. */
 export const emptyGraphPath: GraphPath = { states: [0], edges: [] };
 
+/** Concatenates two paths. The second must start in the last state of the first. */
+export const joinPaths = (first: GraphPath, second: GraphPath): GraphPath => ({
+  states: [...first.states, ...second.states.slice(1)],
+  edges: [...first.edges, ...second.edges],
+});
+
 /** Tests whether the graph is non-empty and has no edge to an unexpanded (frontier) state. */
 export function isGraphFullyExplored(graph: StateGraph): boolean {
   const { states, targets } = graph;

@@ -47,8 +47,7 @@ const sccCache = new WeakMap<StateGraph, Map<number, SccDecomposition>>();
 export function findSccsCached(graph: StateGraph, excludedLabels: number): SccDecomposition {
   const cached = sccCache.get(graph) ?? new Map<number, SccDecomposition>();
   sccCache.set(graph, cached);
-  const excludesEdges = excludedLabels !== 0 && (unionOfEdgeLabels(graph) & excludedLabels) !== 0;
-  const key = excludesEdges ? excludedLabels : 0;
+  const key = excludedLabels === 0 ? 0 : unionOfEdgeLabels(graph) & excludedLabels;
   const components =
     cached.get(key) ?? findSccs(graph, { excludedLabels: key, excludedStates: null });
   cached.set(key, components);
@@ -60,6 +59,30 @@ export function unionOfEdgeLabels({ edgeLabels }: StateGraph): number {
   let union = 0;
   for (let edge = 0; edge < edgeLabels.length; edge += 1) union |= edgeLabels[edge]!;
   return union;
+}
+
+/**
+ * Returns, for each component, the label bits that occur on the edges within it. These are the
+ * edges that lie on a cycle. `excludedLabels` must be those with which the components were computed.
+ */
+export function unionOfLabelsByComponent(
+  { states, starts, targets, edgeLabels }: StateGraph,
+  { componentOf, count }: SccDecomposition,
+  excludedLabels: number,
+): Uint16Array {
+  const unions = new Uint16Array(count);
+  for (let state = 0; state < states; state += 1) {
+    const component = componentOf[state]!;
+    if (component === -1) continue;
+    const end = starts[state + 1]!;
+    for (let edge = starts[state]!; edge < end; edge += 1) {
+      const labels = edgeLabels[edge]!;
+      const target = targets[edge]!;
+      if ((labels & excludedLabels) === 0 && target < states && componentOf[target] === component)
+        unions[component]! |= labels;
+    }
+  }
+  return unions;
 }
 
 const unvisited = 0;

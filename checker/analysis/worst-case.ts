@@ -4,16 +4,13 @@
  */
 
 import type { StateGraph } from "../explore/graph.ts";
-import { findSccsCached } from "./scc.ts";
+import { findSccsCached, unionOfEdgeLabels } from "./scc.ts";
 import type { SccDecomposition } from "./scc.ts";
-import { BfsPathFinder, emptyGraphPath, findShortLasso } from "./paths.ts";
-import type { Lasso, LassoSearchOptions, GraphPath } from "./paths.ts";
+import { BfsPathFinder, emptyGraphPath, findShortLasso, joinPaths } from "./paths.ts";
+import type { EdgeVisitor, Lasso, LassoSearchOptions, GraphPath } from "./paths.ts";
 
-/**
- * Non-negative integer weights, given either as a table indexed by label or as a function of the
- * edge. If a function is given, it is called about three times per edge.
- */
-export type EdgeWeights = Uint8Array | ((edge: number, source: number) => number);
+/** Returns the weight of an edge, a non-negative integer. It is called a few times per edge. */
+export type EdgeWeights = (edge: number, source: number) => number;
 
 export interface WorstCaseOptions {
   readonly weights: EdgeWeights;
@@ -25,9 +22,14 @@ export interface WorstCaseOptions {
    */
   readonly endsWith: number;
   /**
-   * Returns the extra weight, 0 or 1, that is added if an execution ends with this `endsWith` edge.
+   * Returns the extra weight, 0 or 1, that is added if an execution ends with this `endsWith` edge
+   * and has no `resets` edge.
    */
   readonly finalWeight?: (edge: number, source: number) => number;
+  /** The label bits of the edges after which the sum starts again from 0. */
+  readonly resets?: number;
+  /** The label bits of the edges that do not occur among the edges whose weights are summed. */
+  readonly exceptions?: number;
   /** Selects the states through which a lasso's cycle should pass, if possible. */
   readonly isPreferred?: LassoSearchOptions["isPreferred"];
 }
@@ -38,14 +40,18 @@ export type WorstCasePath =
       readonly kind: "bounded";
       /** The maximum weight. It is only a lower bound if the graph is incomplete. */
       readonly worst: number;
-      /** A shortest path with that weight. */
+      /** A short path with that weight. */
       readonly path: GraphPath;
+      /** The maximum weight if one `exceptions` edge is allowed. Absent without that option. */
+      readonly worstWithOneException?: number;
     }
   | { readonly kind: "unbounded"; readonly lasso: Lasso };
 
 /** Returns weights of 1 for edges with any of these label bits, and 0 for the others. */
-export const createEdgeLabelCountTable = (labelBits: number): Uint8Array =>
-  Uint8Array.from({ length: 256 }, (_, edgeLabels) => ((edgeLabels & labelBits) === 0 ? 0 : 1));
+export const countEdgesWithLabel =
+  ({ edgeLabels }: StateGraph, labelBits: number): EdgeWeights =>
+  (edge) =>
+    (edgeLabels[edge]! & labelBits) === 0 ? 0 : 1;
 
 /**
  * Returns the maximum weight of any finite or infinite execution from the initial state.
@@ -55,58 +61,102 @@ export const createEdgeLabelCountTable = (labelBits: number): Uint8Array =>
  * the acyclic graph of components.
  *
  * For example, to compute the time until a leader is stable, `weights` counts time, `until` flags
- * the stable states, and `endsWith` is the election bit. Time in stable states and after the last
- * election is then excluded. If a later fault makes the cluster unstable again, the time until the
- * next election is added. A cycle on which time passes outside the stable states makes the result
- * unbounded.
+ * the stable states, `endsWith` is the election bit, and `resets` are the faults. Time in stable
+ * states, before the last fault and after the last election is then excluded. A cycle on which time
+ * passes outside the stable states makes the result unbounded.
+ *
+ * A cycle of positive weight counts even if it is reachable only through `exceptions` edges.
  */
 export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions): WorstCasePath {
-  const { endsWith, isPreferred, finalWeight = () => 0 } = options;
-  const objective = { weigh: createWeightFunction(graph, options), endsWith, finalWeight };
-  const components = findSccsCached(graph, 0);
-  const { componentOf } = components;
-  const longest = new Int32Array(components.count);
-  const isBounded = computeLongestPaths(graph, components, longest, objective);
-  if (!isBounded) {
-    const isRequiredEdge = (edge: number, source: number): boolean =>
-      objective.weigh(edge, source) > 0;
-    const lasso = findShortLasso(graph, componentOf, {
-      excludedLabels: 0,
-      isRequiredEdge,
+  const { weights, until, endsWith, isPreferred, resets = 0, exceptions = 0 } = options;
+  const excludedLabels = resets | exceptions;
+  const components = findSccsCached(graph, excludedLabels);
+  const weigh: EdgeWeights =
+    until === null ? weights : (edge, source) => (until[source] === 0 ? weights(edge, source) : 0);
+  const afterReset: Objective = { weigh, endsWith, finalWeight: () => 0, resets, exceptions };
+  const fromStart = { ...afterReset, finalWeight: options.finalWeight ?? afterReset.finalWeight };
+
+  let worst = maximizeWeight(graph, components, fromStart, graph.states === 0 ? [] : [0]);
+  if (worst === null) {
+    const lasso = findShortLasso(graph, components.componentOf, {
+      excludedLabels,
+      isRequiredEdge: (edge, source) => weigh(edge, source) > 0,
       isPreferred,
     });
     if (lasso === null)
       throw new Error("the graph contains a state that is unreachable from the initial state");
     return { kind: "unbounded", lasso };
   }
-  const worst = graph.states === 0 ? noFinalEdge : longest[componentOf[0]!]!;
-  if (worst === noFinalEdge || (worst === 0 && endsWith === 0)) {
-    return { kind: "bounded", worst: 0, path: emptyGraphPath };
+
+  const pathFinder = new BfsPathFinder(graph);
+  let { withOneException } = worst;
+  let prefix = emptyGraphPath;
+  let objective = fromStart;
+  if ((unionOfEdgeLabels(graph) & resets) !== 0) {
+    const isReset = (edge: number, target: number): boolean =>
+      (graph.edgeLabels[edge]! & resets) !== 0 && target < graph.states;
+    const targets = graph.targets.filter((target, edge) => isReset(edge, target));
+    const later = maximizeWeight(graph, components, afterReset, targets)!;
+    withOneException = Math.max(withOneException, later.withOneException);
+    if (later.weight > Math.max(worst.weight, 0)) {
+      const isWorstStart = (state: number): boolean =>
+        later.longest[components.componentOf[state]!] === later.weight;
+      prefix = pathFinder.find(0, (edge, _source, target) =>
+        isReset(edge, target) && isWorstStart(target) ? "accept" : "follow",
+      )!;
+      [worst, objective] = [later, afterReset];
+    }
   }
-  const path = findShortestWitness(
-    graph,
-    componentOf,
-    longest,
-    objective,
-    new BfsPathFinder(graph),
-  );
-  return { kind: "bounded", worst, path };
+
+  const result = {
+    kind: "bounded",
+    worst: Math.max(worst.weight, 0),
+    ...(exceptions !== 0 && { worstWithOneException: Math.max(withOneException, 0) }),
+  } as const;
+  if (worst.weight === noFinalEdge || (worst.weight === 0 && endsWith === 0))
+    return { ...result, path: emptyGraphPath };
+  const visitor = followLongestPaths(graph, components, worst.longest, objective);
+  const path = pathFinder.find(prefix.states.at(-1)!, visitor);
+  if (path === null) throw new Error("no path attains the computed maximum weight");
+  return { ...result, path: joinPaths(prefix, path) };
 }
 
 interface Objective {
-  readonly weigh: (edge: number, source: number) => number;
+  readonly weigh: EdgeWeights;
   readonly endsWith: number;
   readonly finalWeight: (edge: number, source: number) => number;
+  readonly resets: number;
+  readonly exceptions: number;
 }
 
-function createWeightFunction(
-  { edgeLabels }: StateGraph,
-  { weights, until }: WorstCaseOptions,
-): Objective["weigh"] {
-  const weigh: Objective["weigh"] =
-    typeof weights === "function" ? weights : (edge) => weights[edgeLabels[edge]!]!;
-  if (until === null) return weigh;
-  return (edge, source) => (until[source] === 0 ? weigh(edge, source) : 0);
+interface MaximumWeight {
+  readonly weight: number;
+  readonly withOneException: number;
+  /** The maximum weight of a path without exceptions from each component. */
+  readonly longest: Int32Array;
+}
+
+/** Maximizes the weight of the paths from the given states. Returns null if it is unbounded. */
+function maximizeWeight(
+  graph: StateGraph,
+  components: SccDecomposition,
+  objective: Objective,
+  starts: Iterable<number>,
+): MaximumWeight | null {
+  const longest = computeLongestPaths(graph, components, objective, null);
+  if (longest === null) return null;
+  const longer =
+    objective.exceptions === 0
+      ? longest
+      : computeLongestPaths(graph, components, objective, longest)!;
+  let weight = noFinalEdge;
+  let withOneException = noFinalEdge;
+  for (const state of starts) {
+    const component = components.componentOf[state]!;
+    weight = Math.max(weight, longest[component]!);
+    withOneException = Math.max(withOneException, longer[component]!);
+  }
+  return { weight, withOneException, longest };
 }
 
 /** The longest-path value that marks a component from which no `endsWith` edge is reachable. */
@@ -114,78 +164,65 @@ const noFinalEdge = -1;
 
 /**
  * Computes the longest path from each component, in one pass in reverse topological order. Returns
- * false if the weight is unbounded.
+ * null if the weight is unbounded.
+ *
+ * @param afterException - The longest paths that may follow an `exceptions` edge, or null if a path
+ *   may not contain such an edge.
  */
 function computeLongestPaths(
   graph: StateGraph,
-  { componentOf, order }: SccDecomposition,
-  longest: Int32Array,
-  objective: Objective,
-): boolean {
-  const initialValue = objective.endsWith === 0 ? 0 : noFinalEdge;
-  for (let i = 0; i < order.length;) {
-    const component = componentOf[order[i]!]!;
-    longest[component] = initialValue;
-    for (; i < order.length && componentOf[order[i]!] === component; i += 1) {
-      if ((i & 0xffff) === 0) graph.throwIfAborted?.();
-      const maxWeight = computeMaxWeightFrom(graph, order[i]!, componentOf, longest, objective);
-      if (maxWeight === Infinity) return false;
-      if (maxWeight > 0x7fffffff) throw new RangeError("the worst case exceeds 2^31 - 1");
-      longest[component] = maxWeight;
+  { componentOf, order, count }: SccDecomposition,
+  { weigh, endsWith, finalWeight, resets, exceptions }: Objective,
+  afterException: Int32Array | null,
+): Int32Array | null {
+  const { states, starts, targets, edgeLabels } = graph;
+  const excludedLabels = afterException === null ? resets | exceptions : resets;
+  const ofEmptyPath = endsWith === 0 ? 0 : noFinalEdge;
+  const longest = new Int32Array(count).fill(ofEmptyPath);
+  for (let i = 0; i < order.length; i += 1) {
+    if ((i & 0xffff) === 0) graph.throwIfAborted?.();
+    const source = order[i]!;
+    const component = componentOf[source]!;
+    const end = starts[source + 1]!;
+    for (let edge = starts[source]!; edge < end; edge += 1) {
+      const labels = edgeLabels[edge]!;
+      if ((labels & excludedLabels) !== 0) continue;
+      const target = targets[edge]!;
+      const weight = weigh(edge, source);
+      // The target may be a frontier state, whose successors are unknown. Treat it as a state
+      // without outgoing edges, so that the result is a lower bound.
+      let rest = ofEmptyPath;
+      if (target < states) {
+        const targetComponent = componentOf[target]!;
+        if ((labels & exceptions) !== 0) rest = afterException![targetComponent]!;
+        else if (targetComponent === component && weight > 0) return null;
+        else rest = longest[targetComponent]!;
+      }
+      if (rest < 1 && (labels & endsWith) !== 0) rest = finalWeight(edge, source);
+      if (rest === noFinalEdge || rest + weight <= longest[component]!) continue;
+      if (rest + weight > 0x7fffffff) throw new RangeError("the worst case exceeds 2^31 - 1");
+      longest[component] = rest + weight;
     }
   }
-  return true;
+  return longest;
 }
 
 /**
- * Returns the maximum weight from a state given the maximum weights of its successors. Returns
- * Infinity if one of the state's outgoing edges has positive weight and lies on a cycle.
+ * Returns a visitor that follows only the edges after which the maximum weight is still attainable.
+ * A breadth-first search with it finds the fewest edges that have this weight.
  */
-function computeMaxWeightFrom(
-  { states, starts, targets, edgeLabels }: StateGraph,
-  source: number,
-  componentOf: Int32Array,
-  longest: Int32Array,
-  { weigh, endsWith, finalWeight }: Objective,
-): number {
-  const component = componentOf[source]!;
-  const end = starts[source + 1]!;
-  let maxWeight = longest[component]!;
-  for (let edge = starts[source]!; edge < end; edge += 1) {
-    const target = targets[edge]!;
-    const weight = weigh(edge, source);
-    // The target may be a frontier state, whose successors are unknown. Treat it as a state without
-    // outgoing edges, so that the result is a lower bound.
-    let rest = endsWith === 0 ? 0 : noFinalEdge;
-    if (target < states) {
-      const targetComponent = componentOf[target]!;
-      if (targetComponent === component && weight > 0) return Infinity;
-      rest = longest[targetComponent]!;
-    }
-    if (rest < 1 && (edgeLabels[edge]! & endsWith) !== 0) rest = finalWeight(edge, source);
-    if (rest !== noFinalEdge && rest + weight > maxWeight) maxWeight = rest + weight;
-  }
-  return maxWeight;
-}
-
-/**
- * Finds the path with the fewest edges among those of maximum weight. The breadth-first search
- * follows only edges after which the maximum is still attainable.
- */
-function findShortestWitness(
+function followLongestPaths(
   { states, edgeLabels }: StateGraph,
-  componentOf: Int32Array,
+  { componentOf }: SccDecomposition,
   longest: Int32Array,
-  { weigh, endsWith, finalWeight }: Objective,
-  pathFinder: BfsPathFinder,
-): GraphPath {
-  const path = pathFinder.find(0, (edge, source, target) => {
+  { weigh, endsWith, finalWeight, resets, exceptions }: Objective,
+): EdgeVisitor {
+  return (edge, source, target) => {
+    if ((edgeLabels[edge]! & (resets | exceptions)) !== 0) return "ignore";
     const remaining = longest[componentOf[source]!]! - weigh(edge, source);
     const mayEnd = endsWith === 0 || (edgeLabels[edge]! & endsWith) !== 0;
     if (mayEnd && remaining <= 1 && remaining === finalWeight(edge, source)) return "accept";
     if (remaining < 0 || target >= states) return "ignore";
     return longest[componentOf[target]!] === remaining ? "follow" : "ignore";
-  });
-  if (path === null) throw new Error("no path attains the computed maximum weight");
-  return path;
+  };
 }

@@ -4,7 +4,12 @@
  */
 
 import { clusterStateKey } from "../../model/cluster/cluster.ts";
-import { edgeLabelFlags, decodeStepDownSender } from "../../model/cluster/edge-labels.ts";
+import {
+  edgeLabelFlags,
+  decodeStepDownSender,
+  faultOrRepairLabels,
+  leaderChangeLabels,
+} from "../../model/cluster/edge-labels.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
@@ -15,7 +20,6 @@ import {
   countExtraTickIfMidRound,
   allMemberLivenessGoals,
   timeDeadlockViolationText,
-  leaderNeverStableViolationText,
   livenessViolationTexts,
   describeUnboundedMetric,
 } from "../analysis/progress.ts";
@@ -157,15 +161,12 @@ function findResultMismatch(
   const [cycle, cycleStates] = [stepLabels.slice(loop, end), states.slice(loop, end + 1)];
   const isRefuted =
     cycleRefutes[property.analysis](cycle, cycleStates) ||
-    // A cycle in which the leader never changes also refutes stability if that leader can still be
-    // deposed after any number of iterations.
+    // Even if the leader never changes on the cycle, it is not stable if it can still be deposed
+    // after any number of iterations.
     (stabilityAnalyses.includes(property.analysis) &&
       canLeaderChange(cluster, states[loop] ?? cluster.initial[0]));
   if (!isRefuted) return `the cycle does not violate ${name}`;
-  const keepsLeader =
-    analysis === "EventuallyStableLeader" && !hasUnstableLeadership(cycle, cycleStates);
-  const expected = keepsLeader ? leaderNeverStableViolationText : violationText;
-  return reason === expected ? null : `the recorded reason should be "${expected}"`;
+  return reason === violationText ? null : `the recorded reason should be "${violationText}"`;
 }
 
 const isLiveness = (analysis: ProgressProperty["analysis"]): analysis is LivenessPropertyName =>
@@ -251,26 +252,26 @@ const countDisruptions = (
  * quorum.
  */
 const hasUnstableLeadership: CycleCheck = (cycle, states) =>
-  hasLabel(edgeLabelFlags.election | edgeLabelFlags.stepDown)(cycle) ||
+  hasLabel(leaderChangeLabels)(cycle) ||
   states.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
 
 const stabilityAnalyses: readonly ProgressProperty["analysis"][] = [
   "TimeToStableLeader",
-  "EventuallyStableLeader",
   "StableLeaderReachable",
 ];
 
 /** The maximum number of states that {@link canLeaderChange} explores. */
 const maxStates = 20_000;
 
-/** Tests whether an election or step-down is reachable without further faults. */
+/** Tests whether the leader can change or lose its quorum without a fault, restart or heal. */
 function canLeaderChange(cluster: ClusterTransitionSystem, from: ModelClusterState): boolean {
   const visited = new Set<string>();
   const queue = [canonicalizeState(cluster, from)];
   for (let i = 0; i < queue.length && i < maxStates; i += 1) {
     for (const { step, edgeLabels: stepLabels } of listEnabledSteps(cluster, queue[i] ?? from)) {
-      if ((stepLabels & edgeLabelFlags.fault) !== 0) continue;
-      if ((stepLabels & (edgeLabelFlags.election | edgeLabelFlags.stepDown)) !== 0) return true;
+      if ((stepLabels & faultOrRepairLabels) !== 0) continue;
+      if ((stepLabels & leaderChangeLabels) !== 0) return true;
+      if (!hasLeaderWithQuorum(step.after.localStates)) return true;
       const next = canonicalizeState(cluster, step.after);
       const key = clusterStateKey(next);
       if (!visited.has(key)) queue.push(next);
@@ -283,11 +284,9 @@ function canLeaderChange(cluster: ClusterTransitionSystem, from: ModelClusterSta
 type CycleCheck = (cycle: readonly number[], states: readonly ModelClusterState[]) => boolean;
 
 const neverSatisfies =
-  (name: LivenessPropertyName): CycleCheck =>
-  (_cycle, states) => {
-    if (name !== "EventuallyFollowed" && name !== "EventuallyCaughtUp") return false;
-    return !states.some(({ localStates }) => allMemberLivenessGoals[name](localStates));
-  };
+  (name: keyof typeof allMemberLivenessGoals): CycleCheck =>
+  (_cycle, states) =>
+    !states.some(({ localStates }) => allMemberLivenessGoals[name](localStates));
 
 /**
  * For each progress property, a function that tests whether repeating a cycle forever refutes it.
@@ -301,6 +300,7 @@ const cycleRefutes: Readonly<Record<ProgressProperty["analysis"], CycleCheck>> =
   EventuallyStableLeader: hasUnstableLeadership,
   EventuallyFollowed: neverSatisfies("EventuallyFollowed"),
   EventuallyCaughtUp: neverSatisfies("EventuallyCaughtUp"),
+  EventuallyCommitted: neverSatisfies("EventuallyCommitted"),
   // This condition is necessary but not sufficient. A search would be required to show that no
   // execution that starts in the cycle reaches a stable leader.
   StableLeaderReachable: hasUnstableLeadership,
@@ -327,8 +327,9 @@ function computeMetric(
     case "TimeToStableLeader": {
       const last = stepLabels.findLastIndex((labels) => (labels & edgeLabelFlags.election) !== 0);
       if (last === -1) return 0;
-      const ticks = count(edgeLabelFlags.time, stepLabels.slice(0, 1 + last));
-      if (isStableState(cluster, states[0]!)) return ticks;
+      const first = 1 + stepLabels.findLastIndex((labels) => (labels & faultOrRepairLabels) !== 0);
+      const ticks = count(edgeLabelFlags.time, stepLabels.slice(first, 1 + last));
+      if (first > 0 || isStableState(cluster, states[0]!)) return ticks;
       return ticks + countExtraTickIfMidRound(states[last]!.shared, stepLabels[last]!);
     }
     default:

@@ -19,7 +19,7 @@ export function assertAddressable(length: number): void {
 }
 
 /** Returns `array` if it has at least `length` elements, and otherwise a longer copy. */
-export function ensureCapacity<TypedArray extends Int32Array | Uint8Array>(
+export function ensureCapacity<TypedArray extends Int32Array | Uint16Array | Uint8Array>(
   array: TypedArray,
   length: number,
 ): TypedArray {

@@ -53,7 +53,7 @@ export const progressSearch: Method<ProgressProperty> = {
 
 /** The progress abstraction merges stable states whose logs differ, so it would hide catching up. */
 const allowsAbstraction = ({ analysis }: ProgressProperty): boolean =>
-  analysis !== "EventuallyCaughtUp";
+  analysis !== "EventuallyCaughtUp" && analysis !== "EventuallyCommitted";
 
 /**
  * Looks for lassos on a network without delay, reordering, loss or duplication, which has far fewer
@@ -110,19 +110,6 @@ const firstCheckpointStates = 50_000;
 const nextCheckpoint = (states: number): number => states * (states < 1_000_000 ? 2 : 4);
 
 /**
- * If the search finds a lasso in which the leader never changes, it continues up to this many
- * states to look for a lasso with failed elections, which is a clearer counterexample.
- */
-const livelockSearchStates = 1_000_000;
-
-/** The findings for a state graph, which may be partial. */
-interface GraphAnalysis {
-  readonly findings: readonly Finding[];
-  /** Whether a larger graph could yield a clearer counterexample. */
-  readonly mayImprove: boolean;
-}
-
-/**
  * Explores the graph and analyzes it at each checkpoint, stopping early once every property has a
  * final counterexample. If a time limit or an interrupt aborts an analysis, the findings of the
  * previous checkpoint are reported. They remain valid, because the graph only grows.
@@ -134,11 +121,11 @@ export async function searchProgress(
 ): Promise<MethodOutcome> {
   const cluster = createTransitionSystemForSetup(setup);
   const label = labelSearch(setup);
-  let latest: GraphAnalysis | undefined;
+  let latest: readonly Finding[] | undefined;
   let checkpoint = firstCheckpointStates;
 
   /** Returns the analysis of the graph, or `latest` if it was aborted. */
-  const analyze = (explored: ClusterSearchResult): GraphAnalysis => {
+  const analyze = (explored: ClusterSearchResult): readonly Finding[] => {
     // Never abort the first analysis. It is small, and the report needs at least one result.
     const throwIfAborted = latest === undefined ? () => undefined : () => throwIfOutOfTime(context);
     try {
@@ -166,7 +153,7 @@ export async function searchProgress(
       const known = listRefuted(latest);
       latest = analyze(snapshot());
       const refuted = listRefuted(latest);
-      if (refuted.length === properties.length && !latest.mayImprove) return true;
+      if (refuted.length === properties.length) return true;
       const names = refuted.filter((name) => !known.includes(name)).join(", ");
       if (names !== "")
         context.progress.print(
@@ -176,9 +163,8 @@ export async function searchProgress(
     },
   });
 
-  const analysis = explored.isDecided && latest !== undefined ? latest : analyze(explored);
-  let { findings } = analysis;
-  if (analysis === latest && !explored.isDecided) {
+  let findings = explored.isDecided && latest !== undefined ? latest : analyze(explored);
+  if (findings === latest && !explored.isDecided) {
     const stopReason = explored.stopReason ?? (context.isInterrupted() ? "interrupted" : "time");
     explored = { ...explored, stopReason };
     findings = findings.map((finding) => ({ ...finding, gaps: listSearchGaps(explored) }));
@@ -187,30 +173,23 @@ export async function searchProgress(
 }
 
 /** Lists the properties whose result no larger graph can change. */
-const listRefuted = (analysis: GraphAnalysis | undefined): string[] =>
-  (analysis?.findings ?? [])
+const listRefuted = (findings: readonly Finding[] = []): string[] =>
+  findings
     .filter(({ violation, largest }) => violation !== null && typeof largest !== "number")
     .map(({ property }) => property.name);
 
-function analyzeGraph(
-  search: FinishedSearch,
-  properties: readonly ProgressProperty[],
-): GraphAnalysis {
+function analyzeGraph(search: FinishedSearch, properties: readonly ProgressProperty[]): Finding[] {
   const analyzed = analyzeProgressProperties(
     search.explored,
     properties.map(({ analysis }) => analysis),
   );
-  const findings = properties.map((property) =>
+  return properties.map((property) =>
     toFinding(
       property,
       analyzed.find(({ name }) => name === property.analysis)!,
       search,
     ),
   );
-  const keepsLeader = analyzed.some(
-    ({ execution }) => execution?.kind === "lasso" && execution.keepsLeader === true,
-  );
-  return { findings, mayImprove: keepsLeader && search.explored.states < livelockSearchStates };
 }
 
 /**

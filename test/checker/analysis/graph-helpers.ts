@@ -21,7 +21,7 @@ export function buildGraphFromEdges(states: number, edges: readonly LabeledEdge[
     states,
     starts,
     targets: Int32Array.from(sorted, ([, target]) => target),
-    edgeLabels: Uint8Array.from(sorted, ([, , labels]) => labels),
+    edgeLabels: Uint16Array.from(sorted, ([, , labels]) => labels),
   };
 }
 
@@ -155,7 +155,7 @@ export function buildLinearGraph(
   const starts = Int32Array.from({ length: states + 1 }, (_, i) => Math.min(i, edges));
   const targets = Int32Array.from({ length: edges }, (_, i) => i + 1);
   if (backEdgeTarget !== null) targets[edges - 1] = backEdgeTarget;
-  const edgeLabels = Uint8Array.from({ length: edges }, (_, i) => labelsOf(i));
+  const edgeLabels = Uint16Array.from({ length: edges }, (_, i) => labelsOf(i));
   return { states, starts, targets, edgeLabels };
 }
 
@@ -164,7 +164,7 @@ export function buildGridGraph(width: number, downwardLabels: number): StateGrap
   const states = width * width;
   const starts = new Int32Array(states + 1);
   const targets = new Int32Array(2 * width * (width - 1));
-  const edgeLabels = new Uint8Array(targets.length);
+  const edgeLabels = new Uint16Array(targets.length);
   let count = 0;
   for (let state = 0; state < states; state += 1) {
     if (state % width < width - 1) targets[count++] = state + 1;

@@ -12,6 +12,7 @@ import fc from "fast-check";
 import {
   checkAlwaysEventually,
   checkAlwaysReachable,
+  checkEventuallyAlways,
   findStableStates,
 } from "../../../checker/analysis/liveness.ts";
 import { isGraphFullyExplored } from "../../../checker/analysis/paths.ts";
@@ -30,6 +31,7 @@ import {
   buildGraphFromEdges,
   computeTransitiveClosure,
 } from "./graph-helpers.ts";
+import type { LabeledEdge } from "./graph-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
@@ -179,6 +181,39 @@ test("AG AF agrees with brute force", (context) => {
     createSeededFastCheckOptions(context, 1000),
   );
   assert.ok(Math.min(...Object.values(kinds)) > 50, JSON.stringify(kinds));
+});
+
+test("FG agrees with brute force, and the cycle of its lasso shows the failure", (context) => {
+  const cases = arbitraryStateGraph(8, [time, fault, election]).chain((graph) =>
+    fc.tuple(fc.constant(graph), arbitraryStateFlags(graph.states)),
+  );
+  let violations = 0;
+  fc.assert(
+    fc.property(cases, ([graph, good]) => {
+      const all = listGraphEdges(graph);
+      const edges = all.filter(([, , labels]) => (labels & fault) === 0);
+      const reaches = computeTransitiveClosure(graph.states, edges);
+      const isTick = ([, , labels]: LabeledEdge) => (labels & time) !== 0;
+      const isBad = ([source, , labels]: LabeledEdge) =>
+        good[source] === 0 || (labels & election) !== 0;
+      const isViolated = edges
+        .filter(isBad)
+        .some((bad) =>
+          edges.filter(isTick).some((tick) => reaches(bad[1], tick[0]) && reaches(tick[1], bad[0])),
+        );
+      const result = checkEventuallyAlways(graph, good, { ...livenessOptions, changes: election });
+      assert.equal(result.kind === "violated", isViolated);
+      if (result.kind !== "violated") return;
+      violations += 1;
+      assertValidLasso(graph, result.lasso);
+      const cycle = result.lasso.cycle.edges.map((edge) => all[edge]!);
+      assert.ok(
+        cycle.some(isBad) && cycle.some(isTick) && cycle.every((edge) => edges.includes(edge)),
+      );
+    }),
+    createSeededFastCheckOptions(context, 500),
+  );
+  assert.ok(violations > 25, `only ${violations} violations`);
 });
 
 test("a violation in a partial graph is also a violation in the full graph", (context) => {

@@ -18,7 +18,7 @@ import {
   propagateFlagsToPredecessors,
 } from "../../../checker/analysis/scc.ts";
 import { findWorstCasePath } from "../../../checker/analysis/worst-case.ts";
-import { livenessPropertyNames, worstCaseMetrics } from "../../../checker/properties/properties.ts";
+import { worstCaseMetrics } from "../../../checker/properties/properties.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { createInitialEnvironment } from "../../../model/cluster/environment.ts";
 import { edgeLabelFlags, encodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
@@ -83,6 +83,11 @@ const analyze = (search: ClusterSearchResult, ...names: readonly ProgressPropert
   }));
 
 const stabilityNames = ["EventuallyStableLeader", "StableLeaderReachable"] as const;
+const livenessPropertyNames = [
+  ...stabilityNames,
+  "EventuallyFollowed",
+  "EventuallyCaughtUp",
+] as const;
 
 test("computes the requested worst cases and verdicts of a complete search", () => {
   assertFieldsEqual(analyze(recovery, ...worstCaseMetrics, ...stabilityNames), [

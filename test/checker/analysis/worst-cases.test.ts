@@ -32,11 +32,10 @@ import {
   findEdgeSource,
 } from "../../../checker/analysis/paths.ts";
 import type { EdgeVisitor } from "../../../checker/analysis/paths.ts";
-import {
-  createEdgeLabelCountTable,
-  findWorstCasePath,
-} from "../../../checker/analysis/worst-case.ts";
+import { countEdgesWithLabel, findWorstCasePath } from "../../../checker/analysis/worst-case.ts";
 import type { WorstCasePath, WorstCaseOptions } from "../../../checker/analysis/worst-case.ts";
+import type { LabeledEdge } from "./graph-helpers.ts";
+import { assertFieldsEqual } from "../../support/assertions.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
@@ -221,14 +220,16 @@ test("a graph is fully explored if it is non-empty and has no edge to a frontier
 });
 
 const countLabels = (
+  graph: StateGraph,
   bits: number,
   overrides: Partial<WorstCaseOptions> = {},
-): WorstCaseOptions => ({
-  weights: createEdgeLabelCountTable(bits),
-  until: null,
-  endsWith: 0,
-  ...overrides,
-});
+): WorstCasePath =>
+  findWorstCasePath(graph, {
+    weights: countEdgesWithLabel(graph, bits),
+    until: null,
+    endsWith: 0,
+    ...overrides,
+  });
 
 /** This graph has two paths to state 4. The longer one has the lower weight. */
 const diamond = buildGraphFromEdges(5, [
@@ -240,7 +241,7 @@ const diamond = buildGraphFromEdges(5, [
 ]);
 
 test("findWorstCasePath chooses the heavier of two paths", () => {
-  const result = findWorstCasePath(diamond, countLabels(campaign));
+  const result = countLabels(diamond, campaign);
   const path = { states: [0, 1, 4], edges: [0, 2] };
   assert.deepEqual(result, { kind: "bounded", worst: 2, path });
 });
@@ -250,16 +251,16 @@ test("findWorstCasePath accepts a weight function", () => {
     if (edge === 3) return 7;
     return source === 3 ? 2 : 0;
   };
-  const result = findWorstCasePath(diamond, countLabels(0, { weights }));
+  const result = countLabels(diamond, 0, { weights });
   const path = { states: [0, 2, 3, 4], edges: [1, 3, 4] };
   assert.deepEqual(result, { kind: "bounded", worst: 9, path });
 });
 
 test("findWorstCasePath finds a cycle at the end of a path of 100 weighted edges", () => {
   const prefix = Array.from({ length: 100 }, (_, i) => [i, i + 1, campaign] as const);
-  const result = findWorstCasePath(
+  const result = countLabels(
     buildGraphFromEdges(102, [...prefix, [100, 101, campaign], [101, 100, 0]]),
-    countLabels(campaign),
+    campaign,
   );
   assert.ok(result.kind === "unbounded");
   assert.equal(result.lasso.stem.edges.length, 100);
@@ -273,13 +274,13 @@ test("findWorstCasePath ignores a cycle of weight zero", () => {
     [1, 1, 0],
     [1, 2, time],
   ]);
-  assert.equal(findWorstCasePath(graph, countLabels(campaign)).kind, "unbounded");
+  assert.equal(countLabels(graph, campaign).kind, "unbounded");
   const withZeroCycle = buildGraphFromEdges(3, [
     [0, 1, 0],
     [1, 0, time],
     [1, 2, campaign],
   ]);
-  const result = findWorstCasePath(withZeroCycle, countLabels(campaign));
+  const result = countLabels(withZeroCycle, campaign);
   const path = { states: [0, 1, 2], edges: [0, 2] };
   assert.deepEqual(result, { kind: "bounded", worst: 1, path });
 });
@@ -294,7 +295,7 @@ test("findWorstCasePath returns a short lasso if the weight is unbounded", () =>
     [4, 1, 0],
     [3, 2, 0],
   ]);
-  const result = findWorstCasePath(graph, countLabels(campaign));
+  const result = countLabels(graph, campaign);
   const stem = { states: [0, 1, 2], edges: [0, 1] };
   const cycle = { states: [2, 3, 2], edges: [3, 5] };
   assert.deepEqual(result, { kind: "unbounded", lasso: { stem, cycle } });
@@ -312,7 +313,7 @@ test("findWorstCasePath chooses the cycle that gives the shorter lasso", () => {
     [5, 6, 0],
     [6, 6, campaign],
   ]);
-  const result = findWorstCasePath(graph, countLabels(campaign));
+  const result = countLabels(graph, campaign);
   assert.deepEqual(result.kind === "unbounded" && result.lasso.cycle.states, [4, 5, 4]);
 });
 
@@ -329,24 +330,57 @@ const stabilizing = buildGraphFromEdges(5, [
 
 test("findWorstCasePath measures the time to a stable leader up to that leader's election", () => {
   const until = Uint8Array.of(0, 0, 0, 0, 1);
-  const result = findWorstCasePath(stabilizing, countLabels(time, { until, endsWith: election }));
+  const result = countLabels(stabilizing, time, { until, endsWith: election });
   const path = { states: [0, 1, 2, 3], edges: [0, 1, 2] };
   assert.deepEqual(result, { kind: "bounded", worst: 2, path });
-  const untilStable = findWorstCasePath(stabilizing, countLabels(time, { until }));
+  const untilStable = countLabels(stabilizing, time, { until });
   assert.equal(untilStable.kind === "bounded" && untilStable.worst, 3);
 });
 
 test("the worst case is unbounded if time passes on a cycle of unstable states, even without an election", () => {
   const until = new Uint8Array(5);
-  const result = findWorstCasePath(stabilizing, countLabels(time, { until, endsWith: election }));
+  const result = countLabels(stabilizing, time, { until, endsWith: election });
   assert.equal(result.kind, "unbounded");
 });
 
 test("the worst case is zero if no path contains an election", () => {
   const graph = buildLinearGraph(3, () => time);
-  const result = findWorstCasePath(graph, countLabels(time, { endsWith: election }));
+  const result = countLabels(graph, time, { endsWith: election });
   const path = { states: [0], edges: [] };
   assert.deepEqual(result, { kind: "bounded", worst: 0, path });
+});
+
+test("findWorstCasePath counts from the last reset, and only then omits the final weight", () => {
+  const measure = (...extraEdges: LabeledEdge[]) => {
+    const graph = buildGraphFromEdges(6, [
+      [0, 1, time],
+      [1, 5, election],
+      [1, 2, fault],
+      [2, 3, time],
+      ...extraEdges,
+    ]);
+    return countLabels(graph, time, { endsWith: election, resets: fault, finalWeight: () => 1 });
+  };
+  assertFieldsEqual(measure([3, 4, time], [4, 5, election]), {
+    worst: 2,
+    path: { states: [0, 1, 5] },
+  });
+  assertFieldsEqual(measure([3, 4, time], [4, 5, time | election]), {
+    worst: 3,
+    path: { states: [0, 1, 2, 3, 4, 5] },
+  });
+});
+
+test("findWorstCasePath reports the worst cases with no exception and with one", () => {
+  const edges: LabeledEdge[] = [
+    [0, 1, campaign],
+    [1, 0, campaign | fault],
+    [1, 2, fault],
+  ];
+  const count = (...extraEdges: LabeledEdge[]) =>
+    countLabels(buildGraphFromEdges(3, [...edges, ...extraEdges]), campaign, { exceptions: fault });
+  assertFieldsEqual(count(), { worst: 1, worstWithOneException: 3, path: { states: [0, 1] } });
+  assertFieldsEqual(count([2, 2, campaign]), { kind: "unbounded" });
 });
 
 interface WeightedEdge {
@@ -362,7 +396,7 @@ const listWeightedEdges = (
 ): readonly WeightedEdge[] =>
   listGraphEdges(graph).map(([source, target, edgeLabels], edge) => {
     const isExcluded = until !== null && until[source] !== 0;
-    const weight = typeof weights === "function" ? weights(edge, source) : weights[edgeLabels]!;
+    const weight = weights(edge, source);
     const isEnd = endsWith === 0 || (edgeLabels & endsWith) !== 0;
     return { source, target, weight: isExcluded ? 0 : weight, isEnd };
   });
@@ -435,7 +469,7 @@ const arbitraryCase = arbitraryStateGraph(7, [campaign, election, time]).chain((
   );
   const options = fc.record({
     weights: fc.oneof(
-      fc.constantFrom(createEdgeLabelCountTable(time), createEdgeLabelCountTable(campaign)),
+      fc.constantFrom(countEdgesWithLabel(graph, time), countEdgesWithLabel(graph, campaign)),
       perEdge,
       singleEdge,
     ),
@@ -494,14 +528,14 @@ test("no path shorter than the witness attains the worst case", (context) => {
 test("findWorstCasePath handles large graphs without overflowing the stack", () => {
   const states = isSlowSuite ? 300_000 : 50_000;
   const side = isSlowSuite ? 500 : 200;
-  const chainResult = findWorstCasePath(
+  const chainResult = countLabels(
     buildLinearGraph(states, (i) => (i % (states / 1000) === 0 ? time : 0)),
-    countLabels(time),
+    time,
   );
   assert.equal(chainResult.kind === "bounded" && chainResult.worst, 1000);
   const ring = buildLinearGraph(states, (i) => (i === states - 1 ? time : 0), 0);
-  const ringResult = findWorstCasePath(ring, countLabels(time));
+  const ringResult = countLabels(ring, time);
   assert.equal(ringResult.kind === "unbounded" && ringResult.lasso.cycle.edges.length, states);
-  const gridResult = findWorstCasePath(buildGridGraph(side, time), countLabels(time));
+  const gridResult = countLabels(buildGridGraph(side, time), time);
   assert.equal(gridResult.kind === "bounded" && gridResult.path.edges.length, side - 1);
 });

@@ -28,19 +28,39 @@ slowTest("the liveness search stops at the first lasso", async () => {
   assert.ok(replay(trace).ok);
 });
 
-fastTest(
-  "reports a possible step-down, not a livelock, if a leader survives the cycle",
-  async () => {
-    const { traces } = await check(
-      { variant: "etcd-3.1.4", scenario: "partition", electionTick: 3 },
-      { properties: ["EventuallyStableLeader"], maxStates: 10_000 },
-    );
-    const trace = traces["EventuallyStableLeader"];
-    assert.equal(trace?.kind, "lasso");
-    assert.match(trace.reason, /can always be forced to step down/);
-    assert.ok(replay(trace).ok);
-  },
-);
+fastTest("a restart that the budget still allows need not happen", async () => {
+  const { results, traces } = await check(
+    { variant: "etcd-3.5", scenario: "leader-crash", electionTick: 3, proposals: 0 },
+    { properties: ["EventuallyStableLeader", "TimeToStableLeader"] },
+  );
+  assert.deepEqual(
+    results.map(({ verdict }) => verdict),
+    ["holds", "holds"],
+  );
+  assert.ok(replay(traces["TimeToStableLeader"]!).ok);
+});
+
+fastTest("the cycle of a counterexample shows the leader being lost", async () => {
+  const { traces } = await check(
+    {
+      variant: "etcd-3.5",
+      scenario: "leader-crash",
+      electionTick: 2,
+      crashes: 0,
+      restarts: 0,
+      proposals: 0,
+    },
+    { properties: ["EventuallyStableLeader"] },
+  );
+  const trace = traces["EventuallyStableLeader"]!;
+  const cycle = trace.steps.slice(trace.loop);
+  assert.ok(
+    cycle.some(({ changes }) =>
+      Object.values(changes.members).some((member) => member.role?.[0] === "leader"),
+    ),
+  );
+  assert.ok(replay(trace).ok);
+});
 
 for (const reason of ["time", "interrupted"]) {
   fastTest(`reports unknown if the final analysis is stopped (${reason})`, async () => {
