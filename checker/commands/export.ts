@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { Option } from "commander";
 
 import type { Trace } from "../../traces/format/documents.ts";
+import type { ModelClusterState } from "../../traces/format/record.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { verifyTrace } from "../check/replay.ts";
 import { findInvariant } from "../properties/properties.ts";
@@ -14,7 +15,7 @@ import { readTraceFile, variantHelp } from "./replay.ts";
 export interface TraceExporter {
   readonly name: string;
   readonly description: string;
-  readonly write: (trace: Trace) => Promise<string>;
+  readonly write: (trace: Trace, states: readonly ModelClusterState[]) => Promise<string>;
 }
 
 /** The output formats. Each loads its renderer on demand. */
@@ -38,6 +39,18 @@ export const traceExporters: readonly TraceExporter[] = [
       await (await import("../../traces/render/html/page.tsx")).renderTracePage(trace),
   },
   {
+    name: "itf",
+    description: "the Informal Trace Format of Apalache and Quint",
+    write: async (trace, states) =>
+      (await import("../../traces/render/itf.ts")).formatTraceAsItf(trace, states),
+  },
+  {
+    name: "edn",
+    description: "the client history of a trace with reads, in Jepsen's format",
+    write: async (trace, states) =>
+      (await import("../histories/client-history-export.ts")).formatClientHistory(trace, states),
+  },
+  {
     name: "json",
     description: "the trace in JSON",
     write: async (trace) =>
@@ -52,7 +65,7 @@ export function addExportCommand(program: Command, { out }: CommandContext): voi
   );
   program
     .command("export")
-    .description("convert a trace to HTML, Markdown, logs or JSON")
+    .description("convert a trace to HTML, Markdown, logs, ITF, EDN or JSON")
     .argument("<trace>", "the trace file (JSON)")
     .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
     .option("--variant <file>", variantHelp)
@@ -84,5 +97,5 @@ export async function verifyAndExportTrace(
     );
   const found = verifyTrace(trace, findInvariant(trace.property));
   if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
-  return await exporter.write(trace);
+  return await exporter.write(trace, found.states);
 }

@@ -20,6 +20,7 @@ import {
   writeFileAtomic,
 } from "../../traces/format/write.ts";
 import type { LogHistory } from "../../traces/logs/history/history.ts";
+import type { LogSource } from "../../traces/logs/ingest/read-files.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import type { LogLineToReproduce } from "../histories/expected-lines.ts";
@@ -59,8 +60,8 @@ export function addValidateLogsCommand(
   { out, setExitCode }: CommandContext,
 ): void {
   addQuietOption(program.command("validate"))
-    .description("check that logs conform to the model")
-    .argument("<log...>", 'log files or directories, or "-" for standard input')
+    .description("check etcd's logs, or the linearizability of Jepsen histories")
+    .argument("<file...>", 'logs, histories or directories, or "-" for standard input')
     .option(
       "--variant <name>",
       "a variant name, a .json file, or auto to use the version in the logs",
@@ -79,7 +80,7 @@ export function addValidateLogsCommand(
     )
     .option(
       "--out <dir>",
-      "search for the executions that produce the logs, and write them to this directory",
+      "write the executions that produce the logs, or the timeline of a history, to this directory",
     )
     .option(
       "--heartbeat-interval <time>",
@@ -88,7 +89,7 @@ export function addValidateLogsCommand(
     )
     .option(
       "--max-states <n>",
-      "with --out: state limit for each period of elections in the logs (default: 50000)",
+      "state limit for each history or, with --out, for each period of elections in logs (default: 50000 for logs)",
       createIntegerParser(1),
     )
     .option(
@@ -98,8 +99,13 @@ export function addValidateLogsCommand(
       60,
     )
     .addOption(createFormatOption("text", "json"))
-    .action(async (paths: string[], options: ValidateLogsCommandOptions) => {
-      setExitCode(await runValidateLogsCommand(paths, options, out));
+    .action(async (paths: string[], options: ValidateLogsCommandOptions, command: Command) => {
+      const { classifyFiles } = await import("../../traces/logs/client-files.ts");
+      const files = unwrapOrThrowUsageError(await classifyFiles(paths));
+      if (files.some(({ isHistory }) => isHistory)) {
+        const { validateClientHistories } = await import("./validate-histories.ts");
+        setExitCode(await validateClientHistories(files, command, out));
+      } else setExitCode(await runValidateLogsCommand(files, options, out));
     });
 }
 
@@ -112,7 +118,7 @@ const exitCodes = { conforming: 0, nonconforming: 1, unknown: 3 } as const;
  * requested trace was not found.
  */
 export async function runValidateLogsCommand(
-  paths: readonly string[],
+  paths: readonly LogSource[],
   options: ValidateLogsCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {

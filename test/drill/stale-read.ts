@@ -7,6 +7,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { validateHistories } from "../../checker/api.ts";
 import { loggingMemberIdOf } from "../../traces/format/raft-lines.ts";
 import { EtcdCluster, memberNames, peerSocketName } from "./cluster.ts";
 import type { EtcdServerSettings, MemberName, ObservedLine } from "./cluster.ts";
@@ -103,8 +104,8 @@ function hasReadIndex(bytes: Buffer): boolean {
 const maxReadIndexBytes = 1024n;
 
 /**
- * The result of a linearizable read that began after the key was overwritten: "stale" if it
- * returned the old value, and "failed" if it returned nothing.
+ * The result of an attempt: "stale" if the clients' history is not linearizable, and otherwise
+ * "failed" if the read that began after the key was overwritten returned nothing.
  */
 type ReadOutcome = "stale" | "current" | "failed";
 
@@ -140,10 +141,29 @@ async function followCounterexample(
   delayer: MessageDelayer,
 ): Promise<ReadOutcome> {
   const timeoutMs = clientTimeouts * cluster.settings.electionMs;
+  const events: string[] = [];
+  /** Records an invocation by a new process, and returns the function that records its result. */
+  const invoke = (f: string, argument: string | null) => {
+    const process = events.length;
+    const record = (type: string, value: string | null): void =>
+      void events.push(JSON.stringify({ process, type, f, value }));
+    record("invoke", argument);
+    return record;
+  };
   const write = async (member: MemberName, value: string): Promise<void> => {
-    for (let attempt = 0; attempt < maxWriteAttempts; attempt += 1)
-      if (await cluster.write(member, value, timeoutMs)) return;
+    for (let attempt = 0; attempt < maxWriteAttempts; attempt += 1) {
+      const complete = invoke("write", value);
+      const isAcknowledged = await cluster.write(member, value, timeoutMs);
+      complete(isAcknowledged ? "ok" : "info", value);
+      if (isAcknowledged) return;
+    }
     throw new Error(`${member} did not acknowledge a write`);
+  };
+  const read = async (member: MemberName): Promise<string | null> => {
+    const complete = invoke("read", null);
+    const value = await cluster.read(member, timeoutMs);
+    complete(value === null ? "fail" : "ok", value);
+    return value;
   };
   const findLatestElection = (): ObservedLine =>
     cluster.lines.findLast(({ raft }) => raft?.kind === "becameLeader")!;
@@ -152,7 +172,7 @@ async function followCounterexample(
   const reader = memberNames.find((name) => name !== oldLeader)!;
   await write(oldLeader, "old");
   delayer.delay(reader, oldLeader, loggingMemberIdOf(findLatestElection().raft!));
-  const earlyRead = cluster.read(reader, timeoutMs);
+  const earlyRead = read(reader);
   await cluster.waitFor("a ReadIndex request", () => delayer.isDelaying() || undefined);
   await sleep(retryWaitMs);
 
@@ -165,12 +185,13 @@ async function followCounterexample(
   await write(newLeader, "new");
 
   cluster.setPaused(oldLeader, false);
-  const lateRead = cluster.read(oldLeader, timeoutMs);
+  const lateRead = read(oldLeader);
   await sleep(readWaitMs);
   delayer.release(reader, pausedAtMs);
   await sleep(deliveryWaitMs);
   delayer.end();
   const [value] = await Promise.all([lateRead, earlyRead]);
-  if (value === null) return "failed";
-  return value === "new" ? "current" : "stale";
+  const { histories } = await validateHistories([{ name: "drill", text: events.join("\n") }]);
+  if (histories[0]!.verdict === "not-linearizable") return "stale";
+  return value === null ? "failed" : "current";
 }

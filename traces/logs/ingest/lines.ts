@@ -29,7 +29,7 @@ const uncheckedBytes = 64 << 20;
 const maxCompressionRatio = 250;
 
 /** Yields the content of a file, which is decompressed if it starts with gzip's magic number. */
-async function* decompress(chunks: FileChunks): AsyncGenerator<Uint8Array> {
+export async function* decompress(chunks: FileChunks): AsyncGenerator<Uint8Array> {
   const input = Readable.from(chunks, { objectMode: false });
   await once(input, "readable");
   const head = input.read() as Buffer | null;

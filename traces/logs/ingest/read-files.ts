@@ -48,7 +48,7 @@ export async function readHistoryFromFiles(
  * log directories, are followed and deduplicated. Symlinks to directories are skipped, because they
  * can form cycles.
  */
-function listFilesRecursively(path: string): readonly string[] {
+export function listFilesRecursively(path: string): readonly string[] {
   if (!statSync(path).isDirectory()) return [path];
   const filesByRealPath = new Map<string, string>();
   for (const entry of readdirSync(path, { recursive: true, withFileTypes: true })) {

@@ -1,0 +1,100 @@
+/** Tests `validate` on client histories, and the exports to standard formats. */
+
+import assert from "node:assert/strict";
+import { readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+
+import { check, exportTrace, parseTrace, validateHistories } from "../../../checker/api.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { repositoryRoot } from "../../support/repository.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+import { runQuorate } from "./in-process.ts";
+
+const samples = join(repositoryRoot, "test/checker/histories/clients");
+const [good, stale] = [join(samples, "linearizable.edn"), join(samples, "stale-read.edn")];
+
+fastTest("exits with 0, 1, 2 or 3, and explains a violation", async () => {
+  assert.equal((await runQuorate("validate", good)).code, 0);
+  assert.equal((await runQuorate("validate", good, "--max-states", "1")).code, 3);
+  assert.match((await runQuorate("validate", good, "--variant", "auto")).err, /--variant applies/);
+  const { code, out } = await runQuorate("validate", stale);
+  assert.equal(code, 1);
+  assert.match(
+    out,
+    /read 1 by process 1, completed on\sline 6. The only possible value there was 2/,
+  );
+  assert.match(out, /3-4 +0 +write 2 +ok\n +5-6 +1 +read 1 +ok, but impossible/);
+  const mixed = await runQuorate("validate", join(repositoryRoot, "LICENSE"), good);
+  assert.deepEqual([mixed.code, /is linearizable/.test(mixed.out)], [2, true]);
+});
+
+fastTest("--json and the API report the same on a directory", async () => {
+  const { out } = await runQuorate("validate", samples, "--json");
+  const report = parseQuorateDocument("quorate-linearizability", out);
+  assert.ok(report.ok);
+  assert.deepEqual(report.value.histories, (await validateHistories([samples])).histories);
+  assert.deepEqual(
+    report.value.histories.map(({ violations }) => violations[0]?.possibleValues),
+    [['"new2"'], undefined, ["2"], ["2"]],
+  );
+});
+
+fastTest("checks each key on its own, and escapes a compressed history's text", async (context) => {
+  const directory = createTempDirectory(context);
+  const value = '"<script>\\u009b31m"';
+  const rows = [
+    `0 :invoke :write [:a ${value}]`,
+    `0 :ok :write [:a ${value}]`,
+    ":nemesis :info :start <img>\u001b[31m",
+    "1 :invoke :read [:b nil]",
+    "1 :ok :read [:b nil]",
+    "1 :invoke :read [:a nil]",
+    "1 :ok :read [:a nil]",
+  ];
+  const file = join(directory, "history");
+  writeFileSync(file, gzipSync(rows.join("\n")));
+  const { code, out } = await runQuorate("validate", file, "--out", directory);
+  assert.equal(code, 1);
+  assert.match(out, /read nil on key :a .*Last nemesis event \(line 3\)/s);
+  assert.ok(!out.includes("\u001b") && !out.includes("\u009b"));
+  const page = readdirSync(directory).find((name) => name.endsWith(".html"))!;
+  const html = readFileSync(join(directory, page), "utf8");
+  assert.match(html, /class="bar operation impossible"[^>]*>read nil</);
+  assert.doesNotMatch(html, /<script|<img/);
+});
+
+slowTest("validate rejects the exported history of etcd#20418, but not of its prefix", async () => {
+  const variant = "etcd-3.4.41";
+  const { traces } = await check({ variant }, { properties: ["LinearizableReads"] });
+  const trace = traces["LinearizableReads"]!;
+  const prefix = { ...trace, kind: "walk", steps: trace.steps.slice(0, -1) } as const;
+  const { histories } = await validateHistories([
+    { name: "stale", text: await exportTrace(trace, "edn") },
+    { name: "prefix", text: await exportTrace(prefix, "edn") },
+  ]);
+  assert.deepEqual(
+    histories.map(({ verdict }) => verdict),
+    ["not-linearizable", "linearizable"],
+  );
+});
+
+slowTest("exports a lasso in ITF, but has no client history for it", async () => {
+  const file = join(repositoryRoot, "traces/examples/livelock.trace.json");
+  const trace = parseTrace(readFileSync(file, "utf8"));
+  const text = await exportTrace(trace, "itf");
+  const { vars, states, loop } = JSON.parse(text, (key, value: unknown) => {
+    assert.ok(value !== null && (typeof value !== "number" || key === "index" || key === "loop"));
+    return value;
+  }) as { vars: string[]; states: Record<string, unknown>[]; loop: number };
+  assert.deepEqual([states.length, loop], [trace.steps.length + 1, trace.loop]);
+  for (const state of states) assert.deepEqual(Object.keys(state), ["#meta", ...vars]);
+  assert.deepEqual(states.at(-1)!["role"], states[loop]!["role"]);
+  const terms = Object.entries(trace.initial.members).map(([name, { term }]) => [
+    name,
+    { "#bigint": String(term) },
+  ]);
+  assert.deepEqual(states[0]!["term"], { "#map": terms });
+  await assert.rejects(exportTrace(trace, "edn"), /no client reads/);
+});
