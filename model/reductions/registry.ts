@@ -27,6 +27,9 @@ interface ReductionDefinition {
   readonly isEnabled: (model: Model) => boolean;
 }
 
+const allowsAbstraction = ({ reductions: { abstraction }, scenario }: Model): boolean =>
+  (abstraction === "progress" || abstraction === "safety") && !mayTermsDiverge(scenario);
+
 const definitions = {
   "lazy timeouts": {
     description: "Draws a random timeout only when its value is first needed.",
@@ -54,15 +57,22 @@ const definitions = {
     argument: "partialOrder",
     isEnabled: ({ reductions }) => reductions.por,
   },
-  "stable leader": {
-    description:
-      "Merges states in which the leader can no longer change, and ignores irrelevant timers.",
+  "unread values": {
+    description: "Discards the terms of entries, commit indexes and timers that no step will read.",
     option: "abstraction",
     argument: "stableTimers",
     isEnabled: (model) =>
-      (model.reductions.abstraction === "progress" || model.reductions.abstraction === "safety") &&
-      !mayTermsDiverge(model.scenario) &&
-      createStableLeaderReduction(model.rules, model, model.scenario.budgets) !== null,
+      allowsAbstraction(model) &&
+      model.reductions.termNormalization &&
+      model.network.dup === 0 &&
+      model.network.delay !== "async",
+  },
+  "stable leader": {
+    description: "Explores only one order of deliveries once the leader can no longer change.",
+    option: "abstraction",
+    argument: "stableTimers",
+    isEnabled: (model) =>
+      allowsAbstraction(model) && createStableLeaderReduction(model.rules, model) !== null,
   },
   "down members": {
     description: "Ignores the state of members that stay down, so that a livelock is a cycle.",

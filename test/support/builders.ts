@@ -168,6 +168,7 @@ const serverFields = [
   "advancing",
   "panic",
   "serverReads",
+  "isInStableCluster",
   "inbox",
 ] as const;
 export type MemberFixtureOverrides = FixtureOverrides<

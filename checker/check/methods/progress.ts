@@ -1,7 +1,5 @@
 /** Decides liveness properties and worst cases by analyzing the state graph of a scenario. */
 
-import { partition } from "es-toolkit";
-
 import { getMaxMessageDelayTicks, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
@@ -26,22 +24,17 @@ import type { FinishedSearch } from "./finished-search.ts";
 import { selectScenarioProperties } from "./method.ts";
 import type { Finding, Method, MethodOutcome } from "./method.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
-import { withoutAbstraction, withProgressReductions } from "./reductions.ts";
+import { withProgressReductions } from "./reductions.ts";
 import { findProgressVacuity, listTimeGaps } from "./vacuity.ts";
 
 export const progressSearch: Method<ProgressProperty> = {
   name: "exact",
 
   plan: (question) =>
-    partition(selectScenarioProperties(question, "progress"), allowsAbstraction).filter(
-      (group) => group.length > 0,
-    ),
+    [selectScenarioProperties(question, "progress")].filter((group) => group.length > 0),
 
   run({ setup, properties }, context) {
-    const reduced = withProgressReductions(setup.searchConfig);
-    const searchConfig = properties.every(allowsAbstraction)
-      ? reduced
-      : withoutAbstraction(reduced);
+    const searchConfig = withProgressReductions(setup.searchConfig);
     return searchWithModuleSafeguards(
       searchProgress,
       { ...setup, searchConfig },
@@ -50,10 +43,6 @@ export const progressSearch: Method<ProgressProperty> = {
     );
   },
 };
-
-/** The progress abstraction merges stable states whose logs differ, so it would hide catching up. */
-const allowsAbstraction = ({ analysis }: ProgressProperty): boolean =>
-  analysis !== "EventuallyCaughtUp" && analysis !== "EventuallyCommitted";
 
 /**
  * Looks for lassos on a network without delay, reordering, loss or duplication, which has far fewer

@@ -7,8 +7,7 @@ import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createInitialEnvironment } from "../../../model/cluster/environment.ts";
 import { createCanonicalizer } from "../../../model/reductions/canonical.ts";
 import type { CanonicalizerOptions } from "../../../model/reductions/canonical.ts";
-import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
-import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
+import { assertFieldsEqual } from "../../support/assertions.ts";
 import {
   buildSearchConfig,
   buildLeader,
@@ -16,7 +15,6 @@ import {
   buildMember,
   buildMembers,
   buildPeerProgress,
-  buildRules,
   buildInFlightMessage,
 } from "../../support/builders.ts";
 import type { MemberFixtureOverrides } from "../../support/builders.ts";
@@ -35,24 +33,27 @@ const environment = createInitialEnvironment(
   buildSearchConfig(),
 );
 
+const abstractedBy = {
+  progress: "termsAndCommits",
+  safety: "terms",
+  reads: "nothing",
+  none: "nothing",
+} as const;
+
 /** Returns a function that canonicalizes states. Its calls share the canonicalizer's caches. */
 function createCanonicalize(
   overrides: SearchConfigOverrides = {},
   options: Partial<CanonicalizerOptions> = {},
 ) {
   const config = buildSearchConfig(overrides);
-  const { rules = buildRules() } = options;
   const canonicalizer = createCanonicalizer(3, {
     normalizesTerms: true,
     classes: overrides.symmetry ? [[0, 1, 2]] : [],
     searchConfig: config,
-    stableLeader: overrides.abstraction
-      ? createStableLeaderReduction(rules, config, zeroFaultBudgets)
-      : null,
+    abstracted: abstractedBy[overrides.abstraction ?? "none"],
     termsMayDiverge: false,
     areCrashesPermanent: false,
     hasClients: false,
-    rules,
     ...options,
   })!;
   return (...fields: MemberFixtureOverrides[]) => {
@@ -142,7 +143,7 @@ test("a progress search ignores a permanently crashed member, unless it has neve
     areCrashesPermanent: boolean,
     fields: MemberFixtureOverrides = {},
   ) =>
-    createCanonicalize(config, { stableLeader: null, areCrashesPermanent })(
+    createCanonicalize(config, { abstracted: "nothing", areCrashesPermanent })(
       { up: false, ...fields },
       { term: 9 },
     ).nodes.map(({ term }) => term);
@@ -152,36 +153,11 @@ test("a progress search ignores a permanently crashed member, unless it has neve
   assert.deepEqual(listTerms(progress, true, { applied: 0 }), [2, 6]);
 });
 
-test("a progress search keeps one state per stable leader", () => {
-  const canonicalize = createCanonicalize(progress);
-  const { members, relabeling } = canonicalize(
-    leader,
-    { electionElapsed: 1 },
-    { inbox: [buildInFlightMessage("MsgApp", { from: 1 })] },
-  );
-  assert.deepEqual(members, canonicalize(leader, {}, {}).members);
-  assert.deepEqual(relabeling!.applyShared!({ ...environment, inFlight: 1 }), environment);
-  assert.notEqual(
-    relabeling!.key,
-    canonicalize({ lead: 2 }, { ...leader, lead: 2 }, { lead: 2 }).relabeling!.key,
-  );
-});
-
-test("discards commit indexes only in a progress search with lossless FIFO links and rules older than etcd 3.6", () => {
-  assertAcceptsAndRejects(
-    (config: SearchConfigOverrides) =>
-      createCanonicalize(config)({}, {}, {}).nodes[0]!.commit === 0,
-    {
-      yes: [progress],
-      no: [{}, safety, { ...progress, loss: 1 }, { ...progress, order: "any" }],
-    },
-  );
-  assert.notEqual(
-    createCanonicalize(progress, { rules: buildRules({ commitUpdate: "ifCommitAdvances" }) })({})
-      .nodes[0]!.commit,
-    0,
-  );
-  assert.notEqual(createCanonicalize(progress)(leader, { lead: 0 }).nodes[0]!.commit, 0);
+test("discards commit indexes only until a leader has committed an entry of its term", () => {
+  assert.equal(createCanonicalize(progress)({}, {}, {}).nodes[0]!.commit, 0);
+  assert.notEqual(createCanonicalize(safety)({}, {}, {}).nodes[0]!.commit, 0);
+  for (const { commit } of createCanonicalize(progress)(leader, { lead: 0 }).nodes)
+    assert.notEqual(commit, 0);
 });
 
 test("safety and progress searches merge the terms of entries once no member can append in those terms", () => {
@@ -232,36 +208,12 @@ test("symmetry reduction breaks ties by commit index only in a safety search or 
   assert.deepEqual(createCanonicalize(safety)(...members).relabeling!.processIndexes, [1, 0, 2]);
 });
 
-test("a safety search clears the timers of a stable cluster, and also its clocks if links are FIFO", () => {
-  const { nodes, relabeling } = createCanonicalize(safety)(leader, { electionElapsed: 1 }, {});
-  assertFieldsEqual(
-    nodes,
-    [3, 1, 2].map((id) => ({ id, term: 2, electionElapsed: 0, timeout: 10 })),
-  );
-  assert.equal(relabeling!.boundHit, null);
-  const skewed = { ...environment, clocks: [1, 0, 0] };
-  assert.deepEqual(relabeling!.applyShared!(skewed), environment);
-  assert.deepEqual(
-    createCanonicalize({ ...safety, order: "any" })(leader, {}, {}).relabeling!.applyShared!(skewed)
-      .clocks,
-    [0, 0, 1],
-  );
-  const sorted = createCanonicalize(safety, { normalizesTerms: false })(
-    { lead: 3 },
-    { lead: 3 },
-    { ...leader, lead: 3 },
-  );
-  assertFieldsEqual(sorted.nodes[0], { id: 1, term: 5, timeout: 10 });
-});
-
 const stale: MemberFixtureOverrides = { role: "preCandidate", lead: 0, log: buildLog("444") };
 
 test("caches relabelings, and gives different relabelings different keys", () => {
   const states = [
     [leader, {}, {}],
     [leader, { commit: 4 }, {}],
-    [leader, { lead: 0 }, {}],
-    [leader, {}, { lead: 0 }],
     [{}, {}, stale],
   ];
   const canonicalize = createCanonicalize(safety);
@@ -302,7 +254,7 @@ test("reports the largeGap bound even when other reductions also apply", () => {
   );
 });
 
-test("symmetry reduction sorts members by their election timers unless the cluster is stable", () => {
+test("symmetry reduction sorts members by their election timers", () => {
   const members = [2, 1, 3].map((electionElapsed) => ({ electionElapsed, lead: 0 }));
   assert.deepEqual(createCanonicalize(safety)(...members).relabeling!.processIndexes, [1, 0, 2]);
 });

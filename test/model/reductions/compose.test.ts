@@ -193,7 +193,7 @@ test("a response to a leader is not dead if the log may grow or a read ID may be
 
 test("a cluster's abstraction field names the abstraction that is applied, which may not be the requested one", () => {
   for (const loss of [0, 1]) {
-    for (const config of [{ loss }, { loss, abstraction: "safety", delay: 2 } as const]) {
+    for (const config of [{ loss }, { loss, abstraction: "safety", dup: 1 } as const]) {
       assertFieldsEqual(createCluster(config), { abstraction: "none" });
     }
     assert.equal(createCluster({ loss, abstraction: "safety" }).abstraction, "safety");
@@ -230,7 +230,7 @@ test("with free timers, a dead message is dropped on arrival", () => {
 });
 
 test("a safety search explores one delivery order in a stable cluster with lossless FIFO links", () => {
-  const stable = withMessage({ timeout: 10 }, "MsgHeartbeat");
+  const stable = withMessage({ isInStableCluster: true }, "MsgHeartbeat");
   const safety = { abstraction: "safety" } as const;
   assertAcceptsAndRejects(
     (config: SearchConfigOverrides) => hasAmple(stable, createCluster(config)),
@@ -240,7 +240,7 @@ test("a safety search explores one delivery order in a stable cluster with lossl
     },
   );
   assert.ok(!hasAmple(withMessage({}, "MsgHeartbeat"), createCluster(safety)));
-  assert.ok(!hasAmple({ timeout: 10 }, createCluster(safety)));
+  assert.ok(!hasAmple({ isInStableCluster: true }, createCluster(safety)));
 });
 
 test("a fast-forward tick after a restart is not ample if it sends pre-vote requests", () => {

@@ -122,6 +122,7 @@ test("each reduction is selected when requested and disabled by its option", () 
     "term normalization": [{}],
     "partial order": [{}],
     symmetry: [{ symmetry: true }],
+    "unread values": [{ abstraction: "progress" }],
     "stable leader": [{ abstraction: "safety" }],
     "down members": [{ abstraction: "progress" }, withCondition("down")],
     "finished reads": [{ abstraction: "reads" }],
@@ -142,7 +143,7 @@ test("each reduction is selected when requested and disabled by its option", () 
 test("a requested reduction is not selected unless its preconditions hold", () => {
   const progress = { abstraction: "progress" } as const;
   assert.ok(!select({ symmetry: true }, { flappingLinks: links }).includes("symmetry"));
-  assert.ok(!select({ ...progress, loss: 3 }).includes("stable leader"));
+  assert.ok(!select({ ...progress, loss: 1 }).includes("stable leader"));
   assert.ok(!select({ ...progress, delay: 2 }).includes("stable leader"));
   assert.ok(!select(progress, withCondition("down")).includes("stable leader"));
   assert.ok(

@@ -218,9 +218,9 @@ test("a signature lists the terms and indexes of the log and the inbox", () => {
     appends: [],
     appending: [],
   });
-  assertFieldsEqual(readSignature({ inbox }, "termsAndCommits", false, true), {
+  assertFieldsEqual(readSignature({ inbox }, "termsAndCommits", true), {
     liveTerms: [5, 7],
-    positions: [0, 1, 6, 7, 10, 11, 22, 23, 25, 26, 40, 41],
+    positions: [0, 1, 6, 7, 8, 10, 11, 22, 23, 25, 26, 40, 41],
     commits: [0, 3, 30],
     appends: [10],
     appending: [],
@@ -245,7 +245,7 @@ test("a leader's signature includes the indexes in its leader-specific state", (
   assertFieldsEqual(readSignature(leader, "termsAndCommits"), {
     positions: [0, 1, 6, 7, 8, 10, 11, 19, 20, 30, 40, 50, 51, 60, 61, 70, 80],
     commits: [],
-    appends: [19],
+    appends: [0],
     appending: [5],
   });
   assertAcceptsAndRejects(committedEntryInCurrentTerm, {

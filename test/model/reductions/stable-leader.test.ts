@@ -2,17 +2,15 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InFlightMessage } from "../../../model/cluster/member.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
-import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
+import { assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
   buildSearchConfig,
   buildLeader,
-  buildLog,
   buildMember,
   buildMembers,
   buildPeerProgress,
@@ -24,7 +22,7 @@ import type { FixtureOverrides, MemberFixtureOverrides } from "../../support/bui
 const createReduction = (
   config: SearchConfigOverrides = {},
   rules: FixtureOverrides<RaftRules> = {},
-) => createStableLeaderReduction(buildRules(rules), buildSearchConfig(config), zeroFaultBudgets);
+) => createStableLeaderReduction(buildRules(rules), buildSearchConfig(config));
 
 /**
  * With a delay of 1, a follower waits up to 3 ticks for a heartbeat, and a round trip takes 4
@@ -40,17 +38,18 @@ const leader = buildLeader();
 
 test("the reduction applies only if heartbeats and their responses arrive within an election timeout", () => {
   assertAcceptsAndRejects((config: SearchConfigOverrides) => createReduction(config) !== null, {
-    yes: [{}, { delay: "sync" }, { skew: 2 }, { loss: 2 }, { delay: 1, loss: 1 }],
-    no: [{ dup: 1 }, { delay: "async" }, { skew: "async" }, { skew: 3 }, { loss: 3 }, { delay: 2 }],
+    yes: [{}, { delay: "sync" }, { skew: 2 }, { delay: 1 }],
+    no: [
+      { dup: 1 },
+      { delay: "async" },
+      { skew: "async" },
+      { skew: 3 },
+      { loss: 1 },
+      { order: "any" },
+      { delay: 2 },
+    ],
   });
-  assert.equal(createReduction({ loss: 1 }, { heartbeatTick: 2 }), null);
-  assert.equal(
-    createStableLeaderReduction(buildRules(), buildSearchConfig(), {
-      ...zeroFaultBudgets,
-      crashes: 1,
-    }),
-    null,
-  );
+  assert.equal(createReduction({ delay: 1 }, { heartbeatTick: 3 }), null);
 });
 
 test("a follower in a stable cluster is connected and cannot time out before the next heartbeat", () => {
@@ -104,9 +103,7 @@ test("a cluster is stable only if a message from the latest leader arrives befor
       ],
     },
   );
-  const waiting = { electionElapsed: 3, inbox: [heartbeat] };
-  assert.ok(mayBeStable(waiting));
-  assert.ok(!mayBeStable(waiting, createReduction({ loss: 1 })!));
+  assert.ok(mayBeStable({ electionElapsed: 3, inbox: [heartbeat] }));
 });
 
 test("an election that may be decided before the leader's message arrives prevents stability", () => {
@@ -132,7 +129,8 @@ test("an election that may be decided before the leader's message arrives preven
 test("if a round trip can take a whole election timeout, a leader is stable only with a recently active quorum", () => {
   const late = buildLeader({ electionElapsed: 1 });
   assertAcceptsAndRejects(
-    (node: MemberFixtureOverrides) => mayBeStable(node, createReduction({ delay: 1, loss: 1 })!),
+    (node: MemberFixtureOverrides) =>
+      mayBeStable(node, createReduction({ delay: 1 }, { electionTick: 4 })!),
     {
       yes: [
         { ...late, progress: late.progress.with(1, buildPeerProgress(2, { recentActive: true })) },
@@ -141,7 +139,9 @@ test("if a round trip can take a whole election timeout, a leader is stable only
     },
   );
   assert.ok(mayBeStable(late));
-  assert.ok(mayBeStable(late, createReduction({ delay: 1, loss: 1 }, { checkQuorum: false })!));
+  assert.ok(
+    mayBeStable(late, createReduction({ delay: 1 }, { electionTick: 4, checkQuorum: false })!),
+  );
 });
 
 test("a cluster is stable only if all members agree on the leader and the term", () => {
@@ -202,27 +202,4 @@ test("a pre-candidate prevents stability only if it may still be granted a pre-v
     ),
     null,
   );
-});
-
-test("the state that represents a stable cluster has a fully replicated log", () => {
-  const common = { term: 1, lead: 2, commit: 1, log: buildLog("1") };
-  const peer = { match: 1, recentActive: true };
-  assertFieldsEqual(delayed.createRepresentativeMember(0, 2).node, {
-    ...common,
-    id: 1,
-    role: "follower",
-  });
-  assertFieldsEqual(delayed.createRepresentativeMember(1, 2).node, {
-    ...common,
-    id: 2,
-    role: "leader",
-    progress: [peer, { match: 1 }, peer],
-  });
-});
-
-test("withoutTimers clears the election timer and marks every peer as active", () => {
-  const member = buildMember({ ...leader, electionElapsed: 3 });
-  const stable = delayed.withoutTimers(member);
-  const progress = [1, 2, 3].map((id) => buildPeerProgress(id, { recentActive: true }));
-  assert.deepEqual(stable, buildMember({ ...leader, timeout: 10, timeoutOpen: false, progress }));
 });

@@ -10,7 +10,6 @@ import {
   createMemberPermuter,
   findSortingPermutation,
   listSymmetryPermutations,
-  sortKeyWithoutTimer,
 } from "../../../model/reductions/symmetry.ts";
 import type { MemberSortKey } from "../../../model/reductions/symmetry.ts";
 import { assertFieldsEqual } from "../../support/assertions.ts";
@@ -69,7 +68,6 @@ test("sort keys distinguish states, but do not depend on member IDs", () => {
     keyOf({ id: 3, vote: 3, lead: 1, inbox }),
     keyOf({ vote: 1, inbox: inbox.toReversed() }),
   );
-  assert.deepEqual(sortKeyWithoutTimer(keyOf({ electionElapsed: 2 })), keyOf({}));
   assert.deepEqual(keyOf({}).numbers, [0, 5, 6, 3]);
 });
 
