@@ -15,6 +15,7 @@ import {
 } from "../check/expectations.ts";
 import { validateSearchLimits } from "../check/limits.ts";
 import type { Question } from "../check/methods/method.ts";
+import { estimateExactSearch } from "../check/methods/reductions.ts";
 import { resolveQuestions } from "../check/questions.ts";
 import { buildCheckReport } from "../check/results.ts";
 import type { CheckResult } from "../check/results.ts";
@@ -182,18 +183,5 @@ function needsWorkers(
 }
 
 /** Tests whether a question is expected to be answered within a second or two. */
-function isSmall({ setup: { scenario, searchConfig }, anyNetwork }: Question): boolean {
-  const { members, electionTick, budgets, broken, flappingLinks } = scenario;
-  if (anyNetwork !== null) return members <= 3;
-  const { delay, skew, loss, dup } = searchConfig.network;
-  const faults = [
-    loss,
-    dup,
-    broken?.length,
-    flappingLinks?.length,
-    ...Object.values({ ...budgets }),
-  ];
-  return (
-    delay === "sync" && skew === 1 && members <= 3 && electionTick <= 5 && !faults.some(Boolean)
-  );
-}
+const isSmall = ({ setup, anyNetwork }: Question): boolean =>
+  anyNetwork === null ? estimateExactSearch(setup) === "instant" : setup.scenario.members <= 3;

@@ -35,7 +35,7 @@ export interface ModelOptions extends Partial<FaultBudgets> {
    */
   readonly scenario?: string | ScenarioFile;
   /**
-   * The number of members: 3 or 5 in general, or 2 to 7 in a scenario that replaces a member.
+   * The number of members: 3, 5 or 7 in general, or 2 to 7 in a scenario that replaces a member.
    */
   readonly members?: number;
   /** The initial term. */
@@ -167,7 +167,10 @@ const initialStateOptions = {
     help: 'a name from "quorate list scenarios" or a .json file; default: rejoin',
   },
   members: {
-    ...defineCount("cluster size: 3 or 5, or 2 to 7 when a member is replaced", clusterSizeSchema),
+    ...defineCount(
+      "cluster size: 3, 5 or 7, or 2 to 7 when a member is replaced",
+      clusterSizeSchema,
+    ),
     alias: "nodes",
   },
   term: defineCount("initial term"),

@@ -48,6 +48,8 @@ export interface Finding extends Evidence {
   readonly property: Property;
   /** The largest value of a worst-case metric. It is the exact worst case if there are no gaps. */
   readonly largest?: number | "unbounded";
+  /** A value that no execution exceeds, although none may attain it. */
+  readonly upperBound?: number;
   readonly recovery?: RecoveryTimeOdds;
   /** The counterexample, or an execution that attains `largest`. */
   readonly trace?: Trace;

@@ -4,6 +4,8 @@
  * properties allow. model/reductions/registry.ts then omits those that do not apply to the model.
  */
 
+import { sum } from "es-toolkit";
+
 import {
   overrideSearchConfig,
   defaultMaxCampaignsWithoutNormalization,
@@ -112,4 +114,34 @@ export function listAppliedReductions({
     scenario,
     searchConfig,
   );
+}
+
+/**
+ * Tests whether the user left the reductions and the limit on campaigns as they are. Those options
+ * configure the exact search, so changing one of them selects that search.
+ */
+export function hasDefaultReductions({ searchConfig }: ModelSetup): boolean {
+  const { timeouts, termNormalization, por, symmetry, abstraction } = searchConfig.reductions;
+  return (
+    timeouts === "lazy" &&
+    termNormalization &&
+    por &&
+    symmetry !== false &&
+    abstraction !== "none" &&
+    searchConfig.bounds.maxCampaigns === null
+  );
+}
+
+/** Estimates how long the exact search of a scenario takes. The estimate affects no verdict. */
+export function estimateExactSearch({
+  scenario,
+  searchConfig,
+}: ModelSetup): "instant" | "seconds" | "long" {
+  const { members, electionTick, budgets, broken = [], flappingLinks = [] } = scenario;
+  const { delay, skew, loss, dup } = searchConfig.network;
+  const { soloCampaigns, ...events } = budgets;
+  const faults = sum([loss, dup, broken.length, flappingLinks.length, ...Object.values(events)]);
+  if (delay !== "sync" || skew !== 1 || members > 3 || electionTick > 5) return "long";
+  if (faults === 0) return "instant";
+  return faults === 1 || (faults === 2 && electionTick <= 3) ? "seconds" : "long";
 }
