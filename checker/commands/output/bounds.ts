@@ -57,6 +57,7 @@ export const listAssumptions = ({
 const methodTitles: Readonly<Record<MethodName, string>> = {
   "term-by-term": "term-by-term proof",
   "absent-member": "absent-member proof",
+  "fixed-timeouts": "search with fixed timeouts",
   untimed: "proof without tick counters",
   "stricter-network": "search on a stricter network",
   exact: "exact search",

@@ -1,0 +1,111 @@
+/**
+ * Looks for lassos among the executions in which each member's election timeout is fixed (see
+ * analysis/fixed-timeouts.ts). It only reports violations.
+ */
+
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { listTimeoutAssignments, withFixedTimeouts } from "../../analysis/fixed-timeouts.ts";
+import { analyzeProgressProperties } from "../../analysis/progress.ts";
+import { exploreStateSpace } from "../../explore/explore.ts";
+import { splitRemainingSearchTime } from "../../explore/search-context.ts";
+import type { SearchContext } from "../../explore/search-context.ts";
+import { completeEvidence } from "../../properties/evidence.ts";
+import type { ProgressProperty } from "../../properties/properties.ts";
+import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import { labelSearch } from "./finished-search.ts";
+import type { FinishedSearch } from "./finished-search.ts";
+import { selectScenarioProperties } from "./method.ts";
+import type { Finding, Method, MethodOutcome, MethodSearch } from "./method.ts";
+import { searchWithModuleSafeguards } from "./module-safeguards.ts";
+import { recordProgressTrace } from "./progress-trace.ts";
+import { estimateExactSearch, hasDefaultReductions, withProgressReductions } from "./reductions.ts";
+
+/**
+ * The properties for which a lasso among some executions is a violation among all of them. The
+ * others depend on which states can still reach a stable leader.
+ */
+const refutableAnalyses: readonly ProgressProperty["analysis"][] = [
+  "EventuallyStableLeader",
+  "EventuallyFollowed",
+  "ElectionRounds",
+  "Elections",
+  "StepDowns",
+  "Disruptions",
+  "TimeToStableLeader",
+];
+
+/** The state limit for one assignment of timeouts, which takes about a second to reach. */
+const maxStatesPerAssignment = 20_000;
+
+function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> {
+  return {
+    name: "fixed-timeouts",
+
+    plan(question) {
+      const { setup } = question;
+      const hasBudget = Object.values({ ...setup.scenario.budgets }).some((count) => count > 0);
+      // The exact search of a small model finds a shorter lasso.
+      if (estimateExactSearch(setup) === "instant" || !hasDefaultReductions(setup)) return [];
+      const properties = selectScenarioProperties(question, "progress").filter(({ analysis }) =>
+        refutableAnalyses.includes(analysis),
+      );
+      return properties.length === 0 || (hasFaults && !hasBudget) ? [] : [properties];
+    },
+
+    run: ({ setup, properties }, context) =>
+      searchWithModuleSafeguards(
+        (...args) => searchForLassos(hasFaults, ...args),
+        { ...setup, searchConfig: withProgressReductions(setup.searchConfig) },
+        properties,
+        context,
+      ),
+  };
+}
+
+export const faultFreeLassoSearch = defineFixedTimeoutSearch(false);
+export const faultyLassoSearch = defineFixedTimeoutSearch(true);
+
+async function searchForLassos(
+  hasFaults: boolean,
+  setup: ModelSetup,
+  properties: readonly ProgressProperty[],
+  context: SearchContext,
+): Promise<MethodOutcome> {
+  const unrestricted = createTransitionSystemForSetup(setup);
+  const findings: Finding[] = [];
+  const searches: MethodSearch[] = [];
+  for (const timeouts of listTimeoutAssignments(unrestricted)) {
+    const open = properties.filter((open) => !findings.some(({ property }) => property === open));
+    if (open.length === 0) break;
+    const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
+    const limits = splitRemainingSearchTime(context);
+    const explored = await exploreStateSpace(cluster, {
+      properties: [],
+      keepsGraph: true,
+      exploresAll: true,
+      limits: { ...limits, maxStates: Math.min(limits.maxStates, maxStatesPerAssignment) },
+      nowMs: context.nowMs,
+      isInterrupted: context.isInterrupted,
+      onProgress: (progress) => context.progress.show(labelSearch(setup), progress),
+    });
+    findings.push(...findLassos({ setup, cluster, explored }, open));
+    searches.push({ states: explored.states, stopReason: null });
+  }
+  return { findings, searches };
+}
+
+function findLassos(search: FinishedSearch, properties: readonly ProgressProperty[]): Finding[] {
+  const analyzed = analyzeProgressProperties(
+    search.explored,
+    properties.map(({ analysis }) => analysis),
+  );
+  return properties.flatMap((property) => {
+    const { violation, largest, execution } = analyzed.find(
+      ({ name }) => name === property.analysis,
+    )!;
+    if (violation === null || execution?.kind !== "lasso") return [];
+    const trace = recordProgressTrace(search, property.name, violation, execution);
+    if (trace === null) return [];
+    return [{ property, ...completeEvidence, violation, trace, ...(largest && { largest }) }];
+  });
+}
