@@ -5,7 +5,7 @@
  * execution of the restricted cluster is an execution of the original one.
  */
 
-import { minBy, uniqBy } from "es-toolkit";
+import { sortBy, uniqBy } from "es-toolkit";
 
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { ClusterEnvironment, SharedEffect } from "../../model/cluster/environment.ts";
@@ -26,10 +26,20 @@ const timeoutOffsets = [
   [Infinity, 0],
 ] as const;
 
-/** Lists assignments of an election timeout, in ticks, to each member. */
-export function listTimeoutAssignments(cluster: ClusterTransitionSystem): (readonly number[])[] {
+/**
+ * Lists assignments of an election timeout, in ticks, to each member.
+ *
+ * @param targets - The members that may fail. If logs are equally long, theirs may fall behind.
+ */
+export function listTimeoutAssignments(
+  cluster: ClusterTransitionSystem,
+  targets: readonly number[],
+): (readonly number[])[] {
   const [{ localStates }] = cluster.initial;
-  const stalest = minBy(localStates, ({ node, up }) => (up ? lastIndex(node.log) : Infinity));
+  const [stalest] = sortBy(localStates, [
+    ({ node }) => lastIndex(node.log),
+    ({ node }) => Number(!targets.includes(node.id)),
+  ]);
   const assignments = timeoutOffsets.map(([ofStalest, ofOthers]) =>
     cluster.memberRules.map((rules, i) => {
       const offset = localStates[i] === stalest ? ofStalest : ofOthers;

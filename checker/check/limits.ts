@@ -27,13 +27,20 @@ function availableMemoryBytes(): number {
   return containerBytes > 0 ? Math.min(containerBytes, totalmem()) : totalmem();
 }
 
-/** Fills in the default state and time limits, and adds the memory limits for this machine. */
-export const resolveSearchLimits = ({
+/** The time limit of a check, unless the user sets one. */
+export const defaultMaxSeconds = 60;
+
+/**
+ * Fills in the default state and time limits, and adds the memory limits for this machine.
+ *
+ * @param deadlineMs - A value of `Date.now()` that shortens the time limit if it comes first.
+ */
+export const resolveSearchLimits = (
+  { maxStates = Infinity, maxSeconds = defaultMaxSeconds }: SearchLimitOptions,
+  deadlineMs = Infinity,
+): SearchLimits => ({
   maxStates,
-  maxSeconds,
-}: SearchLimitOptions): SearchLimits => ({
-  maxStates: maxStates ?? Infinity,
-  maxSeconds: maxSeconds ?? Infinity,
+  maxSeconds: Math.min(maxSeconds, Math.max(0, deadlineMs - Date.now()) / 1000),
   maxBytes: availableMemoryBytes() * memoryShare,
   isHeapFull,
   isMachineFull: () => process.memoryUsage.rss() > availableMemoryBytes() * memoryShare,

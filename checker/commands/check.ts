@@ -13,7 +13,7 @@ import {
   computeCheckExitCode,
   parseExpectedVerdicts,
 } from "../check/expectations.ts";
-import { validateSearchLimits } from "../check/limits.ts";
+import { defaultMaxSeconds, resolveSearchLimits, validateSearchLimits } from "../check/limits.ts";
 import type { Question } from "../check/methods/method.ts";
 import { estimateExactSearch } from "../check/methods/reductions.ts";
 import { resolveQuestions } from "../check/questions.ts";
@@ -35,6 +35,7 @@ import type { CommandContext } from "./options.ts";
 import { formatCheckReport } from "./output/check-report.ts";
 import { formatGithubAnnotations } from "./output/github.ts";
 import { formatJunitReport } from "./output/junit.ts";
+import { formatNarrowerCommand } from "./output/narrower-command.ts";
 import { runInterruptibleSearch } from "./output/progress.ts";
 import { TraceFileSaver } from "./output/trace-files.ts";
 
@@ -127,7 +128,11 @@ async function runCheckCommand(
     json: () => JSON.stringify(report, null, 1),
     junit: () => formatJunitReport(report),
     github: () => formatGithubAnnotations(report),
-    text: () => formatCheckReport(report, traces, options.verbose).join("\n"),
+    text: () =>
+      [
+        ...formatCheckReport(report, traces, options.verbose),
+        ...formatNarrowerCommand(report, { variants, checks, modelOptions, ...options }),
+      ].join("\n"),
   };
   // Print what was computed before reporting that a variant or a file failed.
   if (finished.length > 0) out(formatters[options.format]());
@@ -147,21 +152,33 @@ function checkVariants(
 ): Promise<PromiseSettledResult<CheckResult>[]> {
   const limits = validateSearchLimits(pickDefined(options, ["maxStates", "maxSeconds"]));
   const saveTraces = (result: CheckResult) => files.saveTraces(result);
+  const hasWorkers = needsWorkers(checks, options);
+  const size = hasWorkers ? Math.min(checks.length, options.jobs ?? availableParallelism()) : 1;
+  // The variants run in batches of `size`, and each batch has an equal part of the time limit.
+  const batchMs =
+    (1000 * (limits.maxSeconds ?? defaultMaxSeconds)) / Math.ceil(checks.length / size);
+  const deadlines = checks.map((_, i) => Date.now() + batchMs * Math.ceil((i + 1) / size));
   return runInterruptibleSearch({ ...limits, quiet: options.quiet }, async (context, signal) => {
-    if (!needsWorkers(checks, options)) {
+    if (!hasWorkers) {
       const outcomes: PromiseSettledResult<CheckResult>[] = [];
-      for (const questions of checks)
-        outcomes.push(...(await Promise.allSettled([check(questions, context).then(saveTraces)])));
+      for (const [i, questions] of checks.entries()) {
+        const limited = { ...context, limits: resolveSearchLimits(limits, deadlines[i]) };
+        outcomes.push(...(await Promise.allSettled([check(questions, limited).then(saveTraces)])));
+      }
       return outcomes;
     }
-    const size = Math.min(checks.length, options.jobs ?? availableParallelism());
     const pool = new WorkerPool(size, signal, context.progress);
-    const running = checks.map((questions) =>
-      pool.run(createCheckJob(questions, limits)).then(saveTraces),
+    const running = checks.map((questions, i) =>
+      pool
+        .run({ ...createCheckJob(questions, limits), deadlineMs: deadlines[i]! })
+        .then(saveTraces),
     );
     return await Promise.allSettled(running).finally(() => pool.close());
   });
 }
+
+/** A time limit, in seconds, of which the start of a worker thread would take too much. */
+const briefCheckSeconds = 5;
 
 /**
  * Tests whether worker threads are worth the second or two that they take to start. Besides using
@@ -170,7 +187,7 @@ function checkVariants(
  */
 function needsWorkers(
   checks: readonly (readonly Question[])[],
-  { jobs, maxStates = Infinity }: CheckCommandOptions,
+  { jobs, maxStates = Infinity, maxSeconds = Infinity }: CheckCommandOptions,
 ): boolean {
   const questions = checks.flat();
   // A user-defined property is a function, which cannot be sent to a worker.
@@ -179,7 +196,8 @@ function needsWorkers(
     throw new UsageError(`--jobs ${jobs} has no effect: a property file runs on the main thread.`);
   }
   if (jobs !== undefined) return jobs > 1;
-  return maxStates > 10_000 && (checks.length > 1 || !questions.every(isSmall));
+  if (maxStates <= 10_000 || maxSeconds <= briefCheckSeconds) return false;
+  return checks.length > 1 || !questions.every(isSmall);
 }
 
 /** Tests whether a question is expected to be answered within a second or two. */

@@ -66,20 +66,20 @@ export const startSearchClock = (context: SearchContext): SearchContext => ({
   ...context,
 });
 
-/** Returns the limits for one of `count` searches that share the remaining time. */
+/** Returns the limits of a search that may use this fraction of the remaining time. */
 export function splitRemainingSearchTime(
   { limits, startMs, nowMs }: SearchContext,
-  count = 1,
+  fraction = 1,
 ): SearchLimits {
   const elapsedMs = startMs === undefined ? 0 : nowMs() - startMs;
-  return { ...limits, maxSeconds: Math.max(0, limits.maxSeconds - elapsedMs / 1000) / count };
+  return { ...limits, maxSeconds: Math.max(0, limits.maxSeconds - elapsedMs / 1000) * fraction };
 }
 
-/** Returns the context for the next of `count` searches that share the remaining time. */
-export const allocateTimeShare = (count: number, context: SearchContext): SearchContext => ({
+/** Returns the context for a search that starts now, with this fraction of the remaining time. */
+export const allocateTimeShare = (fraction: number, context: SearchContext): SearchContext => ({
   ...context,
   startMs: context.nowMs(),
-  limits: splitRemainingSearchTime(context, count),
+  limits: splitRemainingSearchTime(context, fraction),
 });
 
 /** Thrown to abandon a synchronous analysis when its time is up or the check is interrupted. */

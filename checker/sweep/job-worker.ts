@@ -23,7 +23,7 @@ const progress: ProgressReporter = {
 };
 
 async function runJob(job: CheckJob): Promise<void> {
-  const limits = resolveSearchLimits(job.limits);
+  const limits = resolveSearchLimits(job.limits, job.deadlineMs);
   const context = {
     ...createSilentSearchContext({ ...limits, maxBytes: limits.maxBytes * memoryFraction }),
     progress,

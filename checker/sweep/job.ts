@@ -14,6 +14,8 @@ export interface CheckJob {
     readonly properties: readonly string[];
   })[];
   readonly limits: SearchLimitOptions;
+  /** The value of `Date.now()` at which the check stops, even if it started late. */
+  readonly deadlineMs?: number;
 }
 
 export const createCheckJob = (

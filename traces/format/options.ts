@@ -112,7 +112,7 @@ export interface ModelOptions extends Partial<FaultBudgets> {
 export interface SearchLimitOptions {
   /** The maximum number of states in each search. */
   readonly maxStates?: number;
-  /** The maximum duration of the whole check of one variant, in seconds. */
+  /** The maximum duration of the whole check, in seconds. Default: 60. */
   readonly maxSeconds?: number;
 }
 
@@ -282,7 +282,7 @@ const limitOptions: Record<keyof SearchLimitOptions, OptionDefinition> = {
   maxSeconds: {
     schema: Type.Number({ description: "a positive number of seconds", exclusiveMinimum: 0 }),
     syntax: "seconds",
-    help: "stop checking a variant after this time, such as 90s or 10m",
+    help: "stop the check after this time, such as 90s or 10m; default: 60s",
   },
 };
 

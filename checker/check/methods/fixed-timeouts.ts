@@ -74,7 +74,7 @@ async function searchForLassos(
   const unrestricted = createTransitionSystemForSetup(setup);
   const findings: Finding[] = [];
   const searches: MethodSearch[] = [];
-  for (const timeouts of listTimeoutAssignments(unrestricted)) {
+  for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
     const open = properties.filter((open) => !findings.some(({ property }) => property === open));
     if (open.length === 0) break;
     const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
@@ -90,6 +90,10 @@ async function searchForLassos(
     });
     findings.push(...findLassos({ setup, cluster, explored }, open));
     searches.push({ states: explored.states, stopReason: null });
+  }
+  if (findings.length > 0) {
+    const names = findings.map(({ property }) => property.name).join(", ");
+    context.progress.print(`${labelSearch(setup)}: found a counterexample for ${names}.`);
   }
   return { findings, searches };
 }

@@ -1,4 +1,4 @@
-/** Ensures that searches remain sound and terminate when the variant is a user-supplied module. */
+/** Ensures that searches remain sound when the variant is a user-supplied module. */
 
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { SearchContext } from "../../explore/search-context.ts";
@@ -7,16 +7,9 @@ import type { MethodOutcome } from "./method.ts";
 import { withoutTermNormalization } from "./reductions.ts";
 
 /**
- * The default state limit for a variant module. Its search might otherwise never end, because most
- * reductions are disabled and the module may have an unbounded counter.
- */
-const defaultMaxModuleStates = 3_000_000;
-
-/**
- * Runs `search`, with two safeguards if the variant is a module. First, a default state limit
- * applies unless the user has set a state or time limit. Second, if the module violates an
- * assumption of term normalization (the reduction that renumbers terms and log indexes), `search`
- * is called again with normalization disabled and with a bound on campaigns.
+ * Runs `search`. If a variant module violates an assumption of term normalization (the reduction
+ * that renumbers terms and log indexes), `search` is called again with normalization disabled and
+ * with a bound on campaigns.
  */
 export async function searchWithModuleSafeguards<Properties>(
   search: (
@@ -26,14 +19,8 @@ export async function searchWithModuleSafeguards<Properties>(
   ) => Promise<MethodOutcome>,
   setup: ModelSetup,
   properties: Properties,
-  parentContext: SearchContext,
+  context: SearchContext,
 ): Promise<MethodOutcome> {
-  const { limits } = parentContext;
-  const isUnlimited = limits.maxStates === Infinity && limits.maxSeconds === Infinity;
-  const context =
-    setup.variant.rules.module !== undefined && isUnlimited
-      ? { ...parentContext, limits: { ...limits, maxStates: defaultMaxModuleStates } }
-      : parentContext;
   try {
     return await search(setup, properties, context);
   } catch (error) {

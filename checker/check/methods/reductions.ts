@@ -132,16 +132,20 @@ export function hasDefaultReductions({ searchConfig }: ModelSetup): boolean {
   );
 }
 
-/** Estimates how long the exact search of a scenario takes. The estimate affects no verdict. */
-export function estimateExactSearch({
-  scenario,
-  searchConfig,
-}: ModelSetup): "instant" | "seconds" | "long" {
-  const { members, electionTick, budgets, broken = [], flappingLinks = [] } = scenario;
-  const { delay, skew, loss, dup } = searchConfig.network;
+/** Returns the total number of faults and client requests that a setup allows. */
+export function countFaults({ scenario, searchConfig: { network } }: ModelSetup): number {
+  const { budgets, broken = [], flappingLinks = [] } = scenario;
   const { soloCampaigns, ...events } = budgets;
-  const faults = sum([loss, dup, broken.length, flappingLinks.length, ...Object.values(events)]);
+  const links = broken.length + flappingLinks.length;
+  return sum([network.loss, network.dup, links, ...Object.values(events)]);
+}
+
+/** Estimates how long the exact search of a scenario takes. The estimate affects no verdict. */
+export function estimateExactSearch(setup: ModelSetup): "instant" | "seconds" | "long" {
+  const { members, electionTick } = setup.scenario;
+  const { delay, skew } = setup.searchConfig.network;
   if (delay !== "sync" || skew !== 1 || members > 3 || electionTick > 5) return "long";
+  const faults = countFaults(setup);
   if (faults === 0) return "instant";
   return faults === 1 || (faults === 2 && electionTick <= 3) ? "seconds" : "long";
 }
