@@ -76,9 +76,9 @@ async function searchForLassos(
   const searches: MethodSearch[] = [];
   for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
     const open = properties.filter((open) => !findings.some(({ property }) => property === open));
-    if (open.length === 0) break;
-    const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
     const limits = splitRemainingSearchTime(context);
+    if (open.length === 0 || limits.maxSeconds === 0 || context.isInterrupted()) break;
+    const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
     const explored = await exploreStateSpace(cluster, {
       properties: [],
       keepsGraph: true,

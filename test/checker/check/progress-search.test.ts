@@ -90,7 +90,7 @@ for (const reason of ["time", "interrupted"]) {
 
 fastTest("a scope is not complete if only a stricter network was searched", async () => {
   const { checks, results, explorations } = await check(
-    { variant: "etcd-3.4", electionTick: 3, loss: 1 },
+    { variant: "etcd-3.4", electionTick: 3, loss: 1, symmetry: false },
     { properties: ["EventuallyStableLeader"] },
   );
   assert.deepEqual(

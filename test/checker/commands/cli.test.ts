@@ -21,7 +21,7 @@ fastTest("an invalid argument prints one error and exits with 2", async () => {
     ],
     [
       ["check", "etcd-3.4", "--members", "4"],
-      /--members 4: scenario rejoin requires 3 or 5 members/,
+      /--members 4: scenario rejoin requires 3, 5 or 7 members/,
     ],
     [["check", "etcd-3.4", "--expect", "ElectionSafety=maybe"], /expected NAME=VERDICT/],
     [["list", "colors"], /unknown topic "colors"/],
@@ -273,7 +273,7 @@ slowTest("reports worst cases and saves lassos as traces", async (context) => {
 fastTest("an incomplete search reports unknown and exits with 3", async () => {
   const args = [
     "check",
-    "etcd-3.4",
+    "etcd-3.5",
     "--scenario",
     "rejoin",
     "--delay",
@@ -293,7 +293,7 @@ fastTest("an incomplete search reports unknown and exits with 3", async () => {
   const report = parseQuorateDocument("quorate-report", out);
   assert.ok(report.ok);
   assert.deepEqual([...new Set(report.value.results.map(({ verdict }) => verdict))], ["unknown"]);
-  const [exploration] = report.value.explorations;
+  const exploration = report.value.explorations.find(({ method }) => method === "exact");
   assert.equal(exploration?.stopReason, "states");
   assert.ok((exploration.frontier ?? 0) > 0);
 });

@@ -20,7 +20,7 @@ test("all searches in one check share a single time limit", async () => {
   const nowMs = createSteppingClock(10);
   const startMs = nowMs();
   const context = { ...createSilentSearchContext({ ...noSearchLimits, maxSeconds: 2 }), nowMs };
-  const setup = buildModelSetup("etcd-3.4", { searchConfig: { delay: 2, loss: 1 } });
+  const setup = buildModelSetup("etcd-3.4", { searchConfig: { delay: 2, loss: 1, por: false } });
   const { explorations } = await checkSetup(
     setup,
     ["ElectionRounds", "safety", "StepDowns:9"],

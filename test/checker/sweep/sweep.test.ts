@@ -269,7 +269,7 @@ fastTest("reports the location of an error in a plan", () => {
     ],
     [
       { ...plan, matrix: { variant: ["etcd-3.4"], members: [4] } },
-      /--members 4: scenario rejoin requires 3 or 5 members/,
+      /--members 4: scenario rejoin requires 3, 5 or 7 members/,
     ],
     [{ ...plan, matrix: { variant: ["etcd-3.4"], property: ["Luck"] } }, /unknown property "Luck"/],
     [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cells/],

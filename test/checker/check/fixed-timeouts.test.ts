@@ -1,0 +1,27 @@
+/** Tests the search for lassos with fixed timeouts. */
+
+import assert from "node:assert/strict";
+
+import { check, replay } from "../../../checker/api.ts";
+import type { ModelConfig } from "../../../checker/api.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
+
+async function assertReplayableLasso(config: ModelConfig): Promise<void> {
+  const { results, traces } = await check(config, { properties: ["EventuallyStableLeader"] });
+  assert.deepEqual([results[0]!.verdict, results[0]!.method], ["violated", "fixed-timeouts"]);
+  const trace = traces["EventuallyStableLeader"]!;
+  assert.equal(trace.kind, "lasso");
+  assert.equal((await replay(trace)).ok, true);
+}
+
+fastTest("finds the deadlock of PreVote in etcd 3.1 with five members (etcd#9586)", () =>
+  assertReplayableLasso({ variant: "etcd-3.1.4+prevote", members: 5 }),
+);
+
+slowTest("finds the livelock without PreVote with seven members and etcd's default timers", () =>
+  assertReplayableLasso({ variant: "etcd-3.4", members: 7, electionTick: 10 }),
+);
+
+slowTest("finds a livelock that needs a fault", () =>
+  assertReplayableLasso({ variant: "etcd-3.1.4", scenario: "partition", members: 5 }),
+);
