@@ -8,6 +8,7 @@ import { UnreliableRecordingError } from "./cluster.ts";
 import { recordIncident } from "./record.ts";
 import { formatIncidentName, writeIncidentRecording } from "./recording.ts";
 import { generateFaultInjectionSchedule } from "./schedule.ts";
+import type { FaultInjectionSchedule } from "./schedule.ts";
 
 function parsePositiveInteger(text: string): number {
   if (!/^[1-9]\d{0,8}$/.test(text))
@@ -20,12 +21,25 @@ const command = new Command("incidents:record")
   .option("--seed <n>", "the first seed (default: random)", parsePositiveInteger)
   .option("--count <n>", "number of incidents to record", parsePositiveInteger, 60)
   .option("--jobs <n>", "number of clusters to run concurrently", parsePositiveInteger, 4)
+  .option("--versions <versions...>", "skip the seeds of other versions; for example, 3.1 3.4")
   .parse();
 const {
   seed = randomInt(1, 1e8),
   count,
   jobs,
-} = command.opts<{ seed?: number; count: number; jobs: number }>();
+  versions,
+} = command.opts<{ seed?: number; count: number; jobs: number; versions?: string[] }>();
+
+let nextSeed = seed;
+
+/** Returns the schedule of the next seed whose version was requested. */
+function takeNextSchedule(): FaultInjectionSchedule {
+  for (const lastSeed = nextSeed + 100; nextSeed < lastSeed; ) {
+    const schedule = generateFaultInjectionSchedule(nextSeed++);
+    if (versions?.some((version) => schedule.version.startsWith(version)) ?? true) return schedule;
+  }
+  return command.error("--versions: no schedule uses these versions", { exitCode: 2 });
+}
 
 let attempts = 0;
 let discarded = 0;
@@ -36,7 +50,8 @@ let discarded = 0;
  */
 async function work(): Promise<void> {
   while (attempts - discarded < count && attempts < 2 * count) {
-    const schedule = generateFaultInjectionSchedule(seed + attempts++);
+    attempts++;
+    const schedule = takeNextSchedule();
     const name = formatIncidentName(schedule);
     try {
       writeIncidentRecording(command.args[0]!, await recordIncident(schedule));
