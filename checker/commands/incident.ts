@@ -1,142 +1,209 @@
 /**
- * `quorate incident`: reproduces the etcd 3.1.4 incident that the top-level README describes, and
- * verifies the fix.
+ * `quorate incident`: reports why a cluster had no stable leader, reproduces the outage in the
+ * model, and checks whether PreVote would have helped.
  */
 
+import { readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 
 import type { Command } from "commander";
 
-import { wrapText } from "../../traces/util/format.ts";
-import type { VerdictCellData } from "../../traces/render/html/incident-report.tsx";
+import type { IncidentReport } from "../../traces/format/incident.ts";
+import { serializeQuorateDocument, writeQuorateDocument } from "../../traces/format/write.ts";
+import type { LogSource } from "../../traces/logs/ingest/read-files.ts";
+import type { IncidentReportTrace } from "../../traces/render/html/incident-report.tsx";
+import { check } from "../check/check.ts";
 import { isRunningFromSource } from "../command-hint.ts";
-import type { IncidentCaseStudyAnalysis } from "../histories/incident-analysis.ts";
-import type { IncidentCaseStudySummary } from "../histories/incident-summary.ts";
+import type { CheckRunner } from "../histories/improvement.ts";
+import type { IncidentAnalysis, IncidentOptions } from "../histories/incident.ts";
+import { createCheckJob } from "../sweep/job.ts";
+import { WorkerPool } from "../sweep/worker-pool.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
-import { addQuietOption } from "./options.ts";
+import {
+  addQuietOption,
+  collectRepeatedOption,
+  createFormatOption,
+  createIntegerParser,
+  createMillisecondsParser,
+  parseDurationSeconds,
+} from "./options.ts";
 import type { CommandContext } from "./options.ts";
+import { formatIncidentScreen } from "./output/incident-screen.ts";
 import { runInterruptibleSearch } from "./output/progress.ts";
-import { terminalColors } from "./output/terminal.ts";
 
-interface IncidentCaseStudyCommandOptions {
-  /** The directory for the HTML report and the traces. */
-  readonly out: string;
+export interface IncidentCommandOptions extends Partial<IncidentOptions> {
+  readonly member: readonly string[];
+  /** The directory for the HTML report, the traces and the scenario, or false to write no file. */
+  readonly out: string | false;
+  readonly format: "text" | "json";
   readonly quiet: boolean;
 }
 
-export function addIncidentCaseStudyCommand(
-  program: Command,
-  { out, setExitCode }: CommandContext,
-): void {
+/** With reading the logs and writing the report, this keeps the command within 15 s. */
+const defaultMaxSeconds = 10;
+/** The searches for the default logs are known to end, so a slow machine is given time for them. */
+const maxSecondsForDefaultLogs = 120;
+
+export function addIncidentCommand(program: Command, { out, setExitCode }: CommandContext): void {
   addQuietOption(program.command("incident"))
-    .description("reproduce incident etcd#9464 and verify the fix")
-    .option("--out <dir>", "directory for traces and HTML reports", join("traces-out", "incident"))
-    .action(async (options: IncidentCaseStudyCommandOptions) => {
-      setExitCode(await runIncidentCaseStudyCommand(options, out));
+    .description("find out why a cluster had no leader, and whether PreVote would have helped")
+    .argument(
+      "[log...]",
+      'log files or directories, or "-" for standard input (default: etcd#9464)',
+    )
+    .option("--outage <n>", "the outage to analyze (default: the longest)", createIntegerParser(1))
+    .option(
+      "--member <name=id>",
+      "name of a member that the logs identify only by ID; may be repeated",
+      collectRepeatedOption,
+      [],
+    )
+    .option(
+      "--heartbeat-interval <time>",
+      "the heartbeat interval, such as 100ms, if the logs do not state it",
+      createMillisecondsParser(1),
+    )
+    .option(
+      "--election-tick <ticks>",
+      "election timeout in ticks, if the logs do not state it",
+      createIntegerParser(2),
+    )
+    .option(
+      "--max-seconds <time>",
+      `time limit of all searches together (default: ${defaultMaxSeconds})`,
+      parseDurationSeconds,
+    )
+    .option("--out <dir>", "directory for the report and traces", join("traces-out", "incident"))
+    .option("--no-out", "do not write any file")
+    .addOption(createFormatOption("text", "json"))
+    .action(async (paths: string[], options: IncidentCommandOptions) => {
+      setExitCode(await runIncidentCommand(paths, options, out));
     });
 }
 
 /**
- * The log of the etcd 3.1.4 outage. It is a test sample in the repository, and is shipped next to
- * the bundle in the installed package.
+ * Reads the log of etcd#9464. It is a test sample in the repository, and is shipped next to the
+ * bundle in the installed package.
  */
-const incidentLogPath = fileURLToPath(
-  new URL(
-    isRunningFromSource ? "../../test/traces/logs/samples/incident.txt" : "incident.txt",
-    import.meta.url,
-  ),
-);
+function readDefaultLog(): LogSource {
+  const name = "incident.txt";
+  const path = isRunningFromSource ? `../../test/traces/logs/samples/${name}` : name;
+  return { name, text: readFileSync(new URL(path, import.meta.url), "utf8") };
+}
 
 /**
- * Prints the analysis of the incident, and writes its HTML report and traces.
+ * Prints the analysis of an incident, and writes its HTML report, traces and scenario.
  *
- * @returns The exit code: 0 if the log was reproduced and the fix verified, 1 if the fix violates a
- *   property or does not prevent the disruption, and 3 if a search was incomplete.
+ * @returns The exit code: 1 if the logs violate an invariant, 3 if the analyzed outage has no trace
+ *   or the effect of PreVote is unknown, and otherwise 0.
+ * @throws UsageError if the logs are unreadable, or a file cannot be written.
  */
-async function runIncidentCaseStudyCommand(
-  options: IncidentCaseStudyCommandOptions,
+export async function runIncidentCommand(
+  paths: readonly string[],
+  options: IncidentCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
+  const analysis = await readAndAnalyze(paths, options);
+  const print = (report: IncidentReport): void =>
+    out(
+      options.format === "json"
+        ? serializeQuorateDocument(report).trimEnd()
+        : formatIncidentScreen(report),
+    );
+  let directory: string | null = null;
+  try {
+    if (options.out !== false) directory = await writeReportFiles(analysis, options.out);
+  } finally {
+    // The analysis is printed even if a file cannot be written.
+    print(buildReport(analysis, directory));
+  }
+  const { findings, analyzed, model } = analysis;
+  if (findings.violations.length > 0) return 1;
+  return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
+}
+
+async function readAndAnalyze(
+  paths: readonly string[],
+  options: IncidentCommandOptions,
+): Promise<IncidentAnalysis> {
   // Other commands need no log parser, so these modules are loaded on demand.
+  const { parseMemberAlias } = await import("../../traces/logs/ingest/members.ts");
   const { readHistoryFromFiles } = await import("../../traces/logs/ingest/read-files.ts");
-  const { reproduceAndCheckRejoinIncident } = await import("../histories/incident-analysis.ts");
-  const { isDisruptionPrevented, summarizeIncidentCaseStudy } =
-    await import("../histories/incident-summary.ts");
-  const history = unwrapOrThrowUsageError(await readHistoryFromFiles([incidentLogPath]));
-  const analysis = await runInterruptibleSearch(options, (context) =>
-    reproduceAndCheckRejoinIncident(history, context),
-  );
-  const summary = summarizeIncidentCaseStudy(analysis);
-  out(formatSummary(summary));
+  const { analyzeIncident } = await import("../histories/incident.ts");
+  const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
+  const sources = paths.length > 0 ? paths : [readDefaultLog()];
+  const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
+  const { maxSeconds = paths.length > 0 ? defaultMaxSeconds : maxSecondsForDefaultLogs } = options;
 
-  const { writeIncidentCaseStudyReport } = await import("../../traces/render/html/page.tsx");
-  const report = {
-    ...summary,
-    history,
+  return runInterruptibleSearch({ quiet: options.quiet }, async (context, signal) => {
+    const pool = new WorkerPool(1, signal, context.progress);
+    const runners: CheckRunner[] = [
+      (questions, maxSeconds) =>
+        check(questions, { ...context, limits: { ...context.limits, maxSeconds } }),
+    ];
+    if (availableParallelism() > 1)
+      runners.push((questions, maxSeconds) => pool.run(createCheckJob(questions, { maxSeconds })));
+    try {
+      return await analyzeIncident(history, { ...options, maxSeconds }, runners, context);
+    } finally {
+      await pool.close();
+    }
+  });
+}
+
+const scenarioFileName = "outage.scenario.json";
+
+/** Returns the base name of the files of an outage's trace. */
+const nameTrace = (outage: number, { analyzed }: IncidentAnalysis): string =>
+  outage === analyzed ? "incident" : `outage-${outage + 1}`;
+
+/** @param directory - Where the files were written, or null if they were not. */
+function buildReport(analysis: IncidentAnalysis, directory: string | null): IncidentReport {
+  const { title, findings, analyzed, reproductions, model } = analysis;
+  const locate = (name: string, exists: boolean): string | null =>
+    exists && directory !== null ? join(directory, name) : null;
+  return {
+    format: "quorate-incident",
+    version: 2,
+    title,
+    ...findings,
+    outages: findings.outages.map((outage, i) => ({
+      ...outage,
+      trace: locate(`${nameTrace(i, analysis)}.trace.json`, reproductions.get(i)?.found != null),
+    })),
+    analyzed,
+    reproduction: analyzed === null ? null : reproductions.get(analyzed)!.message,
+    ...(model && { improvement: model.improvement }),
+    scenario: locate(scenarioFileName, model !== null),
+    html: locate("index.html", true),
   };
-  out(
-    `\nReport  ${unwrapOrThrowUsageError(await writeIncidentCaseStudyReport(options.out, report))}`,
-  );
-  if (summary.matching !== null)
-    out(`Trace   ${join(options.out, `${summary.matching.name}.trace.json`)}`);
-  return computeExitCode(analysis, isDisruptionPrevented(analysis.prevention));
 }
 
-function computeExitCode(
-  { reproduction, withoutPreVote, withPreVote, prevention }: IncidentCaseStudyAnalysis,
-  isPrevented: boolean,
-): number {
-  const fixResults = [...withPreVote.results, ...prevention.results];
-  if (fixResults.some(({ verdict }) => verdict === "violated")) return 1;
-  const isIncomplete = [...withoutPreVote.results, ...fixResults].some(
-    ({ verdict }) => verdict === "unknown",
-  );
-  if (isIncomplete || reproduction.match.stopReason !== null) return 3;
-  return isPrevented ? 0 : 1;
-}
-
-const screenWidth = 79;
-const labelWidth = 34;
-const columnWidth = 22;
-
-function formatSummary({
-  title,
-  causeSummary,
-  cause,
-  reproduction,
-  verdicts,
-  bounds,
-  fix,
-}: IncidentCaseStudySummary): string {
-  const paragraph = (text: string): readonly string[] => wrapText(text, "", "  ", screenWidth);
-  const formatCell = ({ text, status }: VerdictCellData): string =>
-    (status === "fail" ? terminalColors.red(text) : text) +
-    " ".repeat(Math.max(1, columnWidth - text.length));
-  const formatRow = (label: string, cells: readonly VerdictCellData[]): string =>
-    (label.padEnd(labelWidth) + cells.map(formatCell).join("")).trimEnd();
-  return [
-    terminalColors.bold(title),
-    "",
-    ...paragraph(`Cause: ${causeSummary}`),
-    ...cause.flatMap(({ time, text }) =>
-      wrapText(text, `  ${time}  `, " ".repeat(time.length + 4), screenWidth),
-    ),
-    ...paragraph(reproduction),
-    "",
-    terminalColors.bold(
-      formatRow(
-        verdicts.caption,
-        verdicts.columns.map((text) => ({ text })),
-      ),
-    ),
-    ...verdicts.rows.map(({ label, cells }) => formatRow(`  ${label}`, cells)),
-    ...bounds.flatMap(({ label, text, command }) =>
-      command === undefined
-        ? paragraph(`${label}: ${text}`)
-        : [...paragraph(`${label}: ${text} For example:`), `  ${command}`],
-    ),
-    "",
-    ...paragraph(`Prevention: ${fix}`),
-  ].join("\n");
+/** Writes the scenario, the traces and the HTML pages, and returns `directory`. */
+async function writeReportFiles(analysis: IncidentAnalysis, directory: string): Promise<string> {
+  const { writeIncidentPages } = await import("../../traces/render/html/page.tsx");
+  const { logs, analyzed, reproductions, model } = analysis;
+  const traces: IncidentReportTrace[] = [];
+  for (const [i, { found }] of reproductions) {
+    const isDrawn = i === analyzed;
+    const title = isDrawn ? "The matching trace" : `The trace of outage ${i + 1}`;
+    if (found !== null)
+      traces.push({ name: nameTrace(i, analysis), title, trace: found.trace, isDrawn });
+  }
+  if (model !== null) {
+    const { scenario, worstWithPreVote, livelock, improvement } = model;
+    unwrapOrThrowUsageError(writeQuorateDocument(directory, scenarioFileName, scenario));
+    if (worstWithPreVote !== undefined) {
+      const title = "Worst case with PreVote";
+      traces.push({ name: "prevote", title, trace: worstWithPreVote, isDrawn: true });
+    }
+    if (livelock !== undefined) {
+      const title = `Livelock in ${improvement.columns[0]!.title}`;
+      traces.push({ name: "livelock", title, trace: livelock, isDrawn: false });
+    }
+  }
+  const report = buildReport(analysis, directory);
+  unwrapOrThrowUsageError(await writeIncidentPages(directory, report, logs, traces));
+  return directory;
 }

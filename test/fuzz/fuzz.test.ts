@@ -11,7 +11,8 @@ import { formatGithubAnnotations } from "../../checker/commands/output/github.ts
 import { escapeControlCharacters } from "../../checker/commands/output/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { findJsonDepthOrProtoKeyError } from "../../traces/format/parse-json.ts";
-import { explainLogHistory } from "../../traces/logs/explain.ts";
+import { collectLogFindings } from "../../traces/logs/findings.ts";
+import { analyzeLogHistory } from "../../traces/logs/history/analysis.ts";
 import {
   becameFollowerLine,
   readHistoryFromTexts,
@@ -56,7 +57,7 @@ test("ignores out-of-range numeric fields in log lines", async () => {
   assert.ok(member.processes.every(({ pid }) => pid === null));
   assert.equal(member.settings.heartbeatMs, null);
   assert.equal(member.settings.electionMs, null);
-  explainLogHistory(history);
+  collectLogFindings(analyzeLogHistory(history));
 });
 
 test("escapes control characters without changing the meaning of JSON", () => {

@@ -8,7 +8,7 @@ import { gzipSync } from "node:zlib";
 
 import fc from "fast-check";
 
-import { runExplainCommand } from "../../checker/commands/explain.ts";
+import { runIncidentCommand } from "../../checker/commands/incident.ts";
 import { traceExporters, verifyAndExportTrace } from "../../checker/commands/export.ts";
 import { runReplayCommand, readTraceFile } from "../../checker/commands/replay.ts";
 import { runValidateLogsCommand } from "../../checker/commands/validate.ts";
@@ -32,14 +32,14 @@ type FuzzTarget = (random: SeededRandom, directory: string) => Promise<string | 
 
 export const fuzzTargets = {
   log: (random: SeededRandom, directory: string) =>
-    fuzzExplain(
+    fuzzIncident(
       writeInput(directory, "mn-0.log", mutateBytes(pickSeedLog(random), random)),
       random,
     ),
   "generated log": (random: SeededRandom, directory: string) =>
-    fuzzExplain(writeInput(directory, "mn-0.log", generateLog(random)), random),
+    fuzzIncident(writeInput(directory, "mn-0.log", generateLog(random)), random),
   "compressed log": (random: SeededRandom, directory: string) =>
-    fuzzExplain(writeInput(directory, "mn-0.log.gz", generateGzipLog(random)), random),
+    fuzzIncident(writeInput(directory, "mn-0.log.gz", generateGzipLog(random)), random),
   "validated log": (random: SeededRandom, directory: string) =>
     fuzzValidate(
       writeInput(directory, "mn-0.log", mutateBytes(pickSeedLog(random), random)),
@@ -162,10 +162,10 @@ function generateGzipLog(random: SeededRandom): Buffer {
 const mutateDocument = (text: string, random: SeededRandom): Buffer | string =>
   random.below(3) === 0 ? mutateBytes(Buffer.from(text), random) : mutateJson(text, random);
 
-async function fuzzExplain(path: string, random: SeededRandom): Promise<string | null> {
+async function fuzzIncident(path: string, random: SeededRandom): Promise<string | null> {
   const format = pickRandomElement(random, ["text", "text", "json"] as const);
-  const options = { format, member: [] } as const;
-  const outcome = await captureCommandOutcome((out) => runExplainCommand([path], options, out));
+  const options = { format, member: [], out: false, quiet: true, maxSeconds: 0.02 } as const;
+  const outcome = await captureCommandOutcome((out) => runIncidentCommand([path], options, out));
   return findCliOutcomeProblem(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 

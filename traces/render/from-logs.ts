@@ -7,6 +7,7 @@ import type { ParsedRaftLine } from "../format/raft-lines.ts";
 import type { ServerLogEvent } from "../logs/history/history.ts";
 import { isRaftHistoryEvent } from "../logs/history/causal-order.ts";
 import type { HistoryEvent } from "../logs/history/causal-order.ts";
+import { sliceByTime } from "../logs/history/intervals.ts";
 import { formatTimestamp } from "../logs/history/timestamps.ts";
 import type { LogAnalysis } from "../logs/history/analysis.ts";
 import { replaceMemberIdsDeeply } from "../format/election-events.ts";
@@ -29,9 +30,11 @@ type NameOf = (id: string) => string;
 /**
  * Builds the timeline of logs, with names in place of member IDs. A member's state has only the
  * fields that the lines so far have reported.
+ *
+ * @param focusMs - If the logs are too long, the timeline begins shortly before this time.
  */
-export function buildLogTimeline(analysis: LogAnalysis): ExecutionTimeline {
-  const historyEvents = selectLines(analysis);
+export function buildLogTimeline(analysis: LogAnalysis, focusMs = 0): ExecutionTimeline {
+  const historyEvents = selectLines(analysis, focusMs);
   const members = [...analysis.history.members, ...analysis.history.absent].map(({ id, name }) => ({
     name: name ?? id,
     id,
@@ -131,12 +134,17 @@ const contextLines = 20;
 
 /**
  * Returns the log lines to include in the timeline. If there are more than `maxLines`, only the lines
- * around the earliest election events are kept.
+ * around the first election events from `focusMs` on are kept.
  */
-function selectLines({ order: { all }, electionEvents }: LogAnalysis): readonly HistoryEvent[] {
+function selectLines(
+  { order: { all }, electionEvents }: LogAnalysis,
+  focusMs: number,
+): readonly HistoryEvent[] {
   if (all.length <= maxLines) return all;
   const shown = new Set<HistoryEvent>();
-  for (const { position } of electionEvents.map(({ event }) => event)) {
+  for (const { position } of sliceByTime(electionEvents, focusMs, Infinity).map(
+    ({ event }) => event,
+  )) {
     const context = all.slice(Math.max(0, position - contextLines), position + contextLines);
     for (const event of context.slice(0, maxLines - shown.size)) shown.add(event);
   }
@@ -341,6 +349,8 @@ function describeServerEvent(event: ServerLogEvent, nameOf: NameOf): string | nu
       return `loses its connection to ${nameOf(event.peer)}`;
     case "stopping":
       return "begins to shut down";
+    case "exitReport":
+      return "exits, as its host reports";
     case "panic":
       return `panics: ${event.message.slice(0, 120)}`;
     case "removed":

@@ -115,7 +115,7 @@ test("parseLogs returns the same history from a file and from a string", async (
   const text = readFileSync(incident, "utf8");
   const fromText = await quorate.parseLogs([{ name: incident, text }]);
   assert.deepEqual(fromText, fromFile);
-  assert.equal(quorate.explain(fromText).leader.member, "mn-0");
+  assert.equal(quorate.validate(fromText).validation.verdict, "conforming");
   for (const source of [
     join(repositoryRoot, "none.txt"),
     { name: "a text", text: "no log\n" },
@@ -157,7 +157,6 @@ test("throws UsageError for incomplete arguments from untyped callers", async ()
   const trace = quorate.parseTrace(
     readFileSync(join(repositoryRoot, "traces", "examples", "prevote.trace.json"), "utf8"),
   );
-  assert.throws(() => quorate.explain(history), UsageError);
   assert.throws(() => quorate.validate(history), /expected the awaited result of parseLogs/);
   await assert.rejects(
     quorate.parseLogs([{ name: "a" } as never]),

@@ -28,10 +28,17 @@ const readExample = (file: string): Trace =>
 test("quorate incident prints the results shown in the README and regenerates the example traces", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
-  const { code, out } = await runQuorate("incident", "--out", directory, "--quiet");
+  const { code, out } = await runQuorate(
+    "incident",
+    "--out",
+    directory,
+    "--quiet",
+    "--max-seconds",
+    "1h",
+  );
   assert.equal(code, 0);
   const lines = out.trimEnd().split("\n");
-  assert.ok(lines.length <= 32, `${lines.length} lines`);
+  assert.ok(lines.length <= 40, `${lines.length} lines`);
   assert.deepEqual(
     lines.filter((line) => line.length > 80 && !line.includes(directory)),
     [],

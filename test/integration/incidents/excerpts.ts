@@ -1,11 +1,12 @@
 /**
- * Truncates logs to the kinds of excerpts that operators tend to share. `explain` may be less
+ * Truncates logs to the kinds of excerpts that operators tend to share. `incident` may be less
  * certain about an excerpt, but must not report anything false.
  */
 
-import { explainLogHistory } from "../../../traces/logs/explain.ts";
+import { collectLogFindings } from "../../../traces/logs/findings.ts";
+import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import type { Explanation } from "../../../traces/format/explanation.ts";
+import type { LogFindings } from "../../../traces/format/incident.ts";
 import type { TransformedIncidentLogs } from "./collections.ts";
 import { listMeasuredOutages } from "./recording.ts";
 import type { WallClockInterval, IncidentRecording, IncidentGroundTruth } from "./recording.ts";
@@ -60,7 +61,7 @@ export function* generateLogExcerpts({
  * the last log line.
  */
 function isFalseLeader(
-  { state, member }: Explanation["leader"],
+  { end: { state }, leader }: LogFindings,
   lastMs: number,
   truth: IncidentGroundTruth,
 ) {
@@ -71,13 +72,13 @@ function isFalseLeader(
     startMs - slackMs <= lastMs && lastMs <= endMs + slackMs;
   if (state === "none") return !listMeasuredOutages(truth).some(isCurrent);
   return !truth.service.some(
-    (period) => isCurrent(period) && resolveMemberName(member!, truth) === period.member,
+    (period) => isCurrent(period) && resolveMemberName(leader!, truth) === period.member,
   );
 }
 
 /**
- * Runs `explain` on an excerpt and returns a description of the first false statement, or null if
- * there is none. It is acceptable for `explain` to reject an excerpt.
+ * Runs `incident` on an excerpt and returns a description of the first false statement, or null if
+ * there is none. It is acceptable for `incident` to reject an excerpt.
  */
 export async function findFalseAnswerToExcerpt(
   { logs }: TransformedIncidentLogs,
@@ -85,20 +86,22 @@ export async function findFalseAnswerToExcerpt(
 ): Promise<string | null> {
   const read = await readHistoryFromFiles(logs);
   if (!read.ok) return null;
-  const explanation = explainLogHistory(read.value);
+  const explanation = collectLogFindings(analyzeLogHistory(read.value));
   const [statement] = findFalseStatements(explanation, truth);
   if (statement !== undefined) return statement;
-  const { leader, outages } = explanation;
+  const { end, outages } = explanation;
   const lines = logs.flatMap(splitIntoTimedLines);
   const lastMs = lines.reduce((latest, { timeMs }) => Math.max(latest, timeMs), 0);
-  if (isFalseLeader(leader, lastMs, truth)) return leader.message;
+  if (isFalseLeader(explanation, lastMs, truth)) return end.message;
   const totalMs = listMeasuredOutages(truth).reduce(
     (sum, { startMs, endMs }) => sum + endMs - startMs,
     0,
   );
   const overstated = outages.find(
-    ({ clusterWide, previousLeader, minMs }) =>
-      clusterWide && previousLeader !== null && minMs > totalMs + 2 * truth.schedule.electionMs,
+    ({ clusterWide, previousLeader, durationMs }) =>
+      clusterWide &&
+      previousLeader !== null &&
+      durationMs > totalMs + 2 * truth.schedule.electionMs,
   );
   return overstated?.message ?? null;
 }

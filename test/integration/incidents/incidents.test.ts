@@ -1,5 +1,5 @@
 /**
- * Kills the leader of a real etcd cluster, and checks what `explain` says about its
+ * Kills the leader of a real etcd cluster, and checks what `incident` says about its
  * logs. No assertion depends on how fast the machine is.
  */
 
@@ -31,7 +31,7 @@ async function recordWithRetries(
   }
 }
 
-test("explain names the successor of a killed etcd leader", async (context) => {
+test("incident names the successor of a killed etcd leader", async (context) => {
   const { truth, logs } = await recordWithRetries(
     {
       seed: 1,

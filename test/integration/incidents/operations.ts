@@ -1,6 +1,6 @@
 /**
  * Starts, queries and administers real etcd servers. These operations never read a log, so the
- * facts that they record are independent of the logs that `quorate explain` reads.
+ * facts that they record are independent of the logs that `quorate incident` reads.
  */
 
 import type { RealServerCluster } from "./cluster.ts";

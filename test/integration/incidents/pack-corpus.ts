@@ -1,5 +1,5 @@
 /**
- * Adds recorded incidents to the corpus on which `npm test` measures the accuracy of `explain`.
+ * Adds recorded incidents to the corpus on which `npm test` measures the accuracy of `incident`.
  * Usage: `tsx pack-corpus.ts DIRECTORY…`.
  */
 

@@ -34,7 +34,7 @@ let nextSeed = seed;
 
 /** Returns the schedule of the next seed whose version was requested. */
 function takeNextSchedule(): FaultInjectionSchedule {
-  for (const lastSeed = nextSeed + 100; nextSeed < lastSeed; ) {
+  for (const lastSeed = nextSeed + 100; nextSeed < lastSeed;) {
     const schedule = generateFaultInjectionSchedule(nextSeed++);
     if (versions?.some((version) => schedule.version.startsWith(version)) ?? true) return schedule;
   }

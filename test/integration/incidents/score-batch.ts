@@ -1,13 +1,18 @@
 /**
- * Scores `quorate explain` on recorded incidents. Exits with code 1 if it misses
+ * Scores `quorate incident` on recorded incidents. Exits with code 1 if it misses
  * the accuracy target in this directory's README.md.
  */
 
-import { existsSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { Command } from "commander";
 
+import { parseTrace, replay } from "../../../checker/api.ts";
+import type { IncidentReport } from "../../../traces/format/incident.ts";
+import { repositoryRoot } from "../../support/repository.ts";
 import { generateRearrangedLogs } from "./collections.ts";
 import { findFalseAnswerToExcerpt, generateLogExcerpts } from "./excerpts.ts";
 import { formatIncidentName, readIncidentRecording } from "./recording.ts";
@@ -15,6 +20,8 @@ import { explainLogs, findFalseStatements, scoreExplanation, pickWorstGrade } fr
 
 const command = new Command("incidents:score")
   .argument("<directories...>", "one directory per incident")
+  .option("--logs-only", "score only what the logs show, and do not run the command")
+  .option("--max-seconds <time>", "pass this limit to the command, as a busy machine requires")
   .option("--excerpts", "also score truncated logs")
   .option("--collections", "also score rotated, merged and clock-skewed versions of the logs")
   .option(
@@ -22,17 +29,60 @@ const command = new Command("incidents:score")
     "print the answer and the ground truth of each incident that is not graded right",
   )
   .parse();
-const options = command.opts<{ excerpts?: true; collections?: true; verbose?: true }>();
+const options = command.opts<{
+  logsOnly?: true;
+  maxSeconds?: string;
+  excerpts?: true;
+  collections?: true;
+  verbose?: true;
+}>();
 
 const counts = {
   right: 0,
   unknown: 0,
   false: 0,
+  withTrace: 0,
+  withoutTrace: 0,
+  withoutOutage: 0,
+  slowestSeconds: 0,
   excerpts: 0,
   falseExcerpts: 0,
   collections: 0,
   falseCollections: 0,
 };
+
+/** Runs the command on log files, and counts whether the analyzed outage has a trace that replays. */
+function runCommand(name: string, files: readonly string[]): IncidentReport {
+  const out = mkdtempSync(join(tmpdir(), "quorate-score-"));
+  const cli = ["--import", "tsx", join(repositoryRoot, "checker/cli.ts"), "incident", ...files];
+  if (options.maxSeconds !== undefined) cli.push("--max-seconds", options.maxSeconds);
+  try {
+    const startMs = performance.now();
+    const { stdout, stderr, status } = spawnSync(
+      process.execPath,
+      [...cli, "--json", "--quiet", "--out", out],
+      {
+        encoding: "utf8",
+      },
+    );
+    const seconds = Math.round((performance.now() - startMs) / 100) / 10;
+    if (stdout === "") throw new Error(`${name}: exit code ${status}: ${stderr}`);
+    counts.slowestSeconds = Math.max(counts.slowestSeconds, seconds);
+    const report = JSON.parse(stdout) as IncidentReport;
+    const trace = report.analyzed === null ? null : report.outages[report.analyzed]!.trace;
+    if (report.analyzed === null) counts.withoutOutage += 1;
+    else if (trace !== null && replay(parseTrace(readFileSync(trace, "utf8"))).ok)
+      counts.withTrace += 1;
+    else {
+      counts.withoutTrace += 1;
+      console.log(`${name}: ${report.reproduction}`);
+    }
+    if (options.verbose) console.log(`${name}: ${seconds} s, exit code ${status}: ${report.title}`);
+    return report;
+  } finally {
+    rmSync(out, { recursive: true });
+  }
+}
 
 for (const directory of command.args) {
   if (!existsSync(join(directory, "truth.json")))
@@ -42,7 +92,8 @@ for (const directory of command.args) {
   const recording = readIncidentRecording(directory);
   const { truth, logs } = recording;
   const name = formatIncidentName(truth.schedule);
-  const explanation = await explainLogs(logs);
+  const files = logs.map((log) => join(directory, log.name));
+  const explanation = options.logsOnly ? await explainLogs(logs) : runCommand(name, files);
   const score = scoreExplanation(explanation, truth);
   counts[pickWorstGrade(score)] += 1;
   const misses = Object.entries(score).filter(([, grade]) => grade !== "right");
@@ -50,7 +101,11 @@ for (const directory of command.args) {
   if (misses.length > 0 && options.verbose) {
     const journal = truth.journal.slice(truth.schedule.size);
     const details = [
-      ...[explanation.leader, ...explanation.outages].map(({ message }) => message),
+      ...[
+        explanation.end,
+        ...explanation.outages,
+        ...explanation.outages.map(({ cause }) => cause),
+      ].map(({ message }) => message),
       ...findFalseStatements(explanation, truth),
       ...journal,
     ];
@@ -77,6 +132,7 @@ console.table(
   [counts],
   [
     ...["right", "unknown", "false"],
+    ...(options.logsOnly ? [] : ["withTrace", "withoutTrace", "withoutOutage", "slowestSeconds"]),
     ...(options.excerpts ? ["excerpts", "falseExcerpts"] : []),
     ...(options.collections ? ["collections", "falseCollections"] : []),
   ],
@@ -86,7 +142,8 @@ const hasTooManyFalseExcerpts =
 if (
   counts.false > 0 ||
   counts.falseCollections > 0 ||
-  counts.right < 0.9 * command.args.length ||
+  counts.right < 0.95 * command.args.length ||
+  counts.withoutTrace > 0.15 * command.args.length ||
   hasTooManyFalseExcerpts
 )
   process.exitCode = 1;

@@ -1,13 +1,14 @@
 /**
- * Grades the output of `quorate explain` against the ground truth of a recorded incident, that is,
+ * Grades the output of `quorate incident` against the ground truth of a recorded incident, that is,
  * the injected faults and the measured outages. README.md defines the grades.
  */
 
 import assert from "node:assert/strict";
 
-import { explainLogHistory } from "../../../traces/logs/explain.ts";
+import { collectLogFindings } from "../../../traces/logs/findings.ts";
+import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import type { ExplainedDowntime, Explanation } from "../../../traces/format/explanation.ts";
+import type { LogFindings, LoggedDowntime, LoggedOutage } from "../../../traces/format/incident.ts";
 import { listMeasuredOutages } from "./recording.ts";
 import type { IncidentGroundTruth, RecordedLogFile } from "./recording.ts";
 import type { ScheduledFault } from "./schedule.ts";
@@ -15,18 +16,18 @@ import type { ScheduledFault } from "./schedule.ts";
 /** `unknown` means that an answer is incomplete or inconclusive, but not wrong. */
 export type Grade = "right" | "unknown" | "false";
 
-/** `statements` covers the exits of members and the invariant checks. */
+/** `statements` covers the exits of members, the causes of outages and the invariant checks. */
 export type ExplanationScore = Record<"leader" | "duration" | "statements", Grade>;
 
-export async function explainLogs(logs: readonly RecordedLogFile[]): Promise<Explanation> {
+export async function explainLogs(logs: readonly RecordedLogFile[]): Promise<LogFindings> {
   const read = await readHistoryFromFiles(logs);
   assert.ok(read.ok, read.ok ? "" : read.error);
-  return explainLogHistory(read.value);
+  return collectLogFindings(analyzeLogHistory(read.value));
 }
 
 /** Grades the explanation of an incident's complete logs. */
 export const scoreExplanation = (
-  explanation: Explanation,
+  explanation: LogFindings,
   truth: IncidentGroundTruth,
 ): ExplanationScore => ({
   leader: gradeLeader(explanation, truth),
@@ -44,14 +45,14 @@ export function pickWorstGrade(score: ExplanationScore): Grade {
 export const resolveMemberName = (label: string, { aliases }: IncidentGroundTruth): string =>
   Object.keys(aliases).find((name) => aliases[name]!.includes(label)) ?? label;
 
-function gradeLeader({ leader }: Explanation, truth: IncidentGroundTruth): Grade {
-  if (leader.state === "unknown") return "unknown";
-  const claimed = leader.member === null ? null : resolveMemberName(leader.member, truth);
+function gradeLeader({ leader, end }: LogFindings, truth: IncidentGroundTruth): Grade {
+  if (end.state === "unknown") return "unknown";
+  const claimed = leader === null ? null : resolveMemberName(leader, truth);
   return claimed === truth.leader ? "right" : "false";
 }
 
 /** Compares the longest reported outage after the bootstrap with the longest measured outage. */
-function gradeDuration({ outages }: Explanation, truth: IncidentGroundTruth): Grade {
+function gradeDuration({ outages }: LogFindings, truth: IncidentGroundTruth): Grade {
   const toleranceMs = 2 * truth.schedule.electionMs;
   const measuredMs = Math.max(
     0,
@@ -60,14 +61,14 @@ function gradeDuration({ outages }: Explanation, truth: IncidentGroundTruth): Gr
   const reported = outages.filter(
     ({ previousLeader, clusterWide }) => previousLeader !== null && clusterWide,
   );
-  const minMs = Math.max(0, ...reported.map((outage) => outage.minMs));
-  const maxMs = Math.max(0, ...reported.map((outage) => outage.maxMs ?? Infinity));
+  const minMs = Math.max(0, ...reported.map((outage) => outage.durationMs));
+  const maxMs = Math.max(0, ...reported.map((outage) => outage.maxDurationMs ?? Infinity));
   if (measuredMs < minMs - toleranceMs || measuredMs > maxMs + toleranceMs) return "false";
   return measuredMs <= minMs + toleranceMs ? "right" : "unknown";
 }
 
 /** Tests whether a fault can make a process end in the reported way. */
-function canCauseExit(fault: ScheduledFault, exit: ExplainedDowntime["exit"]): boolean {
+function canCauseExit(fault: ScheduledFault, exit: LoggedDowntime["exit"]): boolean {
   switch (fault.kind) {
     case "kill":
       return exit === "unlogged";
@@ -83,9 +84,49 @@ function canCauseExit(fault: ScheduledFault, exit: ExplainedDowntime["exit"]): b
   }
 }
 
-/** Lists the invariant violations, and the exits that no injected fault can have caused. */
+/** Tests whether the injected faults can have begun an outage in the reported way. */
+function isPossibleCause(
+  { cause, clusterWide }: LoggedOutage,
+  truth: IncidentGroundTruth,
+): boolean {
+  const members = cause.members.map((member) => resolveMemberName(member, truth));
+  const hadFault = (member: string, kinds: readonly ScheduledFault["kind"][]): boolean =>
+    truth.faults.some(
+      (injected) => kinds.includes(injected.fault.kind) && injected.members.includes(member),
+    );
+  const exits = ["kill", "stop", "restart", "rollingRestart", "removeMember"] as const;
+  const absences = [...exits, "pause", "partition"] as const;
+  switch (cause.kind) {
+    case "quorumDown":
+    case "leaderDown":
+      return members.every((member) => hadFault(member, exits));
+    case "transfer":
+      return hadFault(members[0]!, [
+        "transfer",
+        "stop",
+        "restart",
+        "rollingRestart",
+        "removeMember",
+      ]);
+    case "higherTerm":
+      return (
+        cause.clause?.endsWith("rejoined") !== true ||
+        hadFault(members[0]!, [...absences, "addMember"])
+      );
+    // These two state only that members did not hear each other, which a fault of either end explains.
+    case "leaderLostQuorum":
+    case "leaderSilent":
+      return clusterWide && cause.kind === "leaderSilent"
+        ? hadFault(members[0]!, absences)
+        : truth.faults.length > 0;
+    case "unknown":
+      return true;
+  }
+}
+
+/** Lists the invariant violations, and the exits and causes that no injected fault explains. */
 export function findFalseStatements(
-  { violations, downtimes }: Explanation,
+  { violations, downtimes, outages }: LogFindings,
   truth: IncidentGroundTruth,
 ): string[] {
   const inventedExits = downtimes.filter(
@@ -95,5 +136,8 @@ export function findFalseStatements(
           members.includes(resolveMemberName(member, truth)) && canCauseExit(fault, exit),
       ),
   );
-  return [...violations, ...inventedExits].map(({ message }) => message);
+  const inventedCauses = outages
+    .filter((outage) => !isPossibleCause(outage, truth))
+    .map(({ cause }) => cause);
+  return [...violations, ...inventedExits, ...inventedCauses].map(({ message }) => message);
 }

@@ -1,6 +1,6 @@
 /**
  * Runs the cases in golden.txt. A case has a `# title`, one or more `==> file <==` sections, a
- * `----` line and the expected statements of `explain`. Run with `UPDATE=1` to rewrite the expected
+ * `----` line and the expected statements. Run with `UPDATE=1` to rewrite the expected
  * output, and review the diff before you commit it.
  */
 
@@ -8,7 +8,8 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import test from "node:test";
 
-import { explainLogHistory } from "../../../traces/logs/explain.ts";
+import { collectLogFindings } from "../../../traces/logs/findings.ts";
+import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 
 const file = new URL("golden.txt", import.meta.url);
@@ -28,8 +29,14 @@ async function listStatements(logs: readonly string[]): Promise<string> {
     logs.flatMap((name, i) => (i % 2 === 0 ? [{ name, text: logs[i + 1]! }] : [])),
   );
   if (!read.ok) return read.error;
-  const { leader, outages, downtimes, violations, notes } = explainLogHistory(read.value);
-  const statements = [leader, ...outages, ...downtimes, ...violations];
+  const { end, outages, downtimes, violations, notes } = collectLogFindings(
+    analyzeLogHistory(read.value),
+  );
+  const courses = outages.flatMap((outage) => [
+    outage,
+    ...[outage.cause, ...outage.events].map(({ message }) => ({ message: `  ${message}` })),
+  ]);
+  const statements = [end, ...courses, ...downtimes, ...violations];
   return [...statements.map(({ message }) => message), ...notes].join("\n");
 }
 

@@ -1,11 +1,11 @@
 /**
- * Compares the output of `explain` with the known faults of incidents that were recorded on real
+ * Compares the output of `incident` with the known faults of incidents that were recorded on real
  * servers. See test/integration/incidents/README.md.
  */
 
 import assert from "node:assert/strict";
 
-import type { Explanation } from "../../../traces/format/explanation.ts";
+import type { LogFindings } from "../../../traces/format/incident.ts";
 import {
   findFalseAnswerToExcerpt,
   generateLogExcerpts,
@@ -91,18 +91,20 @@ fastTest("the scorer detects each kind of wrong or incomplete answer", async () 
   // quorum for 31 s.
   const { truth, logs } = findRecording(1050);
   const explanation = await explainLogs(logs);
-  const { leader, outages, downtimes } = explanation;
-  const score = (change: Partial<Explanation>) =>
+  const { end, outages, downtimes } = explanation;
+  const score = (change: Partial<LogFindings>) =>
     scoreExplanation({ ...explanation, ...change }, truth);
-  const gradeOutage = (minMs: number, maxMs: number | null) =>
-    score({ outages: [{ ...outages.at(-1)!, minMs, maxMs }] }).duration;
+  const gradeOutage = (durationMs: number, maxDurationMs: number | null) =>
+    score({ outages: [{ ...outages.at(-1)!, durationMs, maxDurationMs }] }).duration;
 
-  assert.equal(score({ leader: { ...leader, state: "leads", member: "kv1" } }).leader, "false");
-  assert.equal(score({ leader: { ...leader, state: "unknown" } }).leader, "unknown");
+  assert.equal(score({ leader: "kv1", end: { ...end, state: "leads" } }).leader, "false");
+  assert.equal(score({ end: { ...end, state: "unknown" } }).leader, "unknown");
   assert.equal(score({ outages: [] }).duration, "false");
   assert.equal(gradeOutage(34_000, null), "false");
   assert.equal(gradeOutage(4000, 4000), "false");
   assert.equal(gradeOutage(4000, null), "unknown");
   assert.equal(score({ downtimes: [{ ...downtimes[0]!, member: "kv1" }] }).statements, "false");
   assert.equal(score({ downtimes: [{ ...downtimes[0]!, exit: "stopped" }] }).statements, "false");
+  const cause = { ...outages[0]!.cause, kind: "leaderDown", members: ["kv1"] } as const;
+  assert.equal(score({ outages: [{ ...outages[0]!, cause }] }).statements, "false");
 });

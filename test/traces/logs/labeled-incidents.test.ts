@@ -1,5 +1,5 @@
 /**
- * Tests `explain` on incidents that are labeled with their final leader. The `field/` cases are
+ * Tests the analysis on incidents that are labeled with their final leader. The `field/` cases are
  * hand-written, and the `everyday/` cases were recorded on real servers.
  */
 
@@ -27,7 +27,8 @@ for (const { name, why, leader: expected, logs } of JSON.parse(
   corpus.toString(),
 ) as LabeledIncident[]) {
   test(`finds the final leader of ${name}`, async () => {
-    const { leader } = await explainLogs(logs);
+    const findings = await explainLogs(logs);
+    const leader = { ...findings.end, member: findings.leader };
     for (const field of ["state", "member", "term"] as const) {
       if (expected[field] === undefined) continue;
       const accepted = String(expected[field]).split("|");

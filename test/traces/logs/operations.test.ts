@@ -1,5 +1,5 @@
 /**
- * Tests `explain` on operator actions such as forced recoveries and upgrades, which the
+ * Tests the analysis on operator actions such as forced recoveries and upgrades, which the
  * generated incidents in test/integration/incidents do not cover. The logs were recorded on real
  * servers. They are stored in samples/operations.json.br, keyed by scenario and file name.
  */
@@ -9,9 +9,10 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { brotliDecompressSync } from "node:zlib";
 
-import { explainLogHistory } from "../../../traces/logs/explain.ts";
+import { collectLogFindings } from "../../../traces/logs/findings.ts";
+import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
 import { estimateClockSkew } from "../../../traces/logs/history/clock-skew.ts";
-import type { Explanation } from "../../../traces/format/explanation.ts";
+import type { LogFindings } from "../../../traces/format/incident.ts";
 import { readHistoryFromTexts } from "./fixtures.ts";
 
 type LogFiles = Record<string, string>;
@@ -22,12 +23,12 @@ const recordings = JSON.parse(
   ).toString(),
 ) as Record<string, LogFiles>;
 
-const explainFiles = async (files: LogFiles): Promise<Explanation> =>
-  explainLogHistory(await readHistoryFromTexts(files));
+const explainFiles = async (files: LogFiles): Promise<LogFindings> =>
+  collectLogFindings(analyzeLogHistory(await readHistoryFromTexts(files)));
 
 const explainRecording = (scenario: string) => explainFiles(recordings[scenario]!);
 
-const listMembersDown = ({ downtimes }: Explanation): string[] =>
+const listMembersDown = ({ downtimes }: LogFindings): string[] =>
   downtimes
     .filter(({ ongoing }) => ongoing)
     .map(({ member }) => member)
@@ -35,13 +36,13 @@ const listMembersDown = ({ downtimes }: Explanation): string[] =>
 
 test("names the survivor of a forced recovery as the leader", async () => {
   const explanation = await explainRecording("etcd-forced-recovery");
-  assert.equal(explanation.leader.member, "n2");
+  assert.equal(explanation.leader, "n2");
   assert.deepEqual(listMembersDown(explanation), ["n1", "n3"]);
 });
 
 test("reports no leader while a majority of the members is down", async () => {
   const explanation = await explainRecording("etcd-slow-sync-without-quorum");
-  assert.equal(explanation.leader.state, "none");
+  assert.equal(explanation.end.state, "none");
   assert.deepEqual(listMembersDown(explanation), ["n2", "n3"]);
 });
 
@@ -82,8 +83,11 @@ test("measures an outage across a year boundary when the timestamps have no year
   const measure = async (lostAt: string, electedAt: string) =>
     (await explainFiles(lossAndElection(lostAt, electedAt))).outages[0]!;
   const ordinary = await measure("Mar 30 23:59:50", "Mar 31 00:00:10");
-  assert.ok(ordinary.minMs >= 20_000);
-  assert.equal((await measure("Dec 31 23:59:50", "Jan  1 00:00:10")).minMs, ordinary.minMs);
+  assert.ok(ordinary.durationMs >= 20_000);
+  assert.equal(
+    (await measure("Dec 31 23:59:50", "Jan  1 00:00:10")).durationMs,
+    ordinary.durationMs,
+  );
 });
 
 test("prints dates if the logs span several days", async () => {

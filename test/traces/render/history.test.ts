@@ -12,13 +12,9 @@ import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { buildLogTimeline } from "../../../traces/render/from-logs.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../../../traces/render/timeline.ts";
-import {
-  buildLogPageData,
-  parsePageData,
-  serializePageData,
-} from "../../../traces/render/html/page-data.ts";
+import { parsePageData, serializePageData } from "../../../traces/render/html/page-data.ts";
 import { createTimeScale, formatStepTime } from "../../../traces/render/html/time-scale.ts";
-import { loadIncidentHistory } from "./incident.ts";
+import { buildIncidentPageData, loadIncidentHistory } from "./incident.ts";
 
 const toTimeline = (history: LogHistory): ExecutionTimeline =>
   buildLogTimeline(analyzeLogHistory(history));
@@ -151,6 +147,6 @@ test("a pre-vote response follows its request when all timestamps are equal", as
 });
 
 test("the timeline of logs survives its embedding in a page", async () => {
-  const data = buildLogPageData(await loadIncidentHistory());
+  const data = await buildIncidentPageData();
   assert.deepEqual(parsePageData(serializePageData(data)), data);
 });

@@ -4,7 +4,11 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
-import { renderLogPage } from "../../../traces/render/html/page.tsx";
+import { collectLogFindings } from "../../../traces/logs/findings.ts";
+import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
+import { buildLogPageData } from "../../../traces/render/html/page-data.ts";
+import type { LogPageData } from "../../../traces/render/html/page-data.ts";
+import { renderInteractivePage } from "../../../traces/render/html/page.tsx";
 import { readLogHistoryOrThrow } from "../../checker/histories/helpers.ts";
 
 const sampleIncidentLogPath = join(
@@ -15,6 +19,11 @@ const sampleIncidentLogPath = join(
 export const loadIncidentHistory = (): Promise<LogHistory> =>
   readLogHistoryOrThrow(sampleIncidentLogPath);
 
+export async function buildIncidentPageData(): Promise<LogPageData> {
+  const analysis = analyzeLogHistory(await loadIncidentHistory());
+  return buildLogPageData(analysis, collectLogFindings(analysis), 0);
+}
+
 export async function renderIncidentLogPage(): Promise<string> {
-  return await renderLogPage(await loadIncidentHistory());
+  return await renderInteractivePage(await buildIncidentPageData());
 }

@@ -1,5 +1,5 @@
 /**
- * Types for the parsed logs of a cluster, which are the input of `quorate explain` and `quorate
+ * Types for the parsed logs of a cluster, which are the input of `quorate incident` and `quorate
  * validate`.
  */
 
@@ -158,6 +158,8 @@ export type ServerLogEvent =
   | { readonly kind: "stopping" }
   /** The journal marks a reboot of the host. */
   | { readonly kind: "rebooted" }
+  /** systemd or the kernel reports that the process has exited or was killed. */
+  | { readonly kind: "exitReport" }
   /** An error that terminates the process, as it was logged. */
   | { readonly kind: "panic"; readonly message: string };
 

@@ -43,8 +43,8 @@ export interface LeaderOutage extends TimeInterval {
   readonly earliestStartMs: number;
   readonly previous: LeaderTenure | null;
   readonly next: LeaderTenure | null;
-  /** The number of leaders that were elected and lost again during the outage. */
-  readonly unstableLeaders: number;
+  /** True for the period from the first start of a new cluster to its first election. */
+  readonly isBootstrap: boolean;
   /** The members that logged that they had no leader. */
   readonly witnesses: readonly string[];
   /**
@@ -162,8 +162,22 @@ function findTenureEnd(
   for (const { member, startMs, exitMs } of downtimes)
     if (member === leader && startMs >= tenure.startMs) endMs = Math.min(endMs, exitMs);
   // A leader that a message deposed before its successor was elected was still reachable, so its
-  // tenure lasts until it stepped down.
-  if (stepDown !== undefined && !stepDown.isStart && !lostQuorum) return endMs;
+  // tenure lasts until it stepped down, unless it had no quorum of followers left.
+  if (stepDown !== undefined && !stepDown.isStart && !lostQuorum) {
+    const deserters = losses.filter(
+      (loss) =>
+        loss.member !== leader &&
+        loss.campaigns[0] === loss.first &&
+        loss.startMs < endMs - electionMs / 2 &&
+        loss.endMs >= endMs,
+    );
+    const decisive = deserters.find(({ startMs }, i) => {
+      const down = downtimes.filter((downtime) => containsTime(downtime, startMs));
+      const unavailable = [...down, ...deserters.slice(0, i + 1)].map(({ member }) => member);
+      return leavesNoQuorum(unavailable, observations, startMs);
+    });
+    return decisive === undefined ? endMs : decisive.startMs - electionMs;
+  }
 
   // If no line shows when the leader failed, infer the time from a follower's election timeout.
   const lastSignMs =
@@ -211,7 +225,6 @@ export function findLeaderOutages(
     firstLoss !== undefined && firstLoss.isStart && beginsWithFirstStart(firstLoss.first.member);
   const outages: LeaderOutage[] = [];
   let previous: LeaderTenure | null = null;
-  let unstableLeaders = 0;
   for (const next of [...tenures, null]) {
     const startMs: number = previous?.endMs ?? firstLoss?.startMs ?? Infinity;
     const endMs = next?.startMs ?? Infinity;
@@ -223,26 +236,23 @@ export function findLeaderOutages(
       next !== null &&
       next.endMs - next.startMs < stableLeaderTimeouts * electionMs &&
       (previous !== null || !isBootstrap)
-    ) {
-      unstableLeaders += 1;
+    )
       continue;
-    }
     if (isGap)
       outages.push(
         describeOutage(
-          { startMs, endMs, previous, next, unstableLeaders },
+          { startMs, endMs, previous, next, isBootstrap: isBootstrap && previous === null },
           observations,
           downtimes,
         ),
       );
     previous = next;
-    unstableLeaders = 0;
   }
   return outages;
 }
 
 function describeOutage(
-  gap: Pick<LeaderOutage, "startMs" | "endMs" | "previous" | "next" | "unstableLeaders">,
+  gap: Pick<LeaderOutage, "startMs" | "endMs" | "previous" | "next" | "isBootstrap">,
   observations: LogObservations,
   downtimes: readonly MemberDowntime[],
 ): LeaderOutage {
@@ -302,7 +312,7 @@ function findEarliestStart(
  * Returns true if the voters other than `unavailable` are too few to elect a leader at the given
  * time.
  */
-function leavesNoQuorum(
+export function leavesNoQuorum(
   unavailable: readonly string[],
   { history, summaries, serverEvents }: LogObservations,
   timeMs = Infinity,

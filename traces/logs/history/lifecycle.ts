@@ -17,7 +17,8 @@ import type { LogObservations } from "./observations.ts";
 /**
  * How a process ended. It is "unlogged" if the member's log does not show that, as after SIGKILL.
  */
-export type ProcessExitKind = "stopped" | "crashed" | "rebooted" | "removed" | "unlogged";
+export type ProcessExitKind =
+  "stopped" | "crashed" | "reportedByHost" | "rebooted" | "removed" | "unlogged";
 
 /** The period from the exit of a member's process to its next start. */
 export interface MemberDowntime extends TimeInterval {
@@ -59,7 +60,12 @@ function findDowntimesOfMember(
     const restartLine = processes[i + 1]?.[0] ?? null;
     const lastLineMs = lines.at(-1)?.timeMs ?? -Infinity;
     const endMs = restartLine?.timeMs ?? Infinity;
-    const ownLine = lines.find((event) => classifyExit(event, member.id) !== null);
+    // If the member logs on after its host reports an exit, the report is about another process.
+    const lastOwn = lines.findLastIndex((event) => classifyExit(event, member.id) === null);
+    const ownLine = lines.find((event, j) => {
+      const exit = classifyExit(event, member.id);
+      return exit !== null && (exit !== "reportedByHost" || j > lastOwn);
+    });
     const peerLine = findClosedConnection(member.id, { startMs: lastLineMs, endMs }, observations);
     const exitLine = ownLine ?? peerLine ?? null;
     if (exitLine === null && restartLine === null) continue;
@@ -92,6 +98,8 @@ function classifyExit({ line }: HistoryEvent, member: string): ProcessExitKind |
       return "stopped";
     case "panic":
       return "crashed";
+    case "exitReport":
+      return "reportedByHost";
     case "rebooted":
       return "rebooted";
     case "removed":

@@ -145,7 +145,7 @@ function searchServerEvents(
   fields: StructuredLogFields | null,
   results: ExtractedLogMessage[],
 ): boolean {
-  const isFatal = fields === null && text.includes("C |") && criticalLevel.test(text);
+  const isFatal = fatalLevel.test(text.slice(0, maxPrefixLength));
   if (fields === null && !isFatal && !mayContainEtcdServerEvent(text)) return false;
   // A structured message has no prefix, except in zap's tab-separated console format.
   const hasNoPrefix = fields !== null && !text.includes("\t");
@@ -223,8 +223,9 @@ function findCapnslogPrefixEnd(text: string): number | null {
   return match === null ? null : match.index + match[0].length;
 }
 
-/** Matches capnslog's critical level, which `Fatal` and `Panic` use. */
-const criticalLevel = /(?:^|[\d.] )C \| /;
+/** Matches the levels that end the process, as capnslog and zap's console format print them. */
+const fatalLevel = /(?:^|[\d.] )C \| |\t(?:fatal|panic|FATAL|PANIC)\t/;
+const maxPrefixLength = 300;
 
 /** Matches a journal prefix, which ends with `program[pid]: `. */
 const journalPrefix = /^.{0,200}?[\w)]\[\d+\]: /;
@@ -236,6 +237,8 @@ function listStartOffsets(text: string): readonly number[] {
   const head = text.slice(0, maxMessageLength);
   const end = findCapnslogPrefixEnd(head);
   if (end !== null) return [end];
+  // zap's console format separates the time, the level and the caller from the message with tabs.
+  if (fatalLevel.test(head)) return [head.trimEnd().lastIndexOf("\t") + 1];
   const from = journalPrefix.exec(head)?.[0].length ?? 0;
   const delimiters = head.slice(from).matchAll(delimiter);
   return [...delimiters]
@@ -320,6 +323,11 @@ function parseKeyValueLine(text: string): KeyValueLine | null {
     fields[name] = quoted === undefined ? parseBareValue(bare) : unescapeValue(quoted);
     offset = Math.min(offset, index);
   }
+  if (
+    tidbMessage !== null &&
+    /\] \[(?:FATAL|PANIC)\] \[/.test(head.slice(0, tidbMessage.index + 1))
+  )
+    fields["level"] = "fatal";
   const message =
     tidbMessage?.[1] === undefined
       ? (fields["msg"] ?? fields["message"])

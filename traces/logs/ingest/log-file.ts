@@ -165,6 +165,7 @@ const genericEventKinds: ReadonlySet<string> = new Set([
   "memberMap",
   "stopping",
   "rebooted",
+  "exitReport",
   "panic",
 ]);
 

@@ -144,7 +144,7 @@ const genericWordPattern = new RegExp(
     "stdout|stderr|std|raft(?:\\d*|log)|sender|etcd(?:2|server|main)?|server|rafthttp|wal|embed|line|am|pm|utc|mon|tue|wed|" +
     "thu|fri|sat|sun|localhost|k3s|rke2|k8s|pods?|containers?|namespace|kube-system|var|data|tmp|" +
     "logs?|text|txt|messages|syslog|journal|journalctl|output|out|stdin|current|previous|" +
-    "previous\\.insecure|podlogs|systemd|podman|dockerd?|conmon|containerd|msg|message|level|ts|" +
+    "previous\\.insecure|podlogs|kernel|systemd|podman|dockerd?|conmon|containerd|msg|message|level|ts|" +
     "time|logger|caller|[\\w.-]+@v\\d\\S*|bash|sh|\\S+\\.(?:go|rs):?\\d*|zap_raft)$",
   "i",
 );

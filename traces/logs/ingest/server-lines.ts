@@ -167,6 +167,11 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
   ],
   [() => ({ kind: "rebooted" }), /^-- (?:Reboot|Boot [0-9a-f]{32}) --$/],
   [
+    () => ({ kind: "exitReport" }),
+    /^etcd(?:\d|-member|@\S+)?\.service: (?:[Mm]ain process exited|Failed with result 'oom-kill'|A process of this unit has been killed by the OOM killer)/,
+    /^(?:\[ *\d+\.\d+\] )?(?:(?:Memory cgroup o|O)ut of memory[^:]{0,40}: )?Kill(?:ed)? process \d+ \(etcd\)/,
+  ],
+  [
     () => ({ kind: "stopping" }),
     "received signal; shutting down",
     "Got signal to exit",
@@ -201,7 +206,7 @@ for (const [event, ...matchers] of eventTable) {
 const serverLinePrefilter = new RegExp(
   "became|TCP streaming|health check|is unhealthy|failed to |[vV]ersion|removed|added member|initial cluster|" +
     "heartbeat = |election|name = |published|starting |forcing restart|ETCD_NAME|fast-forwarding|" +
-    "^-- (?:Re)?[Bb]oot|signal|is stopped|panic|fatal|" +
+    "^-- (?:Re)?[Bb]oot|signal|is stopped|panic|fatal|process exited|oom-kill|OOM killer|Kill|" +
     String.raw`^[A-Za-z][\w.-]*: [0-9a-f]{12,16}$`,
 );
 
@@ -219,7 +224,10 @@ export function parseEtcdServerEvents(
   fields: StructuredLogFields | null,
   isFatal = false,
 ): readonly ServerLogEvent[] {
-  if (isFatal && !isPortTaken(text)) return [{ kind: "panic", message: text }];
+  if (isFatal) {
+    const message = appendError(text, fields);
+    if (!isPortTaken(message)) return [{ kind: "panic", message }];
+  }
   const structuredEvent = fields === null ? null : parseStructuredEvent(text, fields);
   const event = structuredEvent ?? parseTextEvent(text);
   return [
@@ -245,13 +253,18 @@ function parseTextEvent(text: string): ServerLogEvent | null {
 }
 
 function parseStructuredEvent(message: string, fields: StructuredLogFields): ServerLogEvent | null {
-  const error = stringOrNull(fields["error"]);
-  const why = error === null || message.includes(error) ? message : `${message}: ${error}`;
+  const why = appendError(message, fields);
   const event = factoriesByMessage.get(message);
   if (event !== undefined) return event(extractValues(fields, why));
   if (why.includes("member has been permanently removed")) return { kind: "removed", member: null };
   const isFatal = fields["level"] === "panic" || fields["level"] === "fatal";
   return isFatal && !isPortTaken(why) ? { kind: "panic", message: why } : null;
+}
+
+/** Appends the `error` field of a structured line to its message. */
+function appendError(message: string, fields: StructuredLogFields | null): string {
+  const error = stringOrNull(fields?.["error"]);
+  return error === null || message.includes(error) ? message : `${message}: ${error}`;
 }
 
 const stringOrNull = (value: unknown): string | null => (typeof value === "string" ? value : null);

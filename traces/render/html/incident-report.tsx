@@ -5,129 +5,136 @@
  */
 
 import type { Trace } from "../../format/documents.ts";
-import type { LogHistory } from "../../logs/history/history.ts";
+import type { IncidentImprovement, IncidentReport, LogStatement } from "../../format/incident.ts";
 import { formatDuration, formatCountWithNoun } from "../../util/format.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../timeline.ts";
+import { formatCitations } from "../citations.ts";
 import { buildTraceTimeline } from "../from-trace.ts";
 import { TimeAxisView, IntervalBarView, MemberTermStrips, toCssPercent } from "./chart.tsx";
-import { buildLogPageData, findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
-import type { PageLink } from "./page-data.ts";
+import { findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
+import type { LogPageData, PageLink } from "./page-data.ts";
 import { EventIcon, getEventIconLabel } from "./icons.tsx";
 import { roundUpToNiceNumber, formatStepTime } from "./time-scale.ts";
 import type { TimeAxisLabel } from "./time-scale.ts";
-
-/**
- * The content of the report. The caller computes all verdicts, and this file only renders them.
- */
-export interface IncidentReport {
-  readonly title: string;
-  readonly history: LogHistory;
-  /** The root cause in one sentence. */
-  readonly causeSummary: string;
-  /**
-   * The phases of the outage, in order. `time` is a timestamp or time range from the log, or "" if
-   * the phase has none.
-   */
-  readonly cause: readonly { readonly time: string; readonly text: string }[];
-  /** A sentence that states how much of the log the model reproduces. */
-  readonly reproduction: string;
-  readonly fix: string;
-  readonly verdicts: VerdictTableData;
-  /**
-   * Notes on the bounds within which the verdicts hold, and on what was not checked. `command` is
-   * an example of how to run the omitted check.
-   */
-  readonly bounds: readonly {
-    readonly label: string;
-    readonly text: string;
-    readonly command?: string;
-  }[];
-  /** The model execution that reproduces the log, or null if none was found. */
-  readonly matching: IncidentReportTrace | null;
-  /** The worst-case execution with PreVote enabled, or null if the search was incomplete. */
-  readonly preVote: IncidentReportTrace | null;
-  /** Traces that are linked but not drawn on the front page. */
-  readonly otherTraces: readonly IncidentReportTrace[];
-}
-
-export interface VerdictTableData {
-  /** The heading of the column of row labels. */
-  readonly caption: string;
-  readonly columns: readonly string[];
-  readonly rows: readonly { readonly label: string; readonly cells: readonly VerdictCellData[] }[];
-}
-
-export interface VerdictCellData {
-  readonly text: string;
-  /**
-   * Whether the check passed. The status is absent if the cell contains a measurement rather than a
-   * verdict.
-   */
-  readonly status?: "pass" | "fail" | "unknown";
-}
 
 export interface IncidentReportTrace {
   /** The base name of the trace's files, NAME.html and NAME.trace.json. */
   readonly name: string;
   readonly title: string;
   readonly trace: Trace;
+  /** Whether the front page draws the trace, as opposed to only linking to it. */
+  readonly isDrawn: boolean;
 }
 
-export function IncidentReportView({ report }: { readonly report: IncidentReport }) {
+interface ReportProps {
+  readonly report: IncidentReport;
+  readonly logs: LogPageData;
+  readonly traces: readonly IncidentReportTrace[];
+}
+
+export function IncidentReportView({ report, logs, traces }: ReportProps) {
+  const { end, outages, violations, improvement, notes } = report;
+  const { outage } = logs;
+  const linked = traces.filter(({ isDrawn }) => !isDrawn);
+  const cite = (statement: LogStatement) => <Cited {...{ statement, report }} />;
   return (
     <main class="report">
       <h1>{escapeInvisibleCharacters(report.title)}</h1>
       <div class="columns">
         <section>
-          <h2>Root cause</h2>
-          <p class="cause-summary">{escapeInvisibleCharacters(report.causeSummary)}</p>
-          <ol class="phases">
-            {report.cause.map(({ time, text }) => (
-              <li key={text}>
-                <code>{escapeInvisibleCharacters(time)}</code> {escapeInvisibleCharacters(text)}
+          {outage !== null && (
+            <>
+              <h2>Cause</h2>
+              <p class="cause-summary">{cite(outage.cause)}</p>
+              <ol class="phases">
+                {outage.events.map((event, i) => (
+                  <li key={i}>
+                    <code>{event.time}</code> {cite(event)}
+                  </li>
+                ))}
+              </ol>
+            </>
+          )}
+          <p>{cite(end)}</p>
+          {violations.map((violation, i) => (
+            <p key={i}>{cite(violation)}</p>
+          ))}
+        </section>
+        {improvement !== undefined && (
+          <section>
+            <h2>Could it be improved?</h2>
+            <p class="fix">{improvement.conclusion}</p>
+            <ComparisonTable {...improvement} />
+            <p class="bounds">
+              <b>Bounds:</b> {improvement.bounds}
+            </p>
+          </section>
+        )}
+      </div>
+      {outage === null ? (
+        <p class="track-head">
+          <Links links={[{ text: "Step through the logs", href: "logs.html" }]} />
+        </p>
+      ) : (
+        <>
+          <h2>Timelines</h2>
+          <p>{escapeInvisibleCharacters(report.reproduction ?? "")}</p>
+          <TimelineComparison {...{ report, logs, traces }} />
+        </>
+      )}
+      {outages.length > 1 && (
+        <>
+          <h2>All outages</h2>
+          <ol>
+            {outages.map((other, i) => (
+              <li key={i}>
+                {cite({ ...other, message: `${other.message} ${other.cause.message}` })}
               </li>
             ))}
           </ol>
-          <h2>Fix</h2>
-          <p class="fix">{escapeInvisibleCharacters(report.fix)}</p>
-        </section>
-        <section>
-          <h2>Model checking results</h2>
-          <VerdictTableView {...report.verdicts} />
-          {report.bounds.map(({ label, text, command }) => (
-            <p key={text} class="bounds">
-              <b>{`${escapeInvisibleCharacters(label)}:`}</b> {escapeInvisibleCharacters(text)}{" "}
-              {command !== undefined && (
-                <>
-                  For example: <code>{escapeInvisibleCharacters(command)}</code>
-                </>
-              )}
-            </p>
-          ))}
-        </section>
-      </div>
-      <h2>Timelines</h2>
-      <p>{escapeInvisibleCharacters(report.reproduction)}</p>
-      <TimelineComparison report={report} />
-      {report.otherTraces.length > 0 && <h2>More traces</h2>}
-      {report.otherTraces.map(({ name, title }) => (
+        </>
+      )}
+      {linked.length > 0 && <h2>More traces</h2>}
+      {linked.map(({ name, title }) => (
         <p key={name} class="track-head">
           <span>{escapeInvisibleCharacters(title)}</span>
           <Links links={linkToTrace(name)} />
         </p>
       ))}
+      {notes.length > 0 && <h2>Notes</h2>}
+      {notes.map((note, i) => (
+        <p key={i}>{escapeInvisibleCharacters(note)}</p>
+      ))}
     </main>
   );
 }
 
-function VerdictTableView({ caption, columns, rows }: VerdictTableData) {
+/** Renders a statement and the locations of its lines, which link to the page of the logs. */
+function Cited({
+  statement: { message, evidence },
+  report,
+}: Pick<ReportProps, "report"> & { readonly statement: LogStatement }) {
+  const lines = evidence.map((cited) => escapeInvisibleCharacters(cited.message));
+  return (
+    <>
+      {escapeInvisibleCharacters(message)}{" "}
+      {evidence.length > 0 && (
+        <a class="location" href="logs.html" title={lines.join("\n")}>
+          {escapeInvisibleCharacters(formatCitations(evidence, report))}
+        </a>
+      )}
+    </>
+  );
+}
+
+function ComparisonTable({ columns, rows }: IncidentImprovement) {
   return (
     <table class="verdicts">
       <thead>
         <tr>
-          {[caption, ...columns].map((heading) => (
+          {["From the start of the outage", ...columns.map(({ title }) => title)].map((heading) => (
             <th key={heading} scope="col">
-              {escapeInvisibleCharacters(heading)}
+              {heading}
             </th>
           ))}
         </tr>
@@ -135,10 +142,10 @@ function VerdictTableView({ caption, columns, rows }: VerdictTableData) {
       <tbody>
         {rows.map(({ label, cells }) => (
           <tr key={label}>
-            <th scope="row">{escapeInvisibleCharacters(label)}</th>
+            <th scope="row">{label.replace(/^ +/, "\u2003")}</th>
             {cells.map(({ text, status }, i) => (
               <td key={i} class={status}>
-                {escapeInvisibleCharacters(text)}
+                {text}
               </td>
             ))}
           </tr>
@@ -174,25 +181,33 @@ interface Track {
   readonly links: readonly PageLink[];
 }
 
+/** The track of the log continues for this long after the outage. */
+const trailingMs = 1000;
+
 /**
  * Builds a track for the log and for each trace that is drawn. For the log, time 0 is the start of
  * the outage. For a trace, it is the initial state.
  */
-function buildTracks({ history, matching, preVote }: IncidentReport): readonly Track[] {
-  const { timeline: log, outageStart } = buildLogPageData(history);
-  const firstStep =
-    outageStart === null ? 0 : findStepForLogLine(log, outageStart.file, outageStart.line);
+function buildTracks({ logs, traces }: ReportProps): readonly Track[] {
+  const { began, durationMs } = logs.outage!;
+  const firstStep = findStepForLogLine(logs.timeline, began.file, began.line);
+  const originMs = logs.timeline.steps[firstStep]?.timeMs ?? 0;
+  const steps = logs.timeline.steps.filter(
+    ({ index, timeMs }) =>
+      index <= firstStep || (timeMs ?? 0) <= originMs + durationMs + trailingMs,
+  );
+  const log = { ...logs.timeline, steps };
   const startTime = formatStepTime(log, firstStep);
   const tracks: Track[] = [
     {
       title: startTime === "" ? "Incident log" : `Incident log, from ${startTime}`,
       timeline: log,
       firstStep,
-      originMs: log.steps[firstStep]?.timeMs ?? 0,
+      originMs,
       links: [{ text: "Step through", href: "logs.html" }],
     },
   ];
-  for (const { name, title, trace } of [matching, preVote].filter((entry) => entry !== null)) {
+  for (const { name, title, trace } of traces.filter(({ isDrawn }) => isDrawn)) {
     tracks.push({
       title,
       timeline: buildTraceTimeline(trace),
@@ -207,11 +222,9 @@ function buildTracks({ history, matching, preVote }: IncidentReport): readonly T
 const markedKinds: readonly TimelineEventKind[] = ["deposed", "elected", "campaign", "preCampaign"];
 
 /** Draws all tracks on one linear time axis. */
-function TimelineComparison({ report }: { readonly report: IncidentReport }) {
-  const tracks = buildTracks(report);
-  const resolutionMs = Math.max(
-    ...report.history.members.map(({ raft }) => raft[0]?.timestamp?.resolutionMs ?? 0),
-  );
+function TimelineComparison(props: ReportProps) {
+  const tracks = buildTracks(props);
+  const isRejoin = props.logs.outage?.cause.kind === "higherTerm";
   const lengthsMs = tracks.map(
     ({ timeline, originMs }) => (timeline.steps.at(-1)?.timeMs ?? originMs) - originMs,
   );
@@ -247,12 +260,11 @@ function TimelineComparison({ report }: { readonly report: IncidentReport }) {
         </ul>
         <p>
           {
-            "Time is measured from the start of the outage in the log, and from the restart in the traces. "
+            "Time is measured from the first line of the outage in the log, and from the initial state in the traces. "
           }
-          {resolutionMs > 0 &&
-            `The log's timestamps have a resolution of ${resolutionMs / 1000} s. `}
-          {report.preVote !== null &&
-            "The PreVote trace starts from the same state, in which the restarted member already has a higher term than the leader. It therefore shows how the cluster recovers, not how PreVote prevents the disruption."}
+          {isRejoin &&
+            props.traces.some(({ name }) => name === "prevote") &&
+            "The PreVote trace starts from the same state, in which the returning member already has a higher term than the leader. It therefore shows how the cluster recovers, not how PreVote prevents the disruption."}
         </p>
       </figcaption>
     </figure>

@@ -1,57 +1,29 @@
 /**
- * Tests the `explain` command end to end, mostly on samples/incident.txt. That file contains the
+ * Tests what the logs show without the model, mostly on samples/incident.txt. That file contains the
  * logs of the incident reported in etcd#9464, from an etcd 3.1.4 cluster whose members are named
  * mn-0, mn-1 and sn-2.
  */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { runExplainCommand } from "../../../checker/commands/explain.ts";
-import type { ExplainCommandOptions } from "../../../checker/commands/explain.ts";
+import type { LogFindings } from "../../../traces/format/incident.ts";
+import { collectLogFindings } from "../../../traces/logs/findings.ts";
 import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
 import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { estimateTimers } from "../../../traces/logs/history/timers.ts";
-import type { Explanation } from "../../../traces/format/explanation.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { readLogHistoryOrThrow } from "../../checker/histories/helpers.ts";
+import { readHistoryFromTexts } from "./fixtures.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "samples/incident.txt");
 
-interface CommandResult {
-  readonly code: number;
-  readonly text: string;
-}
+const explainPath = async (path: string): Promise<LogFindings> =>
+  collectLogFindings(analyzeLogHistory(await readLogHistoryOrThrow(path)));
 
-async function runExplain(
-  paths: readonly string[],
-  options: Partial<ExplainCommandOptions> = {},
-): Promise<CommandResult> {
-  const lines: string[] = [];
-  const allOptions = { format: "json", member: [], ...options } as const;
-  const code = await runExplainCommand(paths, allOptions, (line) => lines.push(line));
-  return { code, text: lines.join("\n") };
-}
-
-async function explainFiles(
-  files: Readonly<Record<string, string>>,
-): Promise<Explanation & { readonly code: number }> {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-explain-"));
-  try {
-    const paths = Object.entries(files).map(([name, text]) => {
-      writeFileSync(join(directory, name), text);
-      return join(directory, name);
-    });
-    const { code, text } = await runExplain(paths);
-    return { ...(JSON.parse(text) as Explanation), code };
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
-}
+const explainFiles = async (files: Readonly<Record<string, string>>): Promise<LogFindings> =>
+  collectLogFindings(analyzeLogHistory(await readHistoryFromTexts(files)));
 
 const a = "a1b2c3d4e5f60718";
 const b = "b1b2c3d4e5f60718";
@@ -65,14 +37,12 @@ const formatCapnslog = (lines: readonly (readonly [seconds: number, text: string
     .join("");
 
 test("reports the leader, the outage and the restart in the logs of etcd#9464", async () => {
-  const { code, text } = await runExplain([incident]);
-  const { leader, outages, downtimes } = JSON.parse(text) as Explanation;
-  assert.equal(code, 0);
-  assert.deepEqual([leader.member, leader.term], ["mn-0", 159]);
+  const { leader, end, outages, downtimes } = await explainPath(incident);
+  assert.deepEqual([leader, end.term], ["mn-0", 159]);
   assert.deepEqual(
     outages.map(({ previousLeader, durationMs }) => [
       previousLeader,
-      Math.round(durationMs! / 1000),
+      Math.round(durationMs / 1000),
     ]),
     [["sn-2", 13]],
   );
@@ -102,23 +72,16 @@ test("estimates the timers that the logs of etcd#9464 do not state", async () =>
   });
 });
 
-test("the output matches its schema, and a schema error names the invalid field", async () => {
-  const { text } = await runExplain([incident]);
-  assert.equal(parseQuorateDocument("quorate-explanation", text).ok, true);
-  const edited = text.replace('"exit": "stopped"', '"exit": "bad luck"');
-  const read = parseQuorateDocument("quorate-explanation", edited);
-  assert.match(read.ok ? "" : read.error, /downtimes/);
-});
-
-test("the text report cites lines, with names in place of IDs", async () => {
-  const { text } = await runExplain([incident], { format: "text" });
-  assert.match(text, /incident\.txt:298: mn-0 became leader at term 159$/m);
+test("every statement about an outage cites lines, with names in place of IDs", async () => {
+  const { cause, events } = (await explainPath(incident)).outages[0]!;
+  for (const { message, evidence } of [cause, ...events]) assert.ok(evidence.length > 0, message);
+  const { line, message } = events.at(-1)!.evidence[0]!;
+  assert.deepEqual([line, message], [298, "mn-0 became leader at term 159"]);
 });
 
 test("does not report a killed leader as the current leader", async () => {
-  const { text } = await runExplain([join(dirname(incident), "two-killed")]);
-  const { leader, downtimes } = JSON.parse(text) as Explanation;
-  assert.equal(leader.state, "none");
+  const { end, downtimes } = await explainPath(join(dirname(incident), "two-killed"));
+  assert.equal(end.state, "none");
   assert.deepEqual(
     downtimes.map(({ member, exit }) => `${member} ${exit}`),
     ["a unlogged", "b unlogged"],
@@ -130,7 +93,6 @@ test("reports each safety invariant that the logs violate", async () => {
     "a.log": `${a} became leader at term 3\n`,
     "b.log": `${b} became leader at term 3\n`,
   });
-  assert.equal(twoLeaders.code, 1);
   assert.deepEqual(
     twoLeaders.violations.map(({ invariant }) => invariant),
     ["ElectionSafety"],
@@ -167,25 +129,18 @@ test("orders events causally despite clock skew, and reports the skew", async ()
     ],
     [41.2, `raft.node: ${b} elected leader ${a} at term 3`],
   ] as const;
-  const { notes, leader } = await explainFiles({
+  const { notes, leader, end } = await explainFiles({
     "a.log": formatCapnslog(early),
     "b.log": formatCapnslog(late),
   });
   assert.match(notes.join(), /clock of \w+ is about 40 s/);
-  assert.deepEqual([leader.member, leader.term], [a, 3]);
+  assert.deepEqual([leader, end.term], [a, 3]);
 });
 
-test("names the member whose log is missing, and exits with 3 if the leader is unknown", async () => {
-  const { code, notes } = await explainFiles({
+test("names the member whose log is missing", async () => {
+  const { end, notes } = await explainFiles({
     "b.log": formatCapnslog([[1, `raft.node: ${b} lost leader ${a} at term 3`]]),
   });
-  assert.equal(code, 3);
+  assert.equal(end.state, "unknown");
   assert.deepEqual(notes, [`No log was given for ${a}.`]);
-});
-
-test("rejects a malformed --member", async () => {
-  await assert.rejects(
-    runExplain([incident], { member: ["mn-0"] }),
-    /--member mn-0: expected NAME=ID/,
-  );
 });

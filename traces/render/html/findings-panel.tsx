@@ -1,30 +1,32 @@
 /** Renders the Summary tab for logs: outages, stops and starts, with links to the cited lines. */
 
-import type { CitedLogLine, Explanation, LogStatement } from "../../format/explanation.ts";
+import type { CitedLogLine, LogFindings, LogStatement } from "../../format/incident.ts";
 import type { ExecutionTimeline } from "../timeline.ts";
 import { DiagramLegend } from "./icons.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import { formatStepUrlHash } from "./page-helpers.tsx";
 
-interface ExplanationProps {
-  readonly explanation: Explanation;
+interface FindingsProps {
+  readonly findings: LogFindings;
   readonly timeline: ExecutionTimeline;
 }
 
 /** Maps "FILE:LINE" to the index of the step that contains the line. */
 type StepsByLocation = ReadonlyMap<string, number>;
 
-export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
+export function FindingsPanel({ findings, timeline }: FindingsProps) {
   const steps: StepsByLocation = new Map(
     timeline.steps.flatMap(({ index, lines }) =>
       lines.map(({ location }) => [`${location?.file}:${location?.line}`, index]),
     ),
   );
-  const { violations, outages, downtimes, notes } = explanation;
+  const { violations, outages, downtimes, notes } = findings;
   return (
     <>
       <Section title="Safety violations" statements={violations} steps={steps} />
-      <Section title="Outages" statements={outages} steps={steps} />
+      {outages.map(({ message, cause, events }, i) => (
+        <Section key={i} title={message} statements={[cause, ...events]} steps={steps} />
+      ))}
       <Section title="Stops and starts" statements={downtimes} steps={steps} />
       <Section
         title="Notes"
@@ -46,7 +48,7 @@ function Section({ title, statements, steps }: SectionProps) {
   if (statements.length === 0) return null;
   return (
     <section>
-      <h2>{title}</h2>
+      <h2>{escapeInvisibleCharacters(title)}</h2>
       {statements.map(({ message, evidence }, i) => (
         <div key={i} class="statement">
           <p>{escapeInvisibleCharacters(message)}</p>

@@ -1,0 +1,145 @@
+/** Formats the report of `quorate incident` as one screen of text. */
+
+import type {
+  ComparisonCell,
+  IncidentImprovement,
+  IncidentReport,
+  LogStatement,
+  OutageEvent,
+} from "../../../traces/format/incident.ts";
+import { formatCitations } from "../../../traces/render/citations.ts";
+import { formatCountWithNoun, wrapText } from "../../../traces/util/format.ts";
+import { terminalColors } from "./terminal.ts";
+
+const screenWidth = 79;
+
+/** The number of items that the screen shows of each list. The HTML and JSON reports have all. */
+const maxShown = { outages: 6, events: 10, others: 4 };
+
+/** Wraps text, in which a file's name may contain line breaks and color codes. */
+const wrap = (text: string, prefix = "", indent = "  "): readonly string[] =>
+  wrapText(text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, " "), prefix, indent, screenWidth);
+
+export function formatIncidentScreen(report: IncidentReport): string {
+  const { title, end, outages, analyzed, improvement, violations, notes } = report;
+  const outage = analyzed === null ? null : outages[analyzed]!;
+  const cite = ({ message, evidence }: LogStatement): string =>
+    evidence.length === 0 ? message : `${message} [${formatCitations(evidence, report)}]`;
+  const quoted = new Set(outage?.events.flatMap(({ evidence }) => evidence[0]?.message ?? []));
+  const exits = report.downtimes.filter(
+    ({ exit, evidence }) =>
+      outage === null ||
+      ((exit === "crashed" || exit === "reportedByHost") && !quoted.has(evidence[0]!.message)),
+  );
+  const blocks: (readonly string[])[] = [
+    [
+      ...wrap(title).map((line) => terminalColors.bold(line)),
+      ...formatOutageList(report),
+      ...wrap(cite(end)),
+      ...shorten(exits.map(cite), "exit").flatMap((text) => wrap(text)),
+      ...shorten(violations.map(cite), "violation").flatMap((text) => wrap(text)),
+    ],
+  ];
+  if (outage !== null) {
+    blocks.push([
+      ...wrap(`Cause: ${cite(outage.cause)}`),
+      ...formatEvents(outage.events, cite),
+      ...wrap(report.reproduction!),
+    ]);
+  }
+  if (improvement !== undefined) {
+    blocks.push(
+      [...formatTable(improvement), ...wrap(`Bounds: ${improvement.bounds}`)],
+      wrap(`Could it be improved? ${improvement.conclusion}`),
+    );
+  } else if (outage !== null) {
+    blocks.push(
+      wrap(
+        "Could it be improved? Not checked, because no trace confirms the state at the start of the outage.",
+      ),
+    );
+  }
+  blocks.push(
+    shorten(notes, "note").flatMap((note) => wrap(`Note: ${note}`)),
+    listFiles(report),
+  );
+  return blocks
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.join("\n"))
+    .join("\n\n");
+}
+
+/** Keeps the last few sentences of a list, and counts the others. */
+function shorten(sentences: readonly string[], noun: string): readonly string[] {
+  const omitted = sentences.length - maxShown.others;
+  if (omitted < 2) return sentences;
+  return [
+    `${formatCountWithNoun(omitted, `earlier ${noun}`)} are in the report.`,
+    ...sentences.slice(omitted),
+  ];
+}
+
+/** Lists the longest outages in chronological order. A single outage is described by the title. */
+function formatOutageList({ outages, analyzed }: IncidentReport): readonly string[] {
+  if (outages.length === 1) return outages[0]!.clusterWide ? [] : wrap(outages[0]!.message);
+  const shown = [...outages.keys()]
+    .sort(
+      (a, b) =>
+        Number(b === analyzed) - Number(a === analyzed) ||
+        outages[b]!.durationMs - outages[a]!.durationMs,
+    )
+    .slice(0, maxShown.outages)
+    .sort((a, b) => a - b);
+  const lines = shown.flatMap((i) => {
+    const { time, length, cause, nextLeader, clusterWide, message } = outages[i]!;
+    const parts = [length ?? "unknown length"];
+    if (cause.clause !== null) parts.push(`after ${cause.clause}`);
+    const text = clusterWide ? parts.join(" ") : message.replace(/\.$/, "");
+    const prefix = `${i === analyzed ? "*" : " "} ${i + 1}. ${time === null ? "" : `${time}  `}`;
+    const next = nextLeader === null ? "" : `; then ${nextLeader} led`;
+    return wrap(text + next, prefix, " ".repeat(prefix.length));
+  });
+  if (lines.length === 0) return [];
+  const count = shown.length < outages.length ? `The longest of ${outages.length}` : outages.length;
+  return [`${count} outages (* is analyzed below; select another with --outage N):`, ...lines];
+}
+
+function formatEvents(
+  events: readonly OutageEvent[],
+  cite: (statement: LogStatement) => string,
+): readonly string[] {
+  const omitted = events.length - maxShown.events;
+  const lines = events.map((event) => {
+    const prefix = event.time === null ? "  " : `  ${event.time}  `;
+    return wrap(cite(event), prefix, " ".repeat(prefix.length));
+  });
+  if (omitted > 1)
+    lines.splice(maxShown.events / 2, omitted, [`  (${omitted} more events are in the report)`]);
+  return lines.flat();
+}
+
+const labelWidth = 31;
+
+function formatTable({ columns, rows }: IncidentImprovement): readonly string[] {
+  const header = columns.map(({ title }): ComparisonCell => ({ text: title }));
+  const widths = header.map(
+    ({ text }, i) => 2 + Math.max(text.length, ...rows.map(({ cells }) => cells[i]!.text.length)),
+  );
+  const formatCell = ({ text, status }: ComparisonCell, i: number): string =>
+    (status === "fail" ? terminalColors.red(text) : text) + " ".repeat(widths[i]! - text.length);
+  const formatRow = (label: string, cells: readonly ComparisonCell[]): string =>
+    (label.padEnd(labelWidth) + cells.map(formatCell).join("")).trimEnd();
+  return [
+    terminalColors.bold(formatRow("From the start of the outage", header)),
+    ...rows.map(({ label, cells }) => formatRow(`  ${label}`, cells)),
+  ];
+}
+
+function listFiles({ html, outages, analyzed, scenario }: IncidentReport): string[] {
+  const trace = analyzed === null ? null : outages[analyzed]!.trace;
+  const lines: string[] = [];
+  if (html !== null) lines.push(`Report    ${html}`);
+  if (trace !== null) lines.push(`Trace     ${trace}`);
+  if (scenario !== null) lines.push(`Scenario  ${scenario} (for check --scenario)`);
+  return lines;
+}

@@ -1,0 +1,131 @@
+/**
+ * Analyzes the logs of an incident in four parts: what happened, why, the trace that matches the
+ * logs, and whether PreVote would have helped. It neither prints nor writes files.
+ */
+
+import type { ScenarioFile } from "../../traces/format/documents.ts";
+import type { LogFindings } from "../../traces/format/incident.ts";
+import {
+  collectLogFindings,
+  findLongestOutage,
+  listReportedOutages,
+} from "../../traces/logs/findings.ts";
+import { analyzeLogHistory } from "../../traces/logs/history/analysis.ts";
+import type { LogAnalysis } from "../../traces/logs/history/analysis.ts";
+import type { LogHistory } from "../../traces/logs/history/history.ts";
+import { formatCountWithNoun } from "../../traces/util/format.ts";
+import type { SearchContext } from "../explore/search-context.ts";
+import { UsageError } from "../usage-error.ts";
+import { checkImprovement } from "./improvement.ts";
+import type { CheckRunner, ImprovementResult } from "./improvement.ts";
+import { OutageTraceFinder, createOutageScenario } from "./outage-trace.ts";
+import type { OutageReproduction } from "./outage-trace.ts";
+import { resolveTimers } from "./timers.ts";
+
+export interface IncidentOptions {
+  /** The one-based number of the outage to analyze. The default is the longest. */
+  readonly outage?: number;
+  readonly heartbeatInterval?: number;
+  readonly electionTick?: number;
+  /** The time limit of all searches together. */
+  readonly maxSeconds: number;
+}
+
+export interface IncidentAnalysis {
+  readonly title: string;
+  readonly logs: LogAnalysis;
+  readonly findings: LogFindings;
+  /** The index of the analyzed outage in `findings.outages`, or null if there is no outage. */
+  readonly analyzed: number | null;
+  /** The result for each outage, by index. An outage has none if no time was left for it. */
+  readonly reproductions: ReadonlyMap<number, OutageReproduction>;
+  /** It is null unless the analyzed outage has a trace. */
+  readonly model: (ImprovementResult & { readonly scenario: ScenarioFile }) | null;
+}
+
+/** The shares of the time limit for the trace of the analyzed outage, and for all other traces. */
+const timeShares = { analyzed: 0.6, others: 0.15 };
+
+/** The maximum number of outages for which a trace is searched, starting with the longest. */
+const maxReproducedOutages = 20;
+
+/** @throws UsageError if the selected outage does not exist. */
+export async function analyzeIncident(
+  history: LogHistory,
+  options: IncidentOptions,
+  runners: readonly CheckRunner[],
+  { nowMs, isInterrupted, progress }: SearchContext,
+): Promise<IncidentAnalysis> {
+  const logs = analyzeLogHistory(history);
+  const findings = collectLogFindings(logs);
+  const analyzed = selectOutage(findings, options.outage);
+  const reproductions = new Map<number, OutageReproduction>();
+  const title = formatTitle(findings, analyzed);
+  const result = { title, logs, findings, analyzed, reproductions, model: null };
+  if (analyzed === null) return result;
+
+  const deadlineMs = nowMs() + 1000 * options.maxSeconds;
+  const limitTo = (share: number): (() => boolean) => {
+    const endMs = nowMs() + 1000 * share * options.maxSeconds;
+    return () => nowMs() > endMs || isInterrupted();
+  };
+  progress.note("Reproducing the logs");
+  const timers = resolveTimers(history, options);
+  const finder = new OutageTraceFinder(logs, timers);
+  const periods = listReportedOutages(logs);
+  const { found } = reproductions
+    .set(analyzed, finder.find(periods[analyzed]!, limitTo(timeShares.analyzed)))
+    .get(analyzed)!;
+  const isTimeUp = limitTo(timeShares.others);
+  const longestFirst = [...periods.keys()].sort(
+    (a, b) => findings.outages[b]!.durationMs - findings.outages[a]!.durationMs,
+  );
+  for (const i of longestFirst.slice(0, maxReproducedOutages))
+    if (i !== analyzed && !isTimeUp()) reproductions.set(i, finder.find(periods[i]!, isTimeUp));
+  if (found === null) return result;
+
+  const outage = findings.outages[analyzed]!;
+  const scenario = createOutageScenario(outage, found);
+  const checked = await checkImprovement({
+    outage,
+    scenario,
+    variant: found.trace.variant,
+    release: findLoggedRelease(history) ?? found.trace.variant,
+    runners,
+    getRemainingSeconds: () => (deadlineMs - nowMs()) / 1000,
+  });
+  const timerSource = timers.source.split(";")[0]!;
+  const bounds = `${checked.improvement.bounds} (${timerSource}).`;
+  return {
+    ...result,
+    model: { ...checked, improvement: { ...checked.improvement, bounds }, scenario },
+  };
+}
+
+function selectOutage(findings: LogFindings, number: number | undefined): number | null {
+  const { outages } = findings;
+  if (number === undefined) {
+    const longest = findLongestOutage(findings);
+    return longest === undefined ? null : outages.indexOf(longest);
+  }
+  if (number <= outages.length) return number - 1;
+  throw new UsageError(
+    `--outage ${number}: the logs contain ${formatCountWithNoun(outages.length, "outage")}. Omit the option to list them.`,
+  );
+}
+
+/** Returns a name such as "etcd 3.1.4" if a log states a well-formed version. */
+function findLoggedRelease({ members }: Pick<LogFindings, "members">): string | undefined {
+  const stated = members.find(({ version }) => /^\d\.\d{1,2}\.\d{1,3}$/.test(version ?? ""));
+  return stated && `etcd ${stated.version}`;
+}
+
+function formatTitle(findings: LogFindings, analyzed: number | null): string {
+  const release = findLoggedRelease(findings) ?? "etcd";
+  if (analyzed === null) return `${release}: the logs show no outage`;
+  const { length, cause, clusterWide } = findings.outages[analyzed]!;
+  const words = [`${release}:`, clusterWide ? "no stable leader" : "a member had no stable leader"];
+  if (length !== null) words.push(`for ${length}`);
+  if (cause.clause !== null) words.push(`after ${cause.clause}`);
+  return words.join(" ");
+}

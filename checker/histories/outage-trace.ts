@@ -1,0 +1,208 @@
+/**
+ * Finds the trace that matches an outage, and derives the scenario that starts where the outage
+ * does. An outage is a period without a stable leader. It can span several episodes, for example if
+ * members restart during it.
+ */
+
+import { basename } from "node:path";
+
+import { maxBy } from "es-toolkit";
+
+import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
+import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
+import type { ScenarioFile, Trace } from "../../traces/format/documents.ts";
+import type { LoggedOutage } from "../../traces/format/incident.ts";
+import { maxClusterSize } from "../../traces/format/model-schema.ts";
+import type { LogAnalysis } from "../../traces/logs/history/analysis.ts";
+import type { SourceLocation } from "../../traces/logs/history/history.ts";
+import { sliceByTime } from "../../traces/logs/history/intervals.ts";
+import type { LeaderOutage } from "../../traces/logs/history/leadership.ts";
+import { filterElectionEventsByKind } from "../../traces/logs/history/observations.ts";
+import { formatCountWithNoun, formatList } from "../../traces/util/format.ts";
+import { resolveVariant } from "../check/setup.ts";
+import { listEpisodeLines, splitIntoEpisodes } from "./episodes.ts";
+import type { LogEpisode } from "./episodes.ts";
+import { deriveEpisodeInitialState } from "./initial-state.ts";
+import { defaultMaxStatesPerEpisode, reproduceEpisode } from "./reproduce.ts";
+import type { EpisodeReproduction, TimerSettings } from "./reproduce.ts";
+import { validateLogsAgainstVariants } from "./select-variant.ts";
+import { rankLikelyVariants } from "./validate.ts";
+
+/** The result of the search for an outage's trace. */
+export interface OutageReproduction {
+  /** Sentences that state how the trace matches the logs, or what is missing. */
+  readonly message: string;
+  readonly found: {
+    readonly trace: Trace;
+    /** The state of the members in the outage's first episode. */
+    readonly initial: readonly InitialMemberSpec[];
+  } | null;
+}
+
+/** Searches for the traces of the outages in one history. */
+export class OutageTraceFinder {
+  readonly #analysis: LogAnalysis;
+  readonly #timers: TimerSettings;
+  readonly #episodeByLine = new Map<object, LogEpisode>();
+  readonly #results = new Map<LogEpisode, EpisodeReproduction>();
+  #variant: string | undefined;
+
+  constructor(analysis: LogAnalysis, timers: TimerSettings) {
+    this.#analysis = analysis;
+    this.#timers = timers;
+    if (!this.#hasSupportedSize()) return;
+    for (const episode of splitIntoEpisodes(analysis.history))
+      for (const { line } of listEpisodeLines(episode)) this.#episodeByLine.set(line, episode);
+  }
+
+  /** Reproduces the episode in which an outage ends or, if it is ongoing, its longest episode. */
+  find({ startMs, endMs, next }: LeaderOutage, isTimeUp: () => boolean): OutageReproduction {
+    const missing = (reason: string) => ({ message: `Not reproduced: ${reason}.`, found: null });
+    if (!this.#hasSupportedSize())
+      return missing(`the search needs the logs to mention 3 to ${maxClusterSize} members`);
+    const linesByEpisode = new Map<LogEpisode, number>();
+    const events = sliceByTime(this.#analysis.electionEvents, startMs, endMs);
+    for (const { event } of events) {
+      const episode = this.#episodeByLine.get(event.line);
+      if (episode !== undefined)
+        linesByEpisode.set(episode, (linesByEpisode.get(episode) ?? 0) + 1);
+    }
+    const episodes = [...linesByEpisode.keys()];
+    const episode =
+      (next && this.#episodeByLine.get(next.first.line)) ??
+      maxBy(episodes, (candidate) => linesByEpisode.get(candidate)!);
+    if (episode === undefined) return missing("the logs show no election in this outage");
+
+    const { match, trace } = this.#results.get(episode) ?? this.#reproduce(episode, isTimeUp);
+    if (match.stopReason !== null) return missing(describeFailure(match));
+    const [first = episode] = episodes;
+    const initial =
+      first === episode ? trace.scenarioSettings.cluster! : deriveEpisodeInitialState(first);
+    const sentences = [
+      `Reproduced: a trace of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
+    ];
+    const campaigns = filterElectionEventsByKind("campaign", events);
+    if (campaigns.some(({ event }) => this.#episodeByLine.get(event.line) !== episode))
+      sentences.push(
+        `It covers only the part of the outage that begins at ${formatLocation(match.firstLine)}.`,
+      );
+    const assumptions = listAssumedFaults(trace);
+    if (assumptions.length > 0) sentences.push(`It assumes that ${formatList(assumptions)}.`);
+    if (trace.kind === "counterexample") sentences.push(`It violates ${trace.property}.`);
+    return { message: sentences.join(" "), found: { trace, initial } };
+  }
+
+  #hasSupportedSize(): boolean {
+    const { members, absent, clusterSize } = this.#analysis.history;
+    const size = Math.max(members.length + absent.length, clusterSize ?? 0);
+    return size >= 3 && size <= maxClusterSize;
+  }
+
+  #reproduce(episode: LogEpisode, isTimeUp: () => boolean): EpisodeReproduction {
+    const variant = resolveVariant((this.#variant ??= this.#selectVariant(isTimeUp)));
+    const limits = { maxStates: defaultMaxStatesPerEpisode, isTimeUp };
+    const result = reproduceEpisode(episode, variant, this.#timers, limits);
+    this.#results.set(episode, result);
+    return result;
+  }
+
+  /** Returns the variant of the logged version or, without one, the variant that matches best. */
+  #selectVariant(isTimeUp: () => boolean): string {
+    const { history } = this.#analysis;
+    const likely = rankLikelyVariants(history);
+    if (likely.length === 1) return likely[0]!;
+    const options = { variant: "auto", electionTick: this.#timers.electionTick };
+    return validateLogsAgainstVariants(history, options, isTimeUp).variant;
+  }
+}
+
+const formatLocation = ({ file, line }: SourceLocation): string => `${basename(file)}:${line}`;
+
+function describeFailure(match: EpisodeReproduction["match"]): string {
+  const { stopReason, matchedLines, lines, blockingLine } = match;
+  const reason = {
+    time: "the search reached --max-seconds",
+    states: "the search reached its state limit",
+    exhausted: "the search found no matching execution",
+  }[stopReason!];
+  const prefix = `${reason}. The best trace matches ${matchedLines} of ${formatCountWithNoun(lines, "election line")}`;
+  return blockingLine === null ? prefix : `${prefix}, but not ${formatLocation(blockingLine)}`;
+}
+
+/** The actions after which a member takes no part in elections, with a predicate for each. */
+const faultPhrases: Readonly<Record<string, string>> = {
+  crash: "stops",
+  isolate: "is cut off",
+  pause: "is paused",
+};
+
+const recoveryKinds: ReadonlySet<string> = new Set(["restart", "heal", "resume"]);
+
+function listAssumedFaults({ steps }: Trace): string[] {
+  const faults = steps.flatMap(({ member, action: { kind } }) =>
+    kind in faultPhrases ? `${member} ${faultPhrases[kind]}` : [],
+  );
+  const losses = steps.filter(({ action }) => action.kind === "lose").length;
+  if (losses > 0)
+    faults.push(`${formatCountWithNoun(losses, "message")} ${losses === 1 ? "is" : "are"} lost`);
+  return [...new Set(faults)];
+}
+
+/** Returns the members that, according to a trace, cannot take part when its first election begins. */
+function listUnreachableMembers({ steps, scenarioSettings }: Trace): Set<string> {
+  const unreachable = new Set(
+    scenarioSettings
+      .cluster!.filter(({ condition }) => condition === "down" || condition === "isolated")
+      .map(({ name }) => name),
+  );
+  const firstLine = steps.findIndex(
+    ({ member, log }) => log.length > 0 && !unreachable.has(member),
+  );
+  const election = steps.findLastIndex(({ log }) =>
+    log.some((line) => line.includes("became leader")),
+  );
+  for (const [i, { member, action }] of steps.entries()) {
+    if (action.kind in faultPhrases && (election === -1 || i < election)) unreachable.add(member);
+    if (recoveryKinds.has(action.kind) && i < firstLine) unreachable.delete(member);
+  }
+  return unreachable;
+}
+
+/**
+ * Returns the state at the start of an outage as a scenario, in which no further fault occurs. A
+ * member that is paused or cut off is down in it, because the others cannot tell the difference.
+ */
+export function createOutageScenario(
+  { cause, time }: LoggedOutage,
+  { trace, initial }: NonNullable<OutageReproduction["found"]>,
+): ScenarioFile {
+  const down = listUnreachableMembers(trace);
+  const isTransfer = cause.kind === "transfer";
+  if (cause.kind === "quorumDown" || cause.kind === "leaderDown")
+    for (const member of cause.members) down.add(member);
+  if (isTransfer || cause.kind === "higherTerm") down.delete(cause.members[0]!);
+  const names = defaultMemberIdentities(initial.length).map(({ name }) => name);
+  const nameOf = (member: number): string | null => names[member - 1] ?? null;
+  const { tickMs, electionTick } = trace.scenarioSettings;
+  return {
+    format: "quorate-scenario",
+    version: 2,
+    name: "outage",
+    description: `The state of ${formatList(initial.map(({ name }) => name))} at the start of the outage${time === null ? "" : ` at ${time}`}.`,
+    extends: "rejoin",
+    tickMs,
+    electionTick,
+    ...(isTransfer && { budgets: { transfers: 1 } }),
+    cluster: initial.map(({ name, condition, role, term, vote, lead, commit, log }, i) => {
+      const persistent = { name: names[i]!, term, vote: nameOf(vote), commit, log };
+      if (down.has(name)) return { ...persistent, condition: "down" };
+      const hasLostState = condition === "restarted" || condition === "down";
+      return {
+        ...persistent,
+        condition: hasLostState ? "restarted" : "up",
+        role,
+        lead: nameOf(lead),
+      };
+    }),
+  };
+}

@@ -1,0 +1,151 @@
+/** Defines the schema of the document that `quorate incident --json` prints. */
+
+import Type from "typebox";
+
+import { createDocumentSchema, strictObject } from "./shared-types.ts";
+import type { InferReadonly } from "./shared-types.ts";
+
+// Text from logs is stored verbatim. Code that displays it must escape it.
+const text = Type.String();
+const flag = Type.Boolean();
+const count = Type.Integer({ minimum: 0 });
+const textOrNull = Type.Unsafe<string | null>({ type: ["string", "null"] });
+const countOrNull = Type.Unsafe<number | null>({ type: ["integer", "null"] });
+const oneOf = <const Words extends readonly string[]>(...words: Words) =>
+  Type.Unsafe<Words[number]>({ enum: words });
+
+const locationFields = { file: text, line: count };
+
+/** A log line, with names in place of member IDs. `member` is the name of the member that wrote it. */
+const citedLine = strictObject({ message: text, member: text, ...locationFields });
+export type CitedLogLine = InferReadonly<typeof citedLine>;
+
+/** The fields of a statement about the logs: a sentence, and the lines that support it. */
+const statementFields = { message: text, evidence: Type.Array(citedLine) };
+export interface LogStatement {
+  readonly message: string;
+  readonly evidence: readonly CitedLogLine[];
+}
+
+/** What began an outage. */
+const cause = strictObject({
+  ...statementFields,
+  kind: oneOf(
+    "quorumDown",
+    "transfer",
+    "higherTerm",
+    "leaderDown",
+    "leaderLostQuorum",
+    "leaderSilent",
+    "unknown",
+  ),
+  /** The members that went down, fell silent, gave up leadership, or had the higher term. */
+  members: Type.Array(text),
+  /** The cause as a clause that can follow "after", or null if it is unknown. */
+  clause: textOrNull,
+});
+export type OutageCause = InferReadonly<typeof cause>;
+
+/** Something that happened in an outage. `time` is the time of day of its first line. */
+const outageEvent = strictObject({ ...statementFields, time: textOrNull });
+export type OutageEvent = InferReadonly<typeof outageEvent>;
+
+/** A period without a stable leader. Its length has an error of up to two election timeouts. */
+const outageFields = {
+  ...statementFields,
+  /** The first line of the outage. */
+  began: strictObject(locationFields),
+  /** The time of day at which it began, or null if the logs have no timestamps. */
+  time: textOrNull,
+  /** The leaders before and after the outage. Each is null if the logs show none. */
+  previousLeader: textOrNull,
+  nextLeader: textOrNull,
+  /** The length that the logs show. An ongoing outage is measured up to the last log line. */
+  durationMs: count,
+  /**
+   * An upper bound on the length, or null if there is none. It exceeds `durationMs` if no log shows
+   * the start, as when all members were killed.
+   */
+  maxDurationMs: countOrNull,
+  /** The length in words, such as "13 s" or "at least 2.0 s", or null if it was not measured. */
+  length: textOrNull,
+  ongoing: flag,
+  /** False if members whose logs are missing may have had a leader. */
+  clusterWide: flag,
+  cause,
+  events: Type.Array(outageEvent),
+};
+export type LoggedOutage = InferReadonly<ReturnType<typeof strictObject<typeof outageFields>>>;
+
+/** A period in which a member's process was not running. */
+const downtime = strictObject({
+  ...statementFields,
+  member: text,
+  /** How the process ended. It is "unlogged" if its log does not show that, as after SIGKILL. */
+  exit: oneOf("stopped", "crashed", "reportedByHost", "rebooted", "removed", "unlogged"),
+  /** True if the member has not started again when the logs end. */
+  ongoing: flag,
+});
+export type LoggedDowntime = InferReadonly<typeof downtime>;
+
+const findingsFields = {
+  /** The name of the leader at the end of the logs. It is null unless `end.state` is "leads". */
+  leader: textOrNull,
+  end: strictObject({
+    ...statementFields,
+    state: oneOf("leads", "none", "unknown"),
+    term: countOrNull,
+  }),
+  /** The files that contain lines of etcd. */
+  files: Type.Array(text),
+  /** The members that have a log. */
+  members: Type.Array(strictObject({ name: text, id: text, version: textOrNull })),
+  /** The outages in chronological order. The bootstrap of a new cluster is not one. */
+  outages: Type.Array(strictObject(outageFields)),
+  downtimes: Type.Array(downtime),
+  /** The violations of Raft's invariants that the logs prove. */
+  violations: Type.Array(strictObject({ ...statementFields, invariant: text })),
+  /** What limits the analysis, such as a missing log, an unparsed line or a clock offset. */
+  notes: Type.Array(text),
+};
+/** What the logs show without the model. */
+export type LogFindings = InferReadonly<ReturnType<typeof strictObject<typeof findingsFields>>>;
+
+/** A cell of the comparison. `status` is absent for a measurement, as opposed to a verdict. */
+const cell = strictObject({ text, status: Type.Optional(oneOf("pass", "fail", "unknown")) });
+export type ComparisonCell = InferReadonly<typeof cell>;
+
+/** The results of checking the model from the state at the start of an outage. */
+const improvement = strictObject({
+  /** Whether PreVote would have helped. */
+  preVote: oneOf("helps", "doesNotHelp", "alreadyOn", "unknown"),
+  conclusion: text,
+  /** The heading of each column, and the variant that it shows. */
+  columns: Type.Array(strictObject({ title: text, variant: text })),
+  rows: Type.Array(strictObject({ label: text, cells: Type.Array(cell) })),
+  bounds: text,
+});
+export type IncidentImprovement = InferReadonly<typeof improvement>;
+
+export const incidentReportSchema = createDocumentSchema(
+  "quorate-incident",
+  "incident",
+  "The outages that quorate incident found in logs, their causes, and the effect of PreVote.",
+  {
+    title: text,
+    ...findingsFields,
+    /** `trace` is the path of the trace that matches the outage, or null if none was written. */
+    outages: Type.Array(strictObject({ ...outageFields, trace: textOrNull })),
+    /** The index of the outage that the fields below describe, or null if there is no outage. */
+    analyzed: countOrNull,
+    /** How the trace matches the logs, or what is missing. */
+    reproduction: textOrNull,
+    /** It is absent if no trace confirms the state at the start of the outage. */
+    improvement: Type.Optional(improvement),
+    /** The path of that state as a scenario file, or null if none was written. */
+    scenario: textOrNull,
+    /** The path of the HTML report, or null if none was written. */
+    html: textOrNull,
+  },
+);
+export type IncidentReport = InferReadonly<typeof incidentReportSchema>;
