@@ -282,7 +282,7 @@ const eventFinders: readonly ((context: OutageContext) => Statement[])[] = [
 function describeExit(downtime: MemberDowntime, analysis: LogAnalysis): string {
   const { member, exit, exitLine } = downtime;
   if (exitLine === null)
-    return `${analysis.formatNames([member])} started again; no line shows its exit.`;
+    return `${analysis.formatNames([member])} restarted; no line shows its exit.`;
   const message = describeDowntime(downtime, false, analysis);
   if (exit !== "unlogged") return message;
   return `${message} ${analysis.formatNames([exitLine.member.id])} saw its connection close.`;
@@ -348,7 +348,7 @@ function describeIgnoredVotes({ events, analysis, nameOf }: OutageContext): Stat
   const outdated = filterElectionEventsByKind("ignoredLowerTerm", events);
   if (outdated.length > 0) {
     statements.push({
-      message: `${listVoters(outdated)} ignored ${formatRequests(outdated)} with a lower term.`,
+      message: `${listVoters(outdated)} ignored ${formatRequests(outdated)} of older terms.`,
       lines: linesOf(outdated),
     });
   }

@@ -52,7 +52,7 @@ export function describeDowntime(
   if (showsExitTime && earliestStartMs === startMs) text += formatAtTime(startMs, analysis);
   if (exitLine !== null && (exit === "crashed" || exit === "reportedByHost"))
     text += ` ("${citeLine(exitLine, analysis).message}")`;
-  if (restartLine !== null) text += ` and started again${formatAtTime(endMs, analysis)}`;
+  if (restartLine !== null) text += ` and restarted${formatAtTime(endMs, analysis)}`;
   return `${text}.`;
 }
 

@@ -67,8 +67,8 @@ test("finds no clock offset when an upgrade changes the timestamp format", async
 test("reports when each member starts again", async () => {
   const { downtimes } = await explainRecording("etcd-staggered-start");
   const text = downtimes.map(({ message }) => message).join("\n");
-  assert.match(text, /started again at 19:29:57/);
-  assert.match(text, /started again at 19:30:36/);
+  assert.match(text, /restarted at 19:29:57/);
+  assert.match(text, /restarted at 19:30:36/);
 });
 
 const lossAndElection = (lostAt: string, electedAt: string, lastAt = electedAt): LogFiles => ({
