@@ -39,6 +39,14 @@ const stopDescriptions = {
   heap: "reached the memory limit of the JavaScript heap, which can be raised with NODE_OPTIONS=--max-old-space-size=MB",
 };
 
+/**
+ * Treats the bound on campaigns as part of the scope instead of a gap. A user's invariant can read
+ * the terms, so a livelock has no finite search, and the verdict is about executions within the bound.
+ */
+export const withinCampaignBound = <Search extends Pick<SearchExtent, "boundHits">>(
+  search: Search,
+): Search => ({ ...search, boundHits: { ...search.boundHits, campaigns: 0 } });
+
 /** Describes each bound that excluded a step of a real execution. */
 export const listBoundGaps = ({ boundHits = {} }: Pick<SearchExtent, "boundHits">): string[] =>
   Object.entries(truncatingBounds).flatMap(([bound, describe]) => {

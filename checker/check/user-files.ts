@@ -15,6 +15,7 @@ import {
 import {
   defaultMemberIdentities,
   builtInScenarios,
+  listScenarioMembers,
   initialStatesByScenario,
 } from "../../model/cluster/scenarios.ts";
 import type {
@@ -124,7 +125,7 @@ function buildScenario(text: string, where: string): Scenario {
   const base = findBase(file.extends, builtInScenarios, "scenario", where);
   rejectBuiltInName(file.name, builtInScenarios, "scenario", where);
   const size = file.members ?? file.cluster?.length ?? base.members;
-  const names = defaultMemberIdentities(size).map(({ name }) => name);
+  const names = listMemberNames(file.cluster, size, where);
   const cluster =
     file.cluster === undefined ? null : parseInitialMembers(file.cluster, names, where);
   if (cluster !== null && file.term !== undefined) {
@@ -145,13 +146,11 @@ function buildScenario(text: string, where: string): Scenario {
       `${where}: the "${file.voters ? "voters" : "changes"}" field can only be used together with "cluster".`,
     );
   }
-  for (const field of ["voters", "targets", "broken", "flappingLinks", "changes"] as const) {
-    const values: readonly string[] = file[field] ?? [];
-    const duplicate = values.find((value, i) => values.indexOf(value) !== i);
-    if (duplicate !== undefined)
-      throw new UsageError(`${where}: ${field}: "${duplicate}" is listed twice.`);
-  }
+  for (const field of ["voters", "targets", "broken", "flappingLinks", "changes"] as const)
+    rejectDuplicate(file[field] ?? [], `${where}: ${field}:`);
   const { description, term, electionTick, tickMs, budgets, targets, oneEntryPerAppend } = file;
+  const ids = cluster && listScenarioMembers({ members: size, cluster }).map(({ id }) => id);
+  rejectDuplicate(ids ?? [], `${where}: cluster: the ID`);
   const highest = cluster === null ? base.term : Math.max(...cluster.map((member) => member.term));
   return {
     ...base,
@@ -164,7 +163,7 @@ function buildScenario(text: string, where: string): Scenario {
     budgets: { ...base.budgets, ...budgets },
     targets:
       targets?.map((name, i) => findMemberNumber(name, names, `${where}: targets[${i}]`)) ??
-      base.targets,
+      selectDefaultTargets(base, cluster),
     oneEntryPerAppend: oneEntryPerAppend ?? base.oneEntryPerAppend,
     ...parseFaultFields(file, names, where),
     ...(cluster === null ? {} : { cluster }),
@@ -175,6 +174,45 @@ function buildScenario(text: string, where: string): Scenario {
       ),
     }),
   };
+}
+
+function rejectDuplicate(values: readonly string[], prefix: string): void {
+  const duplicate = values.find((value, i) => values.indexOf(value) !== i);
+  if (duplicate !== undefined) throw new UsageError(`${prefix} "${duplicate}" is listed twice.`);
+}
+
+/**
+ * Returns the names in the order of the member numbers, which is the order of the file. If the file
+ * uses exactly the default names, they keep their usual numbers.
+ */
+function listMemberNames(
+  cluster: ScenarioFile["cluster"],
+  size: number,
+  where: string,
+): readonly string[] {
+  const defaults = defaultMemberIdentities(size).map(({ name }) => name);
+  const names = cluster?.map(({ name }) => name) ?? defaults;
+  if (names.length !== size)
+    throw new UsageError(
+      `${where}: members: expected ${names.length} (the length of "cluster"), got ${size}.`,
+    );
+  rejectDuplicate(names, `${where}: cluster: the name`);
+  // Traces use the names as keys of objects.
+  const reserved = names.find((name) => name in Object.prototype);
+  if (reserved !== undefined)
+    throw new UsageError(`${where}: cluster: the name "${reserved}" is reserved. Choose another.`);
+  return names.every((name) => defaults.includes(name)) ? defaults : names;
+}
+
+/** Returns the members that may fail if a file does not say. In leader-crash, that is the leader. */
+function selectDefaultTargets(
+  { start, targets }: Scenario,
+  cluster: readonly InitialMemberSpec[] | null,
+): readonly number[] {
+  if (cluster === null || start !== "leader-crash") return targets;
+  const numbers = cluster.map((_, i) => i + 1);
+  const leaders = numbers.filter((number) => cluster[number - 1]!.role === "leader");
+  return leaders.length > 0 ? leaders : numbers;
 }
 
 function parseFaultFields(
@@ -209,7 +247,7 @@ export function parseMemberNameOrNumber(
   names: readonly string[],
   where: string,
 ): number {
-  return /^[1-9]$/.test(text) && Number(text) <= names.length
+  return !names.includes(text) && /^[1-9]$/.test(text) && Number(text) <= names.length
     ? Number(text)
     : findMemberNumber(text, names, where);
 }
@@ -220,7 +258,14 @@ export function parseNetworkLink(
   names: readonly string[],
   where: string,
 ): FaultyLinkWithBothEnds {
-  const [, from = "", arrow = "", to = ""] = /^(.+?)(--|->)(.+)$/.exec(text) ?? [];
+  // A name may itself contain an arrow, so prefer the split that leaves a name on each side.
+  const splits = [...text.matchAll(/(?<=.)(?=(--|->).)/g)].map(({ index, 1: arrow = "" }) => ({
+    from: text.slice(0, index),
+    arrow,
+    to: text.slice(index + 2),
+  }));
+  const split = splits.find(({ from, to }) => names.includes(from) && names.includes(to));
+  const { from = "", arrow = "", to = "" } = split ?? splits[0] ?? {};
   const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
   if (arrow === "") {
     throw new UsageError(
@@ -243,50 +288,37 @@ function parseInitialMembers(
   names: readonly string[],
   where: string,
 ): readonly InitialMemberSpec[] {
-  given.forEach(({ name }, i) => findMemberNumber(name, names, `${where}: cluster[${i}].name`));
-  const leaders = given.filter(({ role }) => role === "leader");
-  const cluster = given
-    .toSorted((a, b) => names.indexOf(a.name) - names.indexOf(b.name))
-    .map(
-      ({
-        name,
-        condition = "up",
-        role = "follower",
-        term,
-        commit = 0,
-        log,
-        vote,
-        lead,
-        compacted,
-      }): InitialMemberSpec => {
-        const number = (
-          member: string | null | undefined,
-          fallback: string | undefined,
-          field: string,
-        ): number => {
-          const memberName = member === undefined ? (fallback ?? null) : member;
-          return memberName === null
-            ? 0
-            : findMemberNumber(memberName, names, `${where}: cluster (${name}).${field}`);
-        };
-        const ownName = role === "leader" ? name : undefined;
-        const mayKnowLeader = condition === "up" || condition === "isolated";
-        const leader = mayKnowLeader
-          ? leaders.find((leader) => leader.term === term)?.name
-          : undefined;
-        return {
-          name,
-          condition,
-          role,
-          term,
-          commit,
-          log,
-          ...(compacted === undefined ? {} : { compacted }),
-          vote: number(vote, ownName, "vote"),
-          lead: number(lead, ownName ?? leader, "lead"),
-        };
-      },
-    );
+  const cluster = names.map((name): InitialMemberSpec => {
+    const { vote, lead, log, progress, ...member } = given.find((other) => other.name === name)!;
+    const { condition = "up", role = "follower", term, commit = 0 } = member;
+    const toNumber = (other: string | null | undefined, field: string): number =>
+      other == null ? 0 : findMemberNumber(other, names, `${where}: cluster (${name}).${field}`);
+    const ownName = role === "leader" ? name : undefined;
+    const mayKnowLeader = condition === "up" || condition === "isolated";
+    const leader = given.find((other) => other.role === "leader" && other.term === term);
+    const defaultLead = ownName ?? (mayKnowLeader ? leader?.name : null);
+    const runs = log.map(({ change, ...run }, i) => {
+      if (change === undefined) return run;
+      const { kind, member: changed } = change;
+      const number =
+        typeof changed === "number" ? changed : toNumber(changed, `log[${i}].change.member`);
+      return { ...run, change: { kind, member: asNodeId(number) } };
+    });
+    const peers = Object.entries(progress ?? {}).map(([peer, fields]) => {
+      const { match, next = match + 1, state = "replicate", recentActive = true } = fields;
+      return { member: toNumber(peer, "progress"), match, next, state, recentActive };
+    });
+    return {
+      ...member,
+      condition,
+      role,
+      commit,
+      log: runs,
+      vote: toNumber(vote === undefined ? ownName : vote, "vote"),
+      lead: toNumber(lead === undefined ? defaultLead : lead, "lead"),
+      ...(progress && { progress: peers }),
+    };
+  });
   const invalid = findInitialClusterStateError(
     cluster,
     names.map((name) => ({ name })),

@@ -8,7 +8,7 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
-import { listSearchGaps } from "../../analysis/search-gaps.ts";
+import { listSearchGaps, withinCampaignBound } from "../../analysis/search-gaps.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import type { InvariantViolation } from "../../explore/explore.ts";
 import { splitRemainingSearchTime } from "../../explore/search-context.ts";
@@ -119,13 +119,13 @@ function describeAbsenceOfViolation(
   property: ClusterInvariant,
   relevantStates: number,
 ): Finding {
-  const gaps = listSearchGaps(explored);
+  const gaps = listSearchGaps(isUserProperty(property) ? withinCampaignBound(explored) : explored);
   const notes: string[] = [];
   if (setup.searchConfig.network.timers === "free") {
-    // For reads, the limit on timer expirations is part of the scope. For any other property, it
-    // truncates the search.
+    // For reads and a user's invariant, the limit on timer expirations is part of the scope. For any
+    // other property, it truncates the search.
     const { expiries, heartbeats = 0 } = setup.scenario.budgets;
-    (property.kind === "reads" ? notes : gaps).push(
+    (property.kind === "reads" || property.kind === "user" ? notes : gaps).push(
       `this result covers only executions within the limits --expiries ${expiries} and --heartbeats ${heartbeats}. ` +
         "A search with --network sync or --delay N does not limit timeouts or heartbeats, so it may find violations beyond these limits",
     );

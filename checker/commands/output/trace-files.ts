@@ -5,7 +5,9 @@ import { join } from "node:path";
 import type { PropertyResult, Trace } from "../../../traces/format/documents.ts";
 import {
   serializeQuorateDocument,
+  claimFile,
   formatTraceFileName,
+  hashForFileName,
   writeFileAtomic,
 } from "../../../traces/format/write.ts";
 import type { CheckResult } from "../../check/results.ts";
@@ -45,8 +47,8 @@ export class TraceFileSaver {
         saved.push(result);
         continue;
       }
-      const json = this.#save(formatTraceFileName(trace), serializeQuorateDocument(trace));
-      const html = isViolated ? await this.#saveHtml(trace) : null;
+      const json = this.#saveJson(trace);
+      const html = isViolated && json !== null ? await this.#saveHtml(trace, json) : null;
       saved.push({
         ...result,
         ...(json !== null && { trace: json }),
@@ -56,10 +58,23 @@ export class TraceFileSaver {
     return { ...checked, results: saved };
   }
 
-  /** Saves a trace as an HTML report. Returns the file name, or null if it was not saved. */
-  async #saveHtml(trace: Trace): Promise<string | null> {
-    if (this.directory === null || this.#error !== null) return null;
+  /**
+   * Saves a trace without replacing another. If its usual name is taken by a different trace, a hash
+   * of its content is added.
+   *
+   * @returns The file name, or null if it was not saved.
+   */
+  #saveJson(trace: Trace): string | null {
+    if (this.directory === null) return null;
+    const text = serializeQuorateDocument(trace);
     const name = formatTraceFileName(trace);
+    if (claimFile(this.directory, name, text)) return name;
+    return this.#save(name.replace(/(?=\.trace\.json$)/, `.${hashForFileName(text)}`), text);
+  }
+
+  /** Saves the HTML report beside the JSON file `name`. Returns its name, or null on failure. */
+  async #saveHtml(trace: Trace, name: string): Promise<string | null> {
+    if (this.directory === null || this.#error !== null) return null;
     try {
       const { renderTracePage } = await import("../../../traces/render/html/page.tsx");
       const html = await renderTracePage(trace, { jsonPath: join(this.directory, name) });

@@ -115,22 +115,6 @@ test("built-in properties keep their reductions when checked with a user propert
   assert.equal(explorations.length, 2);
 });
 
-test("reports unknown with the reason when the campaign bound is hit", async () => {
-  const neverPanics = createUserProperty("NoPanicHere", (members) =>
-    members.some(({ panic }) => panic !== null),
-  );
-  const config = {
-    ...syncRejoin,
-    variant: "etcd-3.1.4",
-    delay: "sync",
-    maxCampaigns: 1,
-  } as const;
-  const { results } = await check(config, { properties: [neverPanics] });
-  assert.equal(results[0]?.verdict, "unknown");
-  assert.equal(results[0].scope, "rejoin, sync, 1 campaign");
-  assert.match(results[0].reason!, /^the limit on campaigns was reached [\d,]+ times/);
-});
-
 test("replay verifies the violation of a user property only if that property is provided", async () => {
   const { traces } = await check(syncRejoin, { properties: [termsBelow153] });
   const trace = parseTrace(JSON.stringify(traces["TermsBelow153"]));
@@ -306,8 +290,8 @@ test("rejects an invalid scenario file and identifies the problem", async () => 
     [{ term: 7 }, /each member in "cluster" has its own/],
     [{ targets: ["mn-9"] }, /targets\[0\]: unknown member "mn-9"/],
     [{ budgets: { crash: 1 } }, /unknown field "crash"; did you mean "crashes"/],
-    [{ cluster: [first, second, second] }, /expected each of mn-0, mn-1, sn-2 once/],
-    [withThird({ name: "mn-7" }), /cluster\[2\]\.name: unknown member "mn-7"/],
+    [{ cluster: [first, second, second] }, /the name "mn-0" is listed twice/],
+    [withThird({ vote: "mn-7" }), /\(mn-1\)\.vote: unknown member "mn-7"/],
     [
       withThird({ commit: 2602518 }),
       /\(mn-1\)\.commit: expected at most \d+ \(the last log index\), got 2602518/,
@@ -320,7 +304,7 @@ test("rejects an invalid scenario file and identifies the problem", async () => 
           { term: 1, last: 9 },
         ],
       }),
-      /\(mn-1\)\.log\[1\]: expected .* strictly increasing/,
+      /\(mn-1\)\.log\[1\]\.term: expected at least 2, got 1/,
     ],
     [
       withThird({ role: "leader" }),
