@@ -36,12 +36,34 @@ const asyncSafety = (members: number, entries: number, target: string): Benchmar
   args: `etcd-3.5 --network async --property safety --members ${members} --max-entries ${entries}`,
 });
 
+const etcdTimers = "--heartbeat-interval 100ms --election-timeout 1s";
+
+/** A liveness question. Its target excludes the time of the "start-up" benchmark. */
+const liveness = (variant: string, options: string, target: string): Benchmark => ({
+  name: `liveness: ${variant} ${options.replace(etcdTimers, "at 100ms/1s")}`,
+  target,
+  args: `${variant} ${options} --property EventuallyStableLeader,ElectionRounds --jobs 1`,
+});
+
 const benchmarks: readonly Benchmark[] = [
   ...["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.5", "etcd-3.6"].map((variant) => ({
     name: `default check, ${variant}`,
     target: "8 s, 400 MB",
     args: variant,
   })),
+  { name: "default check, etcd-3.5, 5 members", target: "60 s", args: "etcd-3.5 --members 5" },
+  { name: "liveness: start-up", args: "etcd-3.5 --property ElectionRounds --max-states 1" },
+  ...[5, 7].flatMap((members) => [
+    ...["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6"].map((variant) =>
+      liveness(variant, `--members ${members} ${etcdTimers}`, "4 s"),
+    ),
+    ...["etcd-3.1.4", "etcd-3.1.4+prevote"].map((variant) =>
+      liveness(variant, `--members ${members}`, "3 s"),
+    ),
+  ]),
+  liveness("etcd-3.4+prevote", "--members 5 --loss 1", "5 s"),
+  liveness("etcd-3.6", `--crashes 1 --restarts 1 ${etcdTimers}`, "5 s"),
+  liveness("etcd-3.4+prevote", "--delay 0", "20 s, 1 GB"),
   asyncSafety(3, 3, "30 s"),
   asyncSafety(5, 2, "60 s, 1 GB"),
   preVotePartition("300ms", "1.5s"),
@@ -92,7 +114,16 @@ function countStates(json: string): number {
 function measure(checkout: string, args: string, maxCpuSeconds: number): string {
   const out = mkdtempSync(join(tmpdir(), "quorate-bench-"));
   const command = [process.execPath, "--import", usageReporter, ...checkCommand];
-  command.push(...args.split(" "), "--quiet", "--format", "json", "--out", out);
+  command.push(
+    ...args.split(" "),
+    "--max-seconds",
+    "1h",
+    "--quiet",
+    "--format",
+    "json",
+    "--out",
+    out,
+  );
   const script = `ulimit -c 0; ulimit -S -t ${maxCpuSeconds}; exec "$@"`;
   const { status, signal, stdout, stderr, output } = spawnSync(
     "sh",
