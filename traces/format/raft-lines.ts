@@ -377,18 +377,19 @@ export function formatRaftEventAsLogLine(
 }
 
 /**
- * Parses a line with each candidate template, and returns all matches. By default, the candidates
- * are the templates that the model prints. At most one of those matches any given line.
+ * Parses a line with each template that the model prints, and returns all matches. At most one
+ * matches any given line.
  */
-export function matchRaftLineTemplates(
+export const matchRaftLineTemplates = (text: string): readonly ParsedRaftLine[] =>
+  printedEntries.flatMap((entry) => matchTemplate(text, entry) ?? []);
+
+function matchTemplate(
   text: string,
-  candidates: readonly TemplateEntry[] = printedEntries,
-): readonly ParsedRaftLine[] {
-  return candidates.flatMap(({ kind, wordings, source, template }) => {
-    const fields = template.parse(text);
-    if (fields === null) return [];
-    return [{ kind, wordings, level: template.level, source, fields } as ParsedRaftLine];
-  });
+  { kind, wordings, source, template }: TemplateEntry,
+): ParsedRaftLine | null {
+  const fields = template.parse(text);
+  if (fields === null) return null;
+  return { kind, wordings, level: template.level, source, fields } as ParsedRaftLine;
 }
 
 /**
@@ -397,9 +398,13 @@ export function matchRaftLineTemplates(
  */
 export function parseRaftLine(text: string): ParsedRaftLine | null {
   if (!raftLinePrefilter.test(text)) return null;
-  return (
-    matchRaftLineTemplates(text)[0] ?? matchRaftLineTemplates(text, parseOnlyEntries)[0] ?? null
-  );
+  for (const entries of [printedEntries, parseOnlyEntries]) {
+    for (const entry of entries) {
+      const parsed = matchTemplate(text, entry);
+      if (parsed !== null) return parsed;
+    }
+  }
+  return null;
 }
 
 /**

@@ -6,7 +6,11 @@
 import { parseRaftLine } from "../../format/raft-lines.ts";
 import type { ParsedRaftLine } from "../../format/raft-lines.ts";
 import type { ServerLogEvent } from "../history/history.ts";
-import { mayContainEtcdServerEvent, parseEtcdServerEvents } from "./server-lines.ts";
+import {
+  mayContainEtcdServerEvent,
+  parseEtcdServerEvents,
+  serverLineMarkers,
+} from "./server-lines.ts";
 import type { StructuredLogFields } from "./structured-fields.ts";
 
 /** The text prefixes and structured objects that enclose a log message, outermost first. */
@@ -39,7 +43,7 @@ const maxDepth = 12;
  */
 export function extractLogMessages(line: string): readonly ExtractedLogMessage[] {
   const results: ExtractedLogMessage[] = [];
-  searchText(line, [], results, 0);
+  if (relevantText.test(line)) searchText(line, [], results, 0);
   return results;
 }
 
@@ -170,15 +174,29 @@ function searchServerEvents(
 /** Only this many characters of a server message are parsed, to bound the cost of long lines. */
 const maxMessageLength = 4000;
 
+/** The beginnings of the Raft messages that do not begin with a member ID. */
+const raftOpenings =
+  "found conflict at index |replace the unstable |truncate the unstable |initiating automatic transition |" +
+  String.raw`tocommit\(\d|propose conf |A tick missed to fire|log \[committed=`;
+
+/** What follows the member ID and a space in all other Raft messages, except those of raft.node. */
+const raftPredicates =
+  "became |is starting a |is unpromotable |is already leader|" +
+  String.raw`\[(?:logterm|term|commit|quorum|q|firstindex)\b|snapshot (?:failed|succ|abort)|received (?:Msg|vote|msg)|has received \d|` +
+  "sen(?:t|ds) Msg|stepped down |no leader at |not forwarding |switched to conf|" +
+  String.raw`cannot campaign |ignoring |forgetting |decreased progress|\(leader|A tick missed`;
+
 /** Matches the start of a Raft log message of any version. IDs are hexadecimal and not padded. */
 const raftMessageStart = new RegExp(
-  String.raw`(?<![\w.\-])(?:raft\.node: [0-9a-f]{1,16} |newRaft [0-9a-f]{1,16} \[|` +
-    String.raw`found conflict at index |replace the unstable |truncate the unstable |tocommit\(\d|` +
-    String.raw`initiating automatic transition |propose conf |A tick missed to fire|log \[committed=|` +
-    String.raw`[0-9a-f]{1,16} (?:became |is starting a |is unpromotable |is already leader|` +
-    String.raw`\[(?:logterm|term|commit|quorum|q|firstindex)\b|snapshot (?:failed|succ|abort)|received (?:Msg|vote|msg)|has received \d|` +
-    "sen(?:t|ds) Msg|stepped down |no leader at |not forwarding |switched to conf|" +
-    String.raw`cannot campaign |ignoring |forgetting |decreased progress|\(leader|A tick missed))`,
+  String.raw`(?<![\w.\-])(?:raft\.node: [0-9a-f]{1,16} |newRaft [0-9a-f]{1,16} \[|${raftOpenings}|[0-9a-f]{1,16} (?:${raftPredicates}))`,
+);
+
+/**
+ * Matches text that every line with a known message contains. Most lines of a log have none, and are
+ * skipped without parsing their JSON.
+ */
+const relevantText = new RegExp(
+  String.raw`raft\.node: |newRaft |${raftOpenings}|${raftPredicates}|${serverLineMarkers}|C \\?\| |FATAL|PANIC`,
 );
 
 type RaftMessageMatch = Pick<ExtractedLogMessage, "text" | "parsed" | "suffix"> & {

@@ -172,8 +172,12 @@ export function assignMemberNames(
   // If no line identifies a member, its ID is its file name, which makes a poor display name.
   const [unnamed, ...more] = memberLogs.filter(({ id, file }) => id === file && !names.has(id));
   if (unnamed !== undefined && more.length === 0) names.set(unnamed.id, "this member");
-  return names;
+  return new Map([...names].filter(([, name]) => isUsableName(name)));
 }
+
+/** Tests whether a name is safe to print, and to use in a trace, where names are keys of objects. */
+const isUsableName = (name: string): boolean =>
+  /^[^\p{C}\p{Zl}\p{Zp}]{1,100}$/u.test(name) && !(name in Object.prototype);
 
 /**
  * Maps member IDs to names. If an alias maps an ID to a URL, the name is taken from another alias

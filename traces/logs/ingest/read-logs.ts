@@ -42,10 +42,10 @@ export interface LogReadOptions {
 }
 
 /**
- * The default for `maxRecords`. A record takes a few hundred bytes, so this fits in the memory of a
- * small machine.
+ * The default for `maxRecords`. A record and its analysis take about 2 kB, and an election has about
+ * 30 records.
  */
-const defaultMaxRecords = 200_000;
+const defaultMaxRecords = 40_000;
 
 /**
  * Parses log streams into a history. Files without a supported log line are skipped. If all files

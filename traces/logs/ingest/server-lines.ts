@@ -1,5 +1,7 @@
 /** Parses the lines that an etcd server logs about its process, its settings and its peers. */
 
+import { escapeRegExp } from "es-toolkit";
+
 import type { MemberAlias, ServerLogEvent, LoggedServerSettings } from "../history/history.ts";
 import type { StructuredLogFields } from "./structured-fields.ts";
 import { parseGoDurationMs } from "../../util/duration.ts";
@@ -209,6 +211,15 @@ const serverLinePrefilter = new RegExp(
     "^-- (?:Re)?[Bb]oot|signal|is stopped|panic|fatal|process exited|oom-kill|OOM killer|Kill|" +
     String.raw`^[A-Za-z][\w.-]*: [0-9a-f]{12,16}$`,
 );
+
+/** The source of a regular expression that finds part of every server line, whether text or JSON. */
+export const serverLineMarkers = [
+  serverLinePrefilter.source,
+  ...[...factoriesByMessage.keys()]
+    .filter((text) => !serverLinePrefilter.test(text))
+    .map(escapeRegExp),
+  "Running:|local-member-attributes",
+].join("|");
 
 /** Tests cheaply whether a line may contain a server event. False positives are possible. */
 export const mayContainEtcdServerEvent = (line: string): boolean => serverLinePrefilter.test(line);
