@@ -41,7 +41,7 @@ export interface IncidentCommandOptions extends Partial<IncidentOptions> {
 }
 
 /** With reading the logs and writing the report, this keeps the command within 15 s. */
-const defaultMaxSeconds = 10;
+const defaultMaxSeconds = 9;
 /** The searches for the default logs are known to end, so a slow machine is given time for them. */
 const maxSecondsForDefaultLogs = 120;
 

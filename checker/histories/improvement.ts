@@ -56,44 +56,54 @@ const liveness = "EventuallyStableLeader";
 const harderConditions: readonly {
   readonly label: string;
   readonly getOptions: (scenario: ScenarioFile) => ModelOptions | null;
-}[] = [{ label: "  with one lost message", getOptions: (scenario) => ({ scenario, loss: 1 }) }];
+}[] = [
+  {
+    label: "  with five members",
+    getOptions: (scenario) =>
+      scenario.cluster!.length < 5 ? { scenario: addFollowers(scenario, 5) } : null,
+  },
+  { label: "  with one lost message", getOptions: (scenario) => ({ scenario, loss: 1 }) },
+];
 
-/** The share of the time for the first check of each column, if further checks may follow. */
+/** The share of the time for the checks on which the conclusion depends. */
 const firstShare = 0.7;
 
 /** Runs the checks, and states whether PreVote would have helped. */
 export async function checkImprovement(request: ImprovementRequest): Promise<ImprovementResult> {
   const { outage, scenario } = request;
   const columns = listColumns(request);
-  const fixed = columns.at(-1)!.variant;
   const rows = listRows(request);
-  const properties = rows.flatMap((row) => row.properties);
   const ask = (variant: string, options: ModelOptions, names: readonly string[]) =>
     resolveQuestions(variant, options, resolveProperties(names));
+  const askEachColumn = (options: ModelOptions, names: readonly string[]) =>
+    columns.map(({ variant }) => ask(variant, options, names));
 
-  const checked = await runChecks(
-    columns.map(({ variant }) => ask(variant, { scenario }, properties)),
-    firstShare,
-    request,
+  const first = askEachColumn(
+    { scenario },
+    rows.flatMap((row) => row.properties),
   );
-  const [asItWas, withPreVote] = [checked[0]!, checked.at(-1)!];
+  if (outage.cause.kind === "higherTerm" && columns.length > 1)
+    first.push(
+      ask(columns.at(-1)!.variant, createPreventionOptions(scenario), preventionProperties),
+    );
+  const progress = await runChecks(first, firstShare, request);
+  const [prevention = null] = progress.splice(columns.length);
+  const [asItWas, withPreVote] = [progress[0]!, progress.at(-1)!];
+
   const isFixed = verdictOf(asItWas) === "violated" && verdictOf(withPreVote) === "holds";
   const conditions = (isFixed ? harderConditions : []).flatMap(({ label, getOptions }) => {
     const options = getOptions(scenario);
     return options === null ? [] : [{ label, options }];
   });
-  const isRejoin = outage.cause.kind === "higherTerm" && columns.length > 1;
   const further = await runChecks(
     [
-      ...(isRejoin ? [ask(fixed, createPreventionOptions(scenario), preventionProperties)] : []),
-      ...conditions.flatMap(({ options }) =>
-        columns.map(({ variant }) => ask(variant, options, [liveness])),
-      ),
+      ...askEachColumn({ scenario }, ["safety"]),
+      ...conditions.flatMap(({ options }) => askEachColumn(options, [liveness])),
     ],
     1,
     request,
   );
-  const prevention = isRejoin ? further.shift()! : null;
+  const checked = progress.map((result) => mergeResults(result, further.shift()!));
   const harderRows = conditions.map(({ label }) => ({
     label,
     cells: further.splice(0, columns.length).map((result) => formatVerdicts(result, [liveness])),
@@ -137,7 +147,16 @@ function listColumns({ variant, release }: ImprovementRequest): IncidentImprovem
   ];
 }
 
-/** Runs checks in order, on all runners, within `share` of the remaining time. */
+const mergeResults = (first: CheckResult, second: CheckResult): CheckResult => ({
+  ...first,
+  results: [...first.results, ...second.results],
+  explorations: [...first.explorations, ...second.explorations],
+});
+
+/**
+ * Runs checks in order, on all runners, within `share` of the remaining time. Most checks end long
+ * before their limit, so each may use half of that time, and the last on a runner all of it.
+ */
 async function runChecks(
   checks: readonly (readonly Question[])[],
   share: number,
@@ -150,13 +169,24 @@ async function runChecks(
     runners.map(async (run) => {
       while (next < checks.length) {
         const i = next++;
-        const turns = Math.ceil((checks.length - i) / runners.length);
-        const seconds = Math.max(0.001, getRemainingSeconds() - reservedSeconds) / turns;
-        results[i] = await run(checks[i]!, seconds);
+        const seconds = Math.max(0.001, getRemainingSeconds() - reservedSeconds);
+        const isLast = checks.length - i <= runners.length;
+        results[i] = await run(checks[i]!, isLast ? seconds : seconds / 2);
       }
     }),
   );
   return results;
+}
+
+/** Enlarges a cluster with copies of its most up-to-date running member, as followers. */
+function addFollowers(scenario: ScenarioFile, size: number): ScenarioFile {
+  const cluster = [...scenario.cluster!];
+  const running = cluster.filter(({ condition }) => condition !== "down");
+  const model = running.find(({ role }) => role === "leader") ?? running[0]!;
+  const { id, progress, ...state } = model;
+  while (cluster.length < size)
+    cluster.push({ ...state, name: `(added member ${cluster.length + 1})`, role: "follower" });
+  return { ...scenario, cluster };
 }
 
 const countRunning = ({ cluster = [] }: ScenarioFile): number =>
@@ -169,10 +199,13 @@ const hasQuorum = (scenario: ScenarioFile): boolean =>
 
 interface Row {
   readonly label: string;
-  /** The properties that are checked for this row. */
+  /** The properties that are checked for this row. Safety is checked later, on its own. */
   readonly properties: readonly string[];
   readonly format: (checked: CheckResult) => ComparisonCell;
 }
+
+/** Times need the exact search, which takes minutes for more running members than this. */
+const maxMembersForTimes = 3;
 
 function listRows({ scenario, outage }: ImprovementRequest): Row[] {
   const formatTicks = (ticks: number): string => formatSeconds(ticks * scenario.tickMs!);
@@ -180,7 +213,7 @@ function listRows({ scenario, outage }: ImprovementRequest): Row[] {
   const rows: Row[] = [
     {
       label: `Safety (${safety.length} invariants)`,
-      properties: safety,
+      properties: [],
       format: (checked) => formatVerdicts(checked, safety),
     },
     {
@@ -191,22 +224,22 @@ function listRows({ scenario, outage }: ImprovementRequest): Row[] {
     },
   ];
   if (hasQuorum(scenario)) {
-    rows.push(
-      {
-        label: "Election rounds, worst case",
-        properties: ["ElectionRounds"],
-        format: (checked) => formatWorstCase(findResult(checked, "ElectionRounds"), String),
-      },
-      {
-        label: "Recovery time, worst case",
-        properties: ["TimeToStableLeader"],
-        format: (checked) =>
-          formatWorstCase(findResult(checked, "TimeToStableLeader"), formatTicks),
-      },
-    );
+    rows.push({
+      label: "Election rounds, worst case",
+      properties: ["ElectionRounds"],
+      format: (checked) => formatWorstCase(findResult(checked, "ElectionRounds"), String),
+    });
+  }
+  const hasTimes = hasQuorum(scenario) && countRunning(scenario) <= maxMembersForTimes;
+  if (hasTimes) {
+    rows.push({
+      label: "Recovery time, worst case",
+      properties: ["TimeToStableLeader"],
+      format: (checked) => formatWorstCase(findResult(checked, "TimeToStableLeader"), formatTicks),
+    });
   }
   // The model assigns no probability to the time of a transfer.
-  if (hasQuorum(scenario) && scenario.budgets === undefined) {
+  if (hasTimes && scenario.budgets === undefined) {
     const seconds = Math.max(1, Math.round(outage.durationMs / 100)) / 10;
     rows.push(
       {
@@ -280,9 +313,10 @@ function formatVerdicts(
 }
 
 function formatWorstCase(
-  { worst, verdict }: PropertyResult,
+  { worst, upperBound, verdict }: PropertyResult,
   format: (worst: number) => string,
 ): ComparisonCell {
+  if (upperBound !== undefined) return { text: `at most ${format(upperBound)}`, status: "pass" };
   if (worst === undefined || verdict === "unknown") return unknown;
   return worst === "unbounded"
     ? { text: worst, status: "fail" }
@@ -303,21 +337,16 @@ function describeBounds(scenario: ScenarioFile): string {
 
 const preventionProperties = [liveness, "ElectionRounds", "StepDowns"];
 
-/** A healthy cluster in which one member is cut off, may miss a write, may reboot, and returns. */
-const createPreventionOptions = ({
-  cluster,
-  tickMs,
-  electionTick,
-}: ScenarioFile): ModelOptions => ({
-  scenario: "partition",
-  members: cluster!.length === 5 ? 5 : 3,
-  tickMs: tickMs!,
-  electionTick: electionTick!,
-  proposals: 1,
-  delay: 1,
-});
+/**
+ * Returns the options for a healthy cluster in which one member is cut off, may reboot, and returns.
+ * A write that it misses and delayed messages are affordable only with three members.
+ */
+function createPreventionOptions({ cluster, tickMs, electionTick }: ScenarioFile): ModelOptions {
+  const options = { scenario: "partition", tickMs: tickMs!, electionTick: electionTick! };
+  return cluster!.length >= 5 ? { ...options, members: 5 } : { ...options, proposals: 1, delay: 1 };
+}
 
-/** PreVote counts as a help if it shortens the mean recovery time to at most this fraction. */
+/** PreVote counts as shortening a recovery if it cuts the mean time to at most this fraction. */
 const helpfulFraction = 0.8;
 
 /**
@@ -360,21 +389,27 @@ function drawConclusion(
       "PreVote would not have helped: with it, a stable leader may never be elected.";
     return { preVote: "doesNotHelp", conclusion };
   }
-  if (before !== "holds" || after !== "holds" || prevention !== null) {
+  if (after !== "holds" || prevention !== null) {
     const conclusion = "Unknown: a search was incomplete. Raise --max-seconds.";
     return { preVote: "unknown", conclusion };
+  }
+  if (before !== "holds") {
+    const conclusion =
+      "PreVote would not have prevented this outage: the cluster needs an election with or without it. " +
+      "The search without PreVote was incomplete, so the recovery times are not compared.";
+    return { preVote: "doesNotPrevent", conclusion };
   }
 
   const [slow, fast] = [findOdds(asItWas)?.meanTicks, findOdds(withPreVote)?.meanTicks];
   if (slow != null && fast != null && fast <= helpfulFraction * slow) {
     const conclusion =
       "PreVote would not have prevented this outage, but it shortens the recovery.";
-    return { preVote: "helps", conclusion };
+    return { preVote: "doesNotPrevent", conclusion };
   }
   let conclusion =
     "PreVote would not have helped: with or without it, the cluster needs an election and always ends up with a stable leader.";
   const [worstBefore, worstAfter] = [asItWas, withPreVote].map(
-    (result) => findResult(result, "TimeToStableLeader").worst,
+    ({ results }) => results.find(({ property }) => property === "TimeToStableLeader")?.worst,
   );
   if (typeof worstBefore === "number" && typeof worstAfter === "number" && worstAfter < worstBefore)
     conclusion += " It only shortens the worst case.";
@@ -385,10 +420,14 @@ function describePrevention(prevention: CheckResult): string {
   const { scenarioSettings, network } = prevention.checks[0]!;
   const { partitions, restarts, proposals } = scenarioSettings.budgets;
   const faults = prevention.results.every(({ method }) => method === "absent-member")
-    ? "any number of partitions and reboots of that member"
+    ? "any number of partitions and reboots of one member"
     : `${partitions} partition, ${restarts} reboot`;
+  const conditions =
+    network.delay === "sync"
+      ? "synchronous network"
+      : `${proposals} write, delays up to ${network.delay} tick`;
   return (
-    "If PreVote is on before a member loses contact, its rejoin causes no election and no step-down " +
-    `(${scenarioSettings.members} members, ${faults}, ${proposals} write, delays up to ${network.delay} tick; ${formatStates(prevention)} states).`
+    "If PreVote is on beforehand, a rejoin causes no election and no step-down " +
+    `(${scenarioSettings.members} members, ${faults}, ${conditions}; ${formatStates(prevention)} states).`
   );
 }

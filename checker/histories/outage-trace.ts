@@ -9,7 +9,6 @@ import { basename } from "node:path";
 import { maxBy } from "es-toolkit";
 
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
-import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { ScenarioFile, Trace } from "../../traces/format/documents.ts";
 import type { LoggedOutage } from "../../traces/format/incident.ts";
 import { maxClusterSize } from "../../traces/format/model-schema.ts";
@@ -181,20 +180,26 @@ export function createOutageScenario(
   if (cause.kind === "quorumDown" || cause.kind === "leaderDown")
     for (const member of cause.members) down.add(member);
   if (isTransfer || cause.kind === "higherTerm") down.delete(cause.members[0]!);
-  const names = defaultMemberIdentities(initial.length).map(({ name }) => name);
-  const nameOf = (member: number): string | null => names[member - 1] ?? null;
+  const nameOf = (member: number): string | null => initial[member - 1]?.name ?? null;
   const { tickMs, electionTick } = trace.scenarioSettings;
   return {
     format: "quorate-scenario",
     version: 2,
     name: "outage",
-    description: `The state of ${formatList(initial.map(({ name }) => name))} at the start of the outage${time === null ? "" : ` at ${time}`}.`,
+    description: `The state of the cluster at the start of the outage${time === null ? "" : ` at ${time}`}.`,
     extends: "rejoin",
     tickMs,
     electionTick,
     ...(isTransfer && { budgets: { transfers: 1 } }),
-    cluster: initial.map(({ name, condition, role, term, vote, lead, commit, log }, i) => {
-      const persistent = { name: names[i]!, term, vote: nameOf(vote), commit, log };
+    cluster: initial.map(({ name, id, condition, role, term, vote, lead, commit, log }) => {
+      const persistent = {
+        name,
+        ...(id !== undefined && { id }),
+        term,
+        vote: nameOf(vote),
+        commit,
+        log,
+      };
       if (down.has(name)) return { ...persistent, condition: "down" };
       const hasLostState = condition === "restarted" || condition === "down";
       return {

@@ -117,8 +117,8 @@ export type ComparisonCell = InferReadonly<typeof cell>;
 
 /** The results of checking the model from the state at the start of an outage. */
 const improvement = strictObject({
-  /** Whether PreVote would have helped. */
-  preVote: oneOf("helps", "doesNotHelp", "alreadyOn", "unknown"),
+  /** Whether PreVote would have helped. With "doesNotPrevent", it may still shorten the outage. */
+  preVote: oneOf("helps", "doesNotPrevent", "doesNotHelp", "alreadyOn", "unknown"),
   conclusion: text,
   /** The heading of each column, and the variant that it shows. */
   columns: Type.Array(strictObject({ title: text, variant: text })),

@@ -9,7 +9,7 @@ import type {
 } from "../../../traces/format/incident.ts";
 import { formatCitations } from "../../../traces/render/citations.ts";
 import { formatCountWithNoun, wrapText } from "../../../traces/util/format.ts";
-import { terminalColors } from "./terminal.ts";
+import { terminalColors, toUnicodeEscape } from "./terminal.ts";
 
 const screenWidth = 79;
 
@@ -18,7 +18,7 @@ const maxShown = { outages: 6, events: 10, others: 4 };
 
 /** Wraps text, in which a file's name may contain line breaks and color codes. */
 const wrap = (text: string, prefix = "", indent = "  "): readonly string[] =>
-  wrapText(text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, " "), prefix, indent, screenWidth);
+  wrapText(text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, toUnicodeEscape), prefix, indent, screenWidth);
 
 export function formatIncidentScreen(report: IncidentReport): string {
   const { title, end, outages, analyzed, improvement, violations, notes } = report;

@@ -26,5 +26,5 @@ export const escapeControlCharacters = (text: string): string =>
     (found) => (found.length > 1 ? found : toUnicodeEscape(found)),
   );
 
-const toUnicodeEscape = (character: string): string =>
+export const toUnicodeEscape = (character: string): string =>
   `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;

@@ -49,8 +49,10 @@ test("quorate incident prints the results shown in the README and regenerates th
   );
 
   const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8").replaceAll(/ +/g, " ");
-  const rows = lines.filter((line) => /^ {2}(Safety|Liveness|Election|Recovery|Chance)/.test(line));
-  assert.equal(rows.length, 6);
+  const rows = lines.filter((line) =>
+    /^ +(Safety|Liveness|with five|with one|Election|Recovery|Chance)/.test(line),
+  );
+  assert.equal(rows.length, 8);
   for (const row of rows)
     assert.ok(readme.includes(`| ${row.trim().replaceAll(/ {2,}/g, " | ")} |`), row);
 
