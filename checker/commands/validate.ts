@@ -89,7 +89,7 @@ export function addValidateLogsCommand(
     )
     .option(
       "--max-states <n>",
-      "state limit for each history or, with --out, for each period of elections in logs (default: 50000 for logs)",
+      "state limit for each history or, with --out, for each period of elections in logs (default: 20000 for logs)",
       createIntegerParser(1),
     )
     .option(
@@ -158,7 +158,8 @@ export async function runValidateLogsCommand(
     for (const note of notes) print(`\n${formatReportNote(note)}`);
     validation = { ...validation, episodes, notes: [...(validation.notes ?? []), ...notes] };
     const isReproduced =
-      episodes.length > 0 && episodes.every(({ stopReason }) => stopReason === null);
+      episodes.length === logEpisodes.length &&
+      episodes.every(({ stopReason }) => stopReason === null);
     if (exitCode === 0 && !isReproduced) exitCode = exitCodes.unknown;
   }
   if (options.format === "json") {
@@ -381,15 +382,22 @@ function formatEpisodeReproduction(
   return output.join("\n");
 }
 
+const faultPhrases: Readonly<Record<string, string>> = {
+  crash: "stops",
+  restart: "restarts",
+  isolate: "is partitioned",
+  heal: "reconnects",
+  pause: "is paused",
+  resume: "resumes",
+};
+
 /** Describes the faults and client writes that a trace assumes in order to match the logs. */
 function describeInferredFaults({ steps }: Trace): string {
-  const assumptions: string[] = [];
-  for (const { action, member } of steps) {
-    if (action.kind === "crash") assumptions.push(`${member} stops`);
-    if (action.kind === "isolate") assumptions.push(`${member} is partitioned`);
-    if (action.kind === "heal") assumptions.push(`${member} reconnects`);
-    if (action.kind === "lose") assumptions.push(`a ${action.message.type} to ${member} is lost`);
-  }
+  const assumptions = steps.flatMap(({ action: { kind }, member }) =>
+    kind in faultPhrases ? `${member} ${faultPhrases[kind]}` : [],
+  );
+  const losses = steps.filter(({ action }) => action.kind === "lose").length;
+  if (losses > 0) assumptions.push(formatQuantity(losses, "lost message"));
   const writes = steps.filter(({ action }) => action.kind === "propose").length;
   if (writes > 0) assumptions.push(formatQuantity(writes, "client write"));
   return assumptions.length === 0

@@ -5,7 +5,8 @@
  * and inclusion can be tested by comparing entries.
  */
 export class DifferenceBoundMatrix {
-  private readonly size: number;
+  /** The number of variables. */
+  readonly size: number;
   /** Entry `a * size + b` is the maximum of variable `a` minus variable `b`. */
   private readonly bounds: number[];
 
@@ -23,6 +24,14 @@ export class DifferenceBoundMatrix {
 
   clone(): DifferenceBoundMatrix {
     return new DifferenceBoundMatrix(this.size, this.bounds.slice());
+  }
+
+  /** Returns a copy with one more variable, which is unconstrained and has the number `size`. */
+  withVariable(): DifferenceBoundMatrix {
+    const larger = DifferenceBoundMatrix.unconstrained(this.size + 1);
+    for (let a = 0; a < this.size; a += 1)
+      for (let b = 0; b < this.size; b += 1) larger.bounds[a * larger.size + b] = this.max(a, b);
+    return larger;
   }
 
   /** Returns the largest possible value of variable `a` minus variable `b`. */

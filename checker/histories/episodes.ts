@@ -43,9 +43,11 @@ export interface LoggedMemberState {
   readonly lead?: string;
 }
 
-interface EpisodeLine extends LogLineToReproduce {
+export interface EpisodeLine extends LogLineToReproduce {
   /** The line's position in the causal order of all members' lines. */
   readonly position: number;
+  /** If the member prints this line because it restarts, the "newRaft" line that follows it. */
+  readonly restart?: LogLineToReproduce;
 }
 
 /** A member's log lines and known state during one episode. */
@@ -69,11 +71,13 @@ export interface EpisodeMember extends MemberSeenInLogs {
 
 /**
  * A period that begins with a restart or a disruption of a stable leader. It ends when all running
- * members agree on a leader, or at the next restart.
+ * members agree on a leader, or when a member restarts while a quorum has a leader.
  */
 export interface LogEpisode {
   /** All members of the cluster, sorted by name and numbered from 1. */
   readonly members: readonly EpisodeMember[];
+  /** Whether a quorum follows a running leader at the end. */
+  readonly endsWithLeader: boolean;
 }
 
 /**
@@ -93,13 +97,16 @@ const maxClockErrorMs = 1000;
  */
 const quietMs = 5000;
 
+/** How many of a member's next lines are searched for the arrival of an earlier vote request. */
+const maxLinesAhead = 6;
+
 /**
- * Returns, in chronological order, the episodes in which a member restarts, a leader is elected or
- * a leader loses its quorum. If there are none, returns the episodes that contain only failed
+ * Returns, in chronological order, the episodes in which a member restarts, or a leader is elected
+ * or lost. If there are none, returns the episodes that contain only failed
  * campaigns. The bootstrap of a new cluster is not an episode.
  */
 export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
-  const { all, clocks } = computeCausalOrder(history);
+  const { all, clocks, senderByLine } = computeCausalOrder(history);
   const unknownState: LoggedMemberState = {};
   const cursors = listMembersSeenInLogs(history)
     .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
@@ -129,6 +136,19 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
       ({ term, lead = "0" }) => lead !== "0" && lead === states[0]?.lead && term === latestTerm,
     );
   };
+  let latestLeader = { id: "", term: 0 };
+  const hasLeader = (): boolean => {
+    const leader = cursors.find(({ member }) => member.id === latestLeader.id);
+    if (leader === undefined) return false;
+    const dissenters = cursors.filter(
+      ({ state: { lead } }) => lead !== undefined && lead !== leader.member.id,
+    );
+    if (dissenters.includes(leader)) return false;
+    const mayHaveStopped = leader.member.lines !== null && classifyNextLine(leader) !== "lines";
+    const hasLostLeader = ({ lines, next }: Cursor): boolean => lines[next - 1]?.kind !== "newRaft";
+    if (mayHaveStopped && dissenters.some(hasLostLeader)) return false;
+    return 2 * dissenters.length < cursors.length;
+  };
   // When a voter handles a pre-vote or ignores a request because of its lease, it does not log the
   // request's term. With coarse timestamps, that line can therefore be sorted before the campaign
   // that caused it. The episode must then begin at that line.
@@ -153,7 +173,21 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
 
   const episodes: LogEpisode[] = [];
   let current = createEmptyEpisode();
-  const finishEpisode = (): void => {
+  const hasMessageInFlight = (): boolean =>
+    cursors.some(({ lines, next }) =>
+      lines.slice(next, next + maxLinesAhead).some(({ line }) => {
+        const sent = senderByLine.get(line);
+        return (
+          line.parsed.kind !== "electedLeader" &&
+          current.some((member) =>
+            member.lines.some(
+              (earlier) => earlier.line === sent && earlier.kind === "sentVoteRequest",
+            ),
+          )
+        );
+      }),
+    );
+  const finishEpisode = (endsWithLeader: boolean): void => {
     const members = cursors.map((cursor, i): EpisodeMember => {
       const { member } = cursor;
       const clock = clocks.offsets.find((difference) => difference.member === member.id);
@@ -175,7 +209,7 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
         },
       };
     });
-    episodes.push({ members });
+    episodes.push({ members: dropNonMembers(members), endsWithLeader });
     current = createEmptyEpisode();
   };
 
@@ -187,15 +221,27 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
     if (cursor === undefined) continue;
     const expected = cursor.lines[cursor.next]!;
     if (classifyNextLine(cursor) === "restart") {
-      if (
-        expected.beginsProcess ||
-        current[i]!.restartLines.length !== 1 ||
-        expected.kind !== "newRaft"
-      )
-        finishEpisode();
-      current[i]!.restartLines.push(expected);
-      cursor.state = { ...applyLine(cursor.state, expected), lead: "0" };
-      current[i]!.stateBefore = cursor.state;
+      const newRaft = cursor.lines[cursor.next + 1];
+      const restartLines =
+        expected.kind === "becameFollower" && newRaft?.kind === "newRaft"
+          ? [expected, newRaft]
+          : [expected];
+      const isRejoining = current.some(
+        (member, j) => member.restartLines.length > 0 && cursors[j]!.state.lead === "0",
+      );
+      const continuesOutage =
+        current.some((member) => member.lines.length + member.restartLines.length > 0) &&
+        (isRejoining || !hasLeader() || hasMessageInFlight());
+      const isFirstStart = getNumericLogField(expected, "term") === 0;
+      const state = { ...applyLine(cursor.state, expected), lead: "0" };
+      if (continuesOutage && restartLines.length === 2 && !isFirstStart) {
+        current[i]!.lines.push({ ...expected, position, restart: newRaft! });
+      } else {
+        finishEpisode(hasLeader());
+        Object.assign(current[i]!, { restartLines, stateBefore: state });
+      }
+      cursor.state = state;
+      cursor.next += restartLines.length - 1;
     } else {
       const wasQuiet = ms !== null && previousMs !== null && ms - previousMs > quietMs;
       const precedesRequest = precedesItsRequest(expected, ms);
@@ -206,22 +252,31 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
       ) {
         // Since etcd 3.5, the target of a leadership transfer logs two lines in one step, and the
         // kinds of both lines are in `triggerKinds`. Keep them in the same episode.
-        if (current[i]!.lines.at(-1)?.kind !== "startedElectionForTransfer") finishEpisode();
+        if (current[i]!.lines.at(-1)?.kind !== "startedElectionForTransfer") finishEpisode(true);
       }
       previousPrecededRequest = precedesRequest;
       current[i]!.lines.push({ ...expected, position });
       cursor.state = applyLine(cursor.state, expected);
+      const [id, term] = [
+        getStringLogField(expected, "lead"),
+        getNumericLogField(expected, "term"),
+      ];
+      const isNewer =
+        expected.kind === "lostLeader" ? latestLeader.id === "" : term >= latestLeader.term;
+      if (id !== "" && isNewer)
+        latestLeader = { id, term: expected.kind === "lostLeader" ? 0 : term };
     }
     cursor.next += 1;
     previousMs = ms;
   }
-  finishEpisode();
+  finishEpisode(hasLeader());
 
   const candidates = episodes.filter(
     (episode) => listEpisodeLines(episode).length > 0 && !isBootstrap(episode),
   );
   const significant = candidates.filter(
     (episode) =>
+      !episode.endsWithLeader ||
       findMemberRestartedInEpisode(episode) !== undefined ||
       listEpisodeLines(episode).some(({ kind }) =>
         ["electedLeader", "changedLeader", "quorumNotActive"].includes(kind),
@@ -229,6 +284,38 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
   );
   return significant.length > 0 ? significant : candidates;
 }
+
+/**
+ * Returns the IDs of the voters, as the vote requests show them, or null if no member logs a whole
+ * campaign.
+ */
+export function findVoterIds(members: readonly EpisodeMember[]): ReadonlySet<string> | null {
+  const requests = members
+    .flatMap(({ lines }) => lines ?? [])
+    .filter(({ kind }) => kind === "sentVoteRequest");
+  const ids = new Set(
+    requests.flatMap((line) => [getStringLogField(line, "node"), getStringLogField(line, "to")]),
+  );
+  const isWhole = members.some(({ lines }) =>
+    lines?.some(({ kind }, i) => kind !== "sentVoteRequest" && requests.includes(lines[i - 1]!)),
+  );
+  return isWhole ? ids : null;
+}
+
+/** Leaves out the members that were removed before an episode, or added after it. */
+function dropNonMembers(members: readonly EpisodeMember[]): readonly EpisodeMember[] {
+  const voters = findVoterIds(members);
+  if (voters === null) return members;
+  const mentioned = new Set(
+    members.flatMap(({ lines }) => lines ?? []).flatMap(({ fields }) => Object.values(fields)),
+  );
+  const kept = members.filter(({ id }) => voters.has(id) || mentioned.has(id));
+  if (kept.length < minTraceMembers) return members;
+  return kept.map((member, i) => ({ ...member, node: asNodeId(i + 1) }));
+}
+
+/** The smallest cluster that a trace can describe. */
+export const minTraceMembers = 3;
 
 /** Returns the lines of all members in causal order. */
 export const listEpisodeLines = ({ members }: LogEpisode): EpisodeLine[] =>

@@ -6,11 +6,12 @@
  * match.
  */
 
-import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
+import type { InitialMemberSpec, Scenario } from "../../model/cluster/scenarios.ts";
 import { quorumSize } from "../../model/raft/node.ts";
 import { getNumericLogField, getStringLogField } from "./expected-lines.ts";
-import { listEpisodeLines } from "./episodes.ts";
-import type { EpisodeMember, LogEpisode, LoggedMemberState } from "./episodes.ts";
+import type { LogLineToReproduce } from "./expected-lines.ts";
+import { findMemberRestartedInEpisode, findVoterIds, listEpisodeLines } from "./episodes.ts";
+import type { EpisodeLine, EpisodeMember, LogEpisode, LoggedMemberState } from "./episodes.ts";
 
 /** The term and index of the last entry of a Raft log. */
 interface LogEnd {
@@ -19,7 +20,10 @@ interface LogEnd {
 }
 
 /** Returns the initial state of each member, in the order of `episode.members`. */
-export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpec[] {
+export function deriveEpisodeInitialState(
+  episode: LogEpisode,
+  electionMs = 1000,
+): InitialMemberSpec[] {
   const { members } = episode;
   const states = members.map((member) => ({
     ...member.stateBefore,
@@ -37,7 +41,7 @@ export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpe
   // If the leader of a term is elected during the episode, no entries of that term exist yet.
   const maxEntryTerm = leaderId === "0" ? Math.max(...terms) : leaderTerm;
   const logged = listLoggedLastEntries(episode).filter(({ term }) => term <= maxEntryTerm);
-  const knownEnds = members.map(({ id }) => logged.find(({ member }) => member === id));
+  const knownEnds = findInitialLogEnds(episode, logged, leaderId, electionMs);
   const known = knownEnds
     .filter((end) => end !== undefined)
     .sort((a, b) => a.term - b.term || a.last - b.last);
@@ -54,18 +58,45 @@ export function deriveEpisodeInitialState(episode: LogEpisode): InitialMemberSpe
   const committed = replicated.toSorted((a, b) => b - a)[quorumSize(members.length) - 1]!;
   const numberOf = (id: string): number => members.findIndex((member) => member.id === id) + 1;
 
+  const voters = findVoterIds(members);
+  const isSilent = ({ lines, followedBy }: EpisodeMember): boolean =>
+    lines !== null &&
+    (lines.length === 0 ? followedBy !== "lines" : lines[0]!.restart !== undefined);
+  const isLeaderless = !members.some(
+    ({ id, restartLines }, i) =>
+      id === leaderId && restartLines.length === 0 && (states[i]!.lead ?? id) === id,
+  );
+  const findCondition = (member: EpisodeMember, i: number): InitialMemberSpec["condition"] => {
+    if (member.restartLines.length > 0) return "restarted";
+    const wasRemoved = voters?.has(member.id) === false && (member.lines ?? []).length === 0;
+    const isBehind = terms[i]! < leaderTerm || states[i]!.lead === "0";
+    const hasStopped = isSilent(member) && (isLeaderless || isBehind);
+    const isUnborn =
+      member.lines?.length === 0 &&
+      member.followedBy === "restart" &&
+      member.stateBefore.term === undefined &&
+      states.some(
+        ({ term }, j) =>
+          term !== undefined &&
+          members[j]!.stateBefore.lead !== undefined &&
+          members[j]!.restartLines.length === 0,
+      );
+    return wasRemoved || hasStopped || isUnborn ? "down" : "up";
+  };
+
   return members.map((member, i) => {
+    const condition = findCondition(member, i);
     const term = terms[i]!;
     const defaultLeader = term === leaderTerm ? leaderId : "0";
     const { lead = defaultLeader, vote = defaultLeader } = states[i]!;
     return {
       name: member.name,
       id: member.id,
-      condition: member.restartLines.length > 0 ? "restarted" : "up",
-      role: lead === member.id ? "leader" : "follower",
+      condition,
+      role: lead === member.id && condition === "up" ? "leader" : "follower",
       term,
       vote: numberOf(vote),
-      lead: numberOf(lead),
+      lead: condition === "down" ? 0 : numberOf(lead),
       commit: Math.min(committed, replicated[i]!),
       log: logs[i]!,
     };
@@ -98,30 +129,85 @@ export function rewindBeforeLatestClientWrites(
   );
 }
 
-/**
- * Lists every mention of a member's last Raft entry (its term and index) in the episode's log
- * lines. Values from restart lines come first.
- */
-export function listLoggedLastEntries(
-  episode: LogEpisode,
-): (LogEnd & { readonly member: string })[] {
+/** A mention of a member's last Raft entry. */
+export interface LoggedLastEntry extends LogEnd {
+  /** The ID of the member whose Raft log ends in the entry. */
+  readonly owner: string;
+  /** The line, or null for the restart that begins the episode. */
+  readonly line: EpisodeLine | null;
+}
+
+/** Lists every mention of a member's last Raft entry in an episode, in causal order. */
+export function listLoggedLastEntries(episode: LogEpisode): LoggedLastEntry[] {
   const fieldNames = [
     ["node", "lastTerm", "lastIndex"],
     ["node", "logTerm", "index"],
     ["from", "messageLogTerm", "messageIndex"],
   ] as const;
-  const lines = [
-    ...episode.members.flatMap(({ restartLines }) => restartLines),
-    ...listEpisodeLines(episode),
-  ];
-  return lines.flatMap((line) =>
+  const read = (source: LogLineToReproduce, line: EpisodeLine | null): LoggedLastEntry[] =>
     fieldNames
-      .filter(([, term]) => term in line.fields)
-      .map(([member, term, last]) => ({
-        member: getStringLogField(line, member),
-        term: getNumericLogField(line, term),
-        last: getNumericLogField(line, last),
-      })),
+      .filter(([, term]) => term in source.fields)
+      .map(([owner, term, last]) => ({
+        owner: getStringLogField(source, owner),
+        term: getNumericLogField(source, term),
+        last: getNumericLogField(source, last),
+        line,
+      }));
+  return [
+    ...episode.members.flatMap(({ restartLines }) =>
+      restartLines.flatMap((line) => read(line, null)),
+    ),
+    ...listEpisodeLines(episode).flatMap((line) => read(line.restart ?? line, line)),
+  ];
+}
+
+/**
+ * Returns when an execution starts: `leadTicks` ticks before a member logs `line`. If a leader is
+ * about to fail, the execution starts early enough to include the failure.
+ */
+export function findEpisodeOrigin(
+  episode: LogEpisode,
+  { cluster = [], electionTick }: Scenario,
+): { member: number; line: LogLineToReproduce; leadTicks: number } {
+  const restarted = findMemberRestartedInEpisode(episode);
+  if (restarted !== undefined)
+    return { member: restarted.node - 1, line: restarted.restartLines.at(-1)!, leadTicks: 0 };
+  const line = listEpisodeLines(episode)[0]!;
+  const member = episode.members.findIndex(({ lines }) => lines?.[0] === line);
+  const leader = cluster.find(({ role }) => role === "leader");
+  const isHealthy = leader !== undefined && cluster.every(({ term }) => term <= leader.term);
+  const isSudden = line.kind === "startedElectionForTransfer" || !isHealthy;
+  return { member, line, leadTicks: isSudden ? 1 : 2 * electionTick - 2 };
+}
+
+/** The most client writes that an execution makes to reach a logged index. */
+export const maxReplayedWrites = 2000;
+
+/**
+ * Returns the last entry that each member is first seen with. An entry that was written well after
+ * the start is replaced with the newest one that is seen earlier, and the search replays the writes.
+ */
+function findInitialLogEnds(
+  episode: LogEpisode,
+  logged: readonly LoggedLastEntry[],
+  leaderId: string,
+  electionMs: number,
+): (LogEnd | undefined)[] {
+  const firsts = episode.members.map(({ id }) => logged.find(({ owner }) => owner === id));
+  const getMs = ({ line }: LoggedLastEntry): number => line?.line.timestamp?.ms ?? -Infinity;
+  // A leader that loses its followers goes on writing, so its own entries may be recent.
+  const isRejoin = findMemberRestartedInEpisode(episode) !== undefined;
+  const seen = logged.filter((end) => firsts.includes(end) && (isRejoin || end.owner !== leaderId));
+  const second = seen[1] ?? seen[0];
+  if (second === undefined) return firsts;
+  const early = seen.filter((end) => getMs(end) <= getMs(second) + electionMs);
+  const newest = early.reduce((a, b) => ((b.term - a.term || b.last - a.last) > 0 ? b : a));
+  return firsts.map((end) =>
+    end?.term === newest.term &&
+    end.last > newest.last &&
+    end.last <= newest.last + maxReplayedWrites
+      ? newest
+      : end,
   );
 }
 

@@ -6,23 +6,28 @@
 
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
+import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
+import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { EpisodeMatchSummary, Trace } from "../../traces/format/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { recordTrace } from "../../traces/format/record.ts";
-import type { RecordableClusterModel, ClusterStepWithOutputs } from "../../traces/format/record.ts";
+import type { ClusterStepWithOutputs } from "../../traces/format/record.ts";
 import type { LogLineToReproduce } from "./expected-lines.ts";
 import { createUnreducedStateMachine, describeStepViolation } from "../analysis/concretize.ts";
 import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
+import { applyTransition } from "../explore/successors.ts";
 import { findInvariant } from "../properties/properties.ts";
-import { listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
+import { findVoterIds, listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
-import { LogGuidedSearch, guidedSearchConfig } from "./guided-search.ts";
-import type { GuidedSearchLimits, GuidedSearchNode } from "./guided-search.ts";
+import { createUncachedSteps, guidedSearchConfig, searchForExecution } from "./guided-search.ts";
+import type { GuidedSearchLimits } from "./guided-search.ts";
+import type { GuidedStep } from "./guided-execution.ts";
 import { deriveEpisodeInitialState } from "./initial-state.ts";
-import { EpisodeTimingConstraints } from "./timing.ts";
+import { computeToleranceMs } from "./timing.ts";
 
 /**
  * The cluster's heartbeat interval (one tick) in milliseconds, and its election timeout in ticks.
@@ -30,7 +35,7 @@ import { EpisodeTimingConstraints } from "./timing.ts";
 export type TimerSettings = Pick<Scenario, "tickMs" | "electionTick">;
 
 /** The default maximum number of states to explore for one episode. */
-export const defaultMaxStatesPerEpisode = 50_000;
+export const defaultMaxStatesPerEpisode = 20_000;
 
 /** The result of searching for an execution that prints the lines of an episode. */
 export interface EpisodeReproduction {
@@ -49,28 +54,26 @@ export function reproduceEpisode(
   timers: TimerSettings,
   limits: GuidedSearchLimits,
 ): EpisodeReproduction {
-  const timing = new EpisodeTimingConstraints(episode, timers.tickMs);
-  const search = new LogGuidedSearch(episode, variant, deriveScenario(episode, timers), timing);
-  const { best, states, stopReason } = search.run(limits);
+  const scenario = deriveScenario(episode, timers);
+  const { best, states, stopReason } = searchForExecution(episode, variant, scenario, limits);
+  const { matchedLines } = best;
 
-  const nodes = [best];
-  const actions: ClusterAction[] = [];
-  for (let link = best.previous; link !== null; link = link.node.previous) {
-    nodes.unshift(link.node);
-    actions.unshift(link.action);
-  }
+  const steps: GuidedStep[] = [];
+  for (let step = best.lastStep; step !== null; step = step.previous) steps.push(step);
+  steps.reverse();
+  const actions = steps.map(({ action }) => action);
   const history = {
-    matchedLines: best.matchedLines,
-    toleranceMs: timing.toleranceMs,
-    ...timing.solve(best.zone, nodes),
-    lines: locateMatchedLines(episode, nodes),
+    matchedLines,
+    toleranceMs: computeToleranceMs(timers.tickMs),
+    ...best.context.timing.solve(best.time, steps),
+    lines: locateMatchedLines(episode, steps),
   };
   const lines = listEpisodeLines(episode);
   const { setup, path } = findStrictestSetup(variant, best.scenario, actions);
   const electionRounds = path.filter(({ events }) =>
     events.some(({ kind }) => kind === "becameCandidate"),
   ).length;
-  const summary = `the execution matches ${best.matchedLines} of the ${lines.length} election lines in the logs`;
+  const summary = `the execution matches ${matchedLines} of the ${lines.length} election lines in the logs`;
   const trace =
     stopReason === null && electionRounds > 1
       ? recordRoundsCounterexample(setup, actions, electionRounds)
@@ -85,11 +88,11 @@ export function reproduceEpisode(
     ...line.location,
     text: line.text,
   });
-  const pending = episode.members.map((member, i) => member.lines?.[best.cursors[i]!]);
+  const pending = episode.members.map((member, i) => member.lines?.[best.time.cursors[i]!]);
   const blocking = lines.find((line) => pending.includes(line));
   const restarted = findMemberRestartedInEpisode(episode);
   const [leader] = best.state.localStates
-    .filter(({ up, isolated }) => up && !isolated)
+    .filter(({ up, isolated, paused }) => up && !isolated && paused === undefined)
     .map(({ node }) => node)
     .filter(({ role }) => role === "leader")
     .sort((a, b) => b.term - a.term);
@@ -106,7 +109,7 @@ export function reproduceEpisode(
         .map(({ name }) => name),
       firstLine: citeLine(restarted?.restartLines[0] ?? lines[0]!),
       lines: lines.length,
-      matchedLines: best.matchedLines,
+      matchedLines,
       blockingLine: blocking === undefined ? null : citeLine(blocking),
       tickMs: timers.tickMs,
       electionTick: timers.electionTick,
@@ -123,7 +126,11 @@ export function reproduceEpisode(
 }
 
 function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSettings): Scenario {
-  const cluster = deriveEpisodeInitialState(episode);
+  const cluster = deriveEpisodeInitialState(episode, tickMs * electionTick);
+  const voterIds = findVoterIds(episode.members);
+  const voters = episode.members
+    .filter(({ id }) => voterIds?.has(id) ?? true)
+    .map(({ node }) => node);
   const restarted = findMemberRestartedInEpisode(episode);
   const when = restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
   return {
@@ -138,17 +145,16 @@ function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSett
     targets: [],
     oneEntryPerAppend: false,
     cluster,
+    ...(voters.length < cluster.length && { voters }),
   };
 }
 
-function locateMatchedLines({ members }: LogEpisode, nodes: readonly GuidedSearchNode[]) {
-  return nodes
-    .slice(1)
-    .flatMap(({ cursors }, step) =>
-      members
-        .flatMap(({ lines }, i) => lines?.slice(nodes[step]!.cursors[i], cursors[i]) ?? [])
-        .map(({ line }) => ({ step, ...line.location })),
-    );
+function locateMatchedLines({ members }: LogEpisode, steps: readonly GuidedStep[]) {
+  return steps.flatMap(({ cursors, previous }, step) =>
+    members
+      .flatMap(({ lines }, i) => lines?.slice(previous?.cursors[i] ?? 0, cursors[i]) ?? [])
+      .map(({ line }) => ({ step, ...line.location })),
+  );
 }
 
 /**
@@ -163,57 +169,79 @@ function findStrictestSetup(
   const count = (kind: ClusterAction["kind"]): number =>
     actions.filter((action) => action.kind === kind).length;
   const faulty = actions
-    .filter(({ kind }) => kind === "crash" || kind === "isolate")
+    .filter(({ kind }) => ["crash", "restart", "isolate", "pause"].includes(kind))
     .map(({ member }) => member);
-  const scenario = {
+  const scenario: Scenario = {
     ...searchScenario,
+    ...(count("pause") > 0 && { openEndedPauses: true }),
     targets: [...new Set(faulty)],
     budgets: {
       ...zeroFaultBudgets,
       crashes: count("crash"),
-      partitions: count("isolate"),
+      restarts: count("restart"),
+      partitions: count("isolate") + count("pause"),
       heals: count("heal"),
       proposals: count("propose"),
       transfers: count("transfer"),
     },
   };
-  for (const skew of [1, 2, "async"] as const) {
-    for (const delay of ["sync", 0, 1, 2, 3, "async"] as const) {
-      for (const order of ["fifo", "any"] as const) {
-        const searchConfig = overrideSearchConfig(guidedSearchConfig, {
-          delay,
-          order,
-          skew,
-          loss: count("lose"),
-        });
-        const setup = { variant, scenario, searchConfig };
-        const path = takeActions(
-          createUnreducedStateMachine(createTransitionSystemForSetup(setup)),
-          actions,
-        );
-        if (path !== null) return { setup, path };
-      }
+  let searchConfig = overrideSearchConfig(guidedSearchConfig, {
+    order: "any",
+    loss: count("lose"),
+  });
+  let path = takeActions({ variant, scenario, searchConfig }, actions);
+  if (path === null) throw new Error("the execution that matches the logs cannot be replayed");
+  for (const choices of stricterNetworks) {
+    for (const overrides of choices) {
+      if (overrides.delay === "sync" && scenario.queuesWhileDown === true) continue;
+      const stricter = overrideSearchConfig(searchConfig, overrides);
+      const stricterPath = takeActions({ variant, scenario, searchConfig: stricter }, actions);
+      if (stricterPath === null) continue;
+      [searchConfig, path] = [stricter, stricterPath];
+      break;
     }
   }
-  throw new Error("the execution that matches the logs cannot be replayed");
+  return { setup: { variant, scenario, searchConfig }, path };
 }
+
+/** For each setting of the network, the values that are stricter than the search's, strictest first. */
+const stricterNetworks: readonly (readonly SearchConfigOverrides[])[] = [
+  [{ order: "fifo" }],
+  [{ skew: 1 }, { skew: 2 }],
+  [{ delay: "sync" }, { delay: 0 }, { delay: 1 }, { delay: 2 }, { delay: 3 }],
+];
 
 /**
  * Applies the actions in order from the initial state. Returns the resulting steps, or null if an
  * action is not enabled.
  */
 function takeActions(
-  machine: RecordableClusterModel,
+  { variant, scenario, searchConfig }: ModelSetup,
   actions: readonly ClusterAction[],
 ): ClusterStepWithOutputs[] | null {
+  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
+  const steps = createUncachedSteps(rules);
+  const cluster = createUnreducedCluster(
+    variant.name,
+    rules,
+    scenario,
+    searchConfig,
+    undefined,
+    steps,
+  );
   const path: ClusterStepWithOutputs[] = [];
   for (const action of actions) {
-    const state = path.at(-1)?.after ?? machine.initial;
-    const step = machine
-      .successors(state)
-      .find((successor) => isJsonEqual(successor.action, action));
+    const state = path.at(-1)?.after ?? cluster.initial[0];
+    const i = action.member - 1;
+    const transition = cluster
+      .transitions(i, state.localStates[i]!)
+      .transitions.find(
+        (enabled) => enabled.kind === action.kind && isJsonEqual(enabled.action, action),
+      );
+    if (transition === undefined) return null;
+    const [step] = applyTransition(cluster, state, i, transition, []);
     if (step === undefined) return null;
-    path.push(step);
+    path.push({ action, events: transition.events, sent: transition.sent, after: step.after });
   }
   return path;
 }
@@ -234,7 +262,7 @@ function recordRoundsCounterexample(
   const property = findInvariant(`ElectionRounds:${rounds - 1}`)!;
   const cluster = createTransitionSystemForSetup(setup);
   const machine = createUnreducedStateMachine(cluster);
-  const path = takeActions(machine, actions) ?? [];
+  const path = takeActions(setup, actions) ?? [];
   for (const [violatedAt, { after }] of path.entries()) {
     const reason = describeStepViolation(cluster, property, after, after);
     if (reason === null) continue;

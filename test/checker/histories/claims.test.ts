@@ -56,7 +56,7 @@ test("validate rejects a vote for a request that the candidate did not send", as
     "--out",
     directory,
     "--max-states",
-    "200",
+    "700",
     ...timers,
   );
   assert.equal(code, 1, out);

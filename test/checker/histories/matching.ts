@@ -13,8 +13,10 @@ import type { LogHistory } from "../../../traces/logs/history/history.ts";
  * log line listed in `trace.history` at the time of that line's timestamp.
  */
 export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void {
-  assert.ok(parseQuorateDocument("quorate-trace", JSON.stringify(trace)).ok);
-  assert.ok(replay(trace).ok);
+  const parsed = parseQuorateDocument("quorate-trace", JSON.stringify(trace));
+  assert.ok(parsed.ok, parsed.ok ? "" : JSON.stringify(parsed));
+  const replayed = replay(trace);
+  assert.ok(replayed.ok, replayed.ok ? "" : JSON.stringify(replayed));
   assert.ok(trace.history !== undefined);
   const { lines, stepTimesMs, clockStartMs, toleranceMs } = trace.history;
   assert.deepEqual(
@@ -39,10 +41,17 @@ export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void 
       `${file}:${line} is ${lateMs} ms late`,
     );
   }
-  for (const { name } of trace.members) {
-    const phases = stepTimesMs
-      .filter((_, i) => trace.steps[i]?.member === name && trace.steps[i].action.kind === "tick")
-      .map((ms, tick) => ms - tick * trace.scenarioSettings.tickMs);
+  // The phase of a member's ticks changes when it restarts or resumes.
+  const runs = new Map(trace.members.map(({ name }) => [name, [[] as number[]]]));
+  for (const [i, { member, action }] of trace.steps.entries()) {
+    const own = runs.get(member)!;
+    if (action.kind === "restart" || action.kind === "resume") own.push([]);
+    if (action.kind === "tick") own.at(-1)!.push(stepTimesMs[i]!);
+  }
+  for (const [name, times] of [...runs].flatMap(([name, own]) =>
+    own.map((run) => [name, run] as const),
+  )) {
+    const phases = times.map((ms, tick) => ms - tick * trace.scenarioSettings.tickMs);
     assert.ok(
       Math.max(...phases) - Math.min(...phases) <= toleranceMs,
       `${name} does not tick at regular intervals`,

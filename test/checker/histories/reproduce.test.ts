@@ -4,7 +4,7 @@
  */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -13,6 +13,8 @@ import { splitIntoEpisodes } from "../../../checker/histories/episodes.ts";
 import { reproduceEpisode } from "../../../checker/histories/reproduce.ts";
 import type { EpisodeReproduction } from "../../../checker/histories/reproduce.ts";
 import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
+import { rankLikelyVariants } from "../../../checker/histories/validate.ts";
+import { readIncidentCorpus } from "../../integration/incidents/recording.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { readLogHistoryOrThrow, getVariantByName } from "./helpers.ts";
@@ -80,6 +82,42 @@ for (const [name, variant, expected] of [
   });
 }
 
+for (const [seed, episode, description, faults] of [
+  [1041, 0, "a paused leader", "pause resume"],
+  [1046, 1, "two of three members that are killed and restart", "crash crash restart restart"],
+  [1059, 5, "a vote request that waits for a restart", "crash crash restart restart"],
+  [7020, 0, "a pre-candidate that has lost both peers", "crash crash"],
+  [
+    7035,
+    0,
+    "three of five members that go down together",
+    "crash crash crash restart restart restart",
+  ],
+  [1057, 0, "the election after a leader was removed", ""],
+] as const) {
+  slowTest(`reproduces ${description}`, async () => {
+    const { logs, truth } = readIncidentCorpus().find((run) => run.truth.schedule.seed === seed)!;
+    const history = await readLogHistoryOrThrow(...logs);
+    const variant = rankLikelyVariants(history)[0]!;
+    const timers = { tickMs: truth.schedule.electionMs / 10, electionTick: 10 };
+    const { match, trace } = reproduce(history, { episode, variant, ...timers });
+    assert.equal(match.stopReason, null);
+    const kinds = trace.steps.map(({ action }) => action.kind);
+    const assumed = kinds.filter((kind) => /^(crash|restart|isolate|pause|resume)$/.test(kind));
+    assert.ok(assumed.join(" ").startsWith(faults), assumed.join(" "));
+  });
+}
+
+fastTest("validate --out exits with 0 if the logs contain no election", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const quiet = readIncidentCorpus().find(({ truth }) => truth.faults.length === 0)!;
+  for (const { name, text } of quiet.logs) writeFileSync(join(directory, name), text);
+  const { code, out } = await runQuorate("validate", directory, "--out", join(directory, "out"));
+  assert.match(out, /No trace was written/);
+  assert.equal(code, 0);
+});
+
 fastTest("infers a constant clock offset", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const { match, trace } = reproduce(
@@ -113,21 +151,18 @@ fastTest(
   async (context) => {
     const directory = mkdtempSync(join(tmpdir(), "quorate-"));
     context.after(() => rmSync(directory, { recursive: true }));
-    // In this recording, the operating system delivered a vote request from the killed process after
-    // the member had restarted. The search cannot reproduce that, so it matches only a prefix.
     const { code, out } = await runQuorate(
       "validate",
-      recording("killed-without-reboot"),
+      recording("leader-partitioned"),
       "--out",
       directory,
+      "--heartbeat-interval",
+      "900ms",
       "--max-states",
-      "500",
+      "100",
     );
     assert.equal(code, 3);
-    assert.match(
-      out,
-      /matches 10 of 31 election lines\n +Unmatched +mn-0, .*mn-0\.log\.gz:80\n.*rejected MsgVote/,
-    );
+    assert.match(out, /matches \d+ of \d+ election lines\n +Unmatched +\S+, .*\.log\.gz:\d+\n/);
     assert.deepEqual(readdirSync(directory).sort(), [
       "episode-1.prefix.html",
       "episode-1.prefix.trace.json",
