@@ -192,7 +192,7 @@ function listFaults(execution: GuidedExecution, member: Member, i: number): Choi
   const contact = lookAhead.findNextContact(time, i);
   const mayIsolate =
     !member.isolated &&
-    (contact === undefined || timing.countTicksUntil(time, i, contact).most > (lead === 0 ? 1 : 3));
+    (contact === undefined || timing.countTicksUntil(time, i, contact).most > (lead === 0 ? 2 : 3));
   const fault = (kind: "crash" | "isolate" | "pause", cost = costs.fault): Choice => ({
     cost,
     take: (next) => {

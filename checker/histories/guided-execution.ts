@@ -196,15 +196,11 @@ export class GuidedExecution {
     return events.length;
   }
 
-  /**
-   * Delivers the message that prints the most lines, or one that prints none. Returns false if no
-   * such message fits.
-   */
+  /** Delivers a message that prints lines, or one that prints none. Returns false if none fits. */
   private deliverOne(mustPrint: boolean): boolean {
     const deliveries = this.members
       .flatMap((member, i) => (isRunning(member) ? this.listDeliveries(member, i) : []))
-      .filter(({ printed }) => printed > 0 === mustPrint)
-      .sort((a, b) => b.printed - a.printed || b.i - a.i);
+      .filter(({ printed }) => printed > 0 === mustPrint);
     for (const { i, message, transition } of deliveries) {
       if (!mustPrint && this.spoilsLaterLine(i, message, transition)) continue;
       if (!this.apply(i, transition)) continue;

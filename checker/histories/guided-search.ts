@@ -73,7 +73,7 @@ interface Strategy {
 const onTime = { stallCost: Infinity, maxChoiceCost: 5, rewindsWrites: false, statesPerTurn: 250 };
 const anyFault = { maxChoiceCost: Infinity, rewindsWrites: false, statesPerTurn: 1000 };
 const strategies: readonly Strategy[] = [
-  { ...onTime, isPunctual: true },
+  { ...onTime, isPunctual: true, maxChoiceCost: 8 },
   { ...onTime, isPunctual: false },
   { ...anyFault, isPunctual: true, stallCost: 12 },
   { ...anyFault, isPunctual: true, stallCost: 2, rewindsWrites: true },
