@@ -50,7 +50,12 @@ export function listTimeoutAssignments(
 }
 
 /** The actions that are taken as soon as they are enabled. */
-const immediateKinds: readonly ClusterAction["kind"][] = ["deliver", "peersConnect", "advance"];
+const immediateKinds: readonly ClusterAction["kind"][] = [
+  "deliver",
+  "peersConnect",
+  "advance",
+  "reportSnapshot",
+];
 
 /**
  * Returns the restricted cluster. The original must draw its timeouts lazily.

@@ -66,6 +66,9 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
   if (!unlimitedFaults && flappingLinks.length > 0 && budgets.partitions + budgets.heals === 0) {
     reject("flappingLinks", "it requires unlimitedFaults, or a budget for partitions or heals");
   }
+  if (given.fairTimeouts === false && typeof setup.searchConfig.network.delay !== "number") {
+    throw new UsageError("--no-fair-timeouts has no effect: it applies only with --delay N.");
+  }
   if (given.preVote !== undefined) {
     const overrides = Object.values(scenario.memberOverrides ?? {});
     if (overrides.filter(({ preVote }) => preVote === !given.preVote).length === scenario.members) {
@@ -180,7 +183,7 @@ export function rejectUndecidableProperty(setup: ModelSetup, { kind, name }: Pro
   const { scenario, searchConfig } = setup;
   if (kind === "reads" && (scenario.budgets.reads ?? 0) === 0)
     throw new UsageError(`${name}: this scenario has no client reads. Add --reads 2.`);
-  if (kind === "progress" && searchConfig.network.skew === "async") {
+  if ((kind === "progress" || kind === "eventually") && searchConfig.network.skew === "async") {
     throw new UsageError(
       `${name} cannot be checked with unbounded clock skew, because the model then has no notion of elapsed time. ` +
         "Use --network sync or --delay N, without --skew async.",

@@ -10,6 +10,9 @@ import {
   faultOrRepairLabels,
   leaderChangeLabels,
 } from "../../model/cluster/edge-labels.ts";
+import { assumesFairTimeouts, awaitsElectionMessage } from "../../model/cluster/collisions.ts";
+import { knowsLeader } from "../../model/cluster/member.ts";
+import { lastIndex } from "../../model/raft/log.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
@@ -24,15 +27,27 @@ import {
   describeUnboundedMetric,
 } from "../analysis/progress.ts";
 import { canonicalizeState } from "../explore/successors.ts";
-import { hasLeaderWithQuorum, isDisruptiveServer } from "../properties/invariants.ts";
+import {
+  hasLeaderWithQuorum,
+  isDisruptiveServer,
+  listMembersLinkedToLeader,
+} from "../properties/invariants.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { metricUnitNames, findProgressProperty } from "../properties/properties.ts";
+import {
+  dependsOnFairTimeouts,
+  metricUnitNames,
+  findProgressProperty,
+} from "../properties/properties.ts";
 import type {
   LivenessPropertyName,
   ProgressProperty,
   WorstCaseMetric,
 } from "../properties/properties.ts";
-import { isUserProperty, withFullStateObservation } from "../properties/user-property.ts";
+import {
+  userLivenessViolationText,
+  withFullStateObservation,
+} from "../properties/user-property.ts";
+import type { UserLivenessProperty } from "../properties/user-property.ts";
 import {
   createClusterForTrace,
   substituteMemberNames,
@@ -52,7 +67,10 @@ import { UsageError } from "../usage-error.ts";
  * @param property - The invariant that a counterexample violates. Pass null if the invariant is a
  *   user-defined property that has not been loaded, in which case the violation is not verified.
  */
-export function verifyTrace(trace: Trace, property: ClusterInvariant | null): TraceReplayResult {
+export function verifyTrace(
+  trace: Trace,
+  property: ClusterInvariant | UserLivenessProperty | null,
+): TraceReplayResult {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
   const builtIn = variantsAndMutants.find(({ name }) => name === trace.variant);
   if (
@@ -65,9 +83,7 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
   }
   const cluster = createClusterForTrace(trace);
   const system =
-    property !== null && isUserProperty(property)
-      ? withFullStateObservation(cluster, trace.members)
-      : cluster;
+    property?.kind === "user" ? withFullStateObservation(cluster, trace.members) : cluster;
   const replayed = replayTraceSteps(trace, createUnreducedStateMachine(system));
   if (!replayed.ok) return replayed;
   // A trace of kind "walk" is a plain execution that reports no result, so there is nothing more to
@@ -75,11 +91,16 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
   if (trace.kind === "walk") return replayed;
   const name = trace.property;
   if (trace.kind !== "counterexample") {
-    const problem = findResultMismatch(trace, system, replayed.states);
+    const isUserDefined = trace.propertyFile !== undefined && findProgressProperty(name) === null;
+    const problem = isUserDefined
+      ? findUserLassoMismatch(trace, system, replayed.states, property)
+      : findResultMismatch(trace, system, replayed.states);
     return problem === null
       ? replayed
       : { ok: false, step: -1, error: `all steps are valid, but ${problem}.` };
   }
+  if (property?.kind === "eventually")
+    return { ok: false, step: -1, error: `a counterexample for ${name} must end in a cycle.` };
   if (property === null) {
     if (trace.propertyFile !== undefined && findProgressProperty(name) === null) return replayed;
     return {
@@ -113,6 +134,26 @@ export function verifyTrace(trace: Trace, property: ClusterInvariant | null): Tr
 
 /* Verification of lassos and worst-case witnesses. */
 
+/** Checks that a lasso violates a user's `eventually` property, unless `property` is null. */
+function findUserLassoMismatch(
+  trace: Trace,
+  cluster: ClusterTransitionSystem,
+  states: readonly ModelClusterState[],
+  property: ClusterInvariant | UserLivenessProperty | null,
+): string | null {
+  if (trace.kind !== "lasso" || trace.reason !== userLivenessViolationText)
+    return `expected a lasso with the reason "${userLivenessViolationText}"`;
+  const stepLabels = computeEdgeLabels(trace, cluster, states);
+  if (hasLabel(edgeLabelFlags.collision)(stepLabels.slice(trace.loop))) return unfairCycleText;
+  if (property === null) return null;
+  const isRefuted =
+    property.kind === "eventually" &&
+    !states.slice(trace.loop).some(property.createGoal(trace.members));
+  return isRefuted ? null : `the cycle does not violate ${property.name}`;
+}
+
+const unfairCycleText = "the cycle contains a collision, so it is unfair";
+
 /**
  * Checks that a lasso (a path that ends in a cycle) or a worst-case witness demonstrates the result
  * that it reports. Returns a description of the discrepancy, or null if there is none.
@@ -126,6 +167,10 @@ function findResultMismatch(
   const property = findProgressProperty(name);
   if (property === null) return `"${name}" is not a known progress property`;
   const stepLabels = computeEdgeLabels(trace, cluster, states);
+  const isFair = assumesFairTimeouts(trace.network) && dependsOnFairTimeouts(property);
+  const canChange = (state: ModelClusterState): boolean => canLeaderChange(cluster, state, isFair);
+  const isStable = (state: ModelClusterState): boolean =>
+    hasLeaderWithQuorum(state.localStates) && !canChange(state);
   if (trace.violatedAt !== undefined)
     return `a ${kind} must not have a "violatedAt" field, because it does not have a single violating step`;
   const { analysis } = property;
@@ -143,7 +188,7 @@ function findResultMismatch(
     const problem = findCountMismatch(
       property,
       reason,
-      computeMetric(property.analysis, stepLabels, cluster, states),
+      computeMetric(property.analysis, stepLabels, states, isStable),
     );
     if (problem === null || property.analysis !== "TimeToStableLeader") return problem;
     return findCountMismatch(
@@ -151,20 +196,21 @@ function findResultMismatch(
       reason,
       computeMetric(
         "TimeToStableLeader",
-        removeStableTime(stepLabels, cluster, states),
-        cluster,
+        removeStableTime(stepLabels, states, isStable),
         states,
+        isStable,
       ),
     );
   }
   const end = loop + (steps.length - loop) / loopIterations;
   const [cycle, cycleStates] = [stepLabels.slice(loop, end), states.slice(loop, end + 1)];
+  if (isFair && hasLabel(edgeLabelFlags.collision)(cycle)) return unfairCycleText;
   const isRefuted =
     cycleRefutes[property.analysis](cycle, cycleStates) ||
+    (analysis === "EventuallyCommitted" && dropsLastWrite(trace, stepLabels, states)) ||
     // Even if the leader never changes on the cycle, it is not stable if it can still be deposed
     // after any number of iterations.
-    (stabilityAnalyses.includes(property.analysis) &&
-      canLeaderChange(cluster, states[loop] ?? cluster.initial[0]));
+    (stabilityAnalyses.includes(property.analysis) && canChange(states[loop]!));
   if (!isRefuted) return `the cycle does not violate ${name}`;
   return reason === violationText ? null : `the recorded reason should be "${violationText}"`;
 }
@@ -193,11 +239,25 @@ function keepsTicking(cluster: ClusterTransitionSystem, from: ModelClusterState)
 }
 
 /**
- * Tests whether a state has a leader that cannot be replaced without a fault. This runs a search,
- * so it is expensive.
+ * Tests whether the last write was submitted to a member that was connected to the leader, no fault
+ * followed, and that leader never appended it.
  */
-const isStableState = (cluster: ClusterTransitionSystem, state: ModelClusterState): boolean =>
-  hasLeaderWithQuorum(state.localStates) && !canLeaderChange(cluster, state);
+function dropsLastWrite(
+  { steps }: Trace,
+  stepLabels: readonly number[],
+  states: readonly ModelClusterState[],
+): boolean {
+  const write = steps.findLastIndex(({ action }) => action.kind === "propose");
+  if (write === -1 || hasLabel(faultOrRepairLabels)(stepLabels.slice(write))) return false;
+  const linked = listMembersLinkedToLeader(states[write]!.localStates).map(({ node }) => node);
+  const leader = linked.find(({ role }) => role === "leader");
+  const writer = linked.find(({ id }) => id === steps[write]!.action.member);
+  if (leader === undefined || writer === undefined || !knowsLeader(writer)) return false;
+  return states.slice(write).every(({ localStates }) => {
+    const { role, term, log } = localStates[leader.id - 1]!.node;
+    return role !== "leader" || term !== leader.term || lastIndex(log) <= lastIndex(leader.log);
+  });
+}
 
 /**
  * Clears the time label of every step that starts in a stable state, so that those ticks are not
@@ -205,30 +265,29 @@ const isStableState = (cluster: ClusterTransitionSystem, state: ModelClusterStat
  */
 const removeStableTime = (
   stepLabels: readonly number[],
-  cluster: ClusterTransitionSystem,
   states: readonly ModelClusterState[],
+  isStable: (state: ModelClusterState) => boolean,
 ): readonly number[] =>
-  stepLabels.map((labels, i) =>
-    isStableState(cluster, states[i] ?? cluster.initial[0])
-      ? labels & ~edgeLabelFlags.time
-      : labels,
-  );
+  stepLabels.map((labels, i) => (isStable(states[i]!) ? labels & ~edgeLabelFlags.time : labels));
 
-/** Returns the edge labels of each step. */
+/** Returns the edge labels of each step. Collisions are labeled if timeouts are fair. */
 function computeEdgeLabels(
-  { steps }: Trace,
+  { steps, network }: Trace,
   cluster: ClusterTransitionSystem,
   states: readonly ModelClusterState[],
 ): readonly number[] {
   const { hashOf } = createUnreducedStateMachine(cluster);
   return steps.map(({ action, hash }, i) => {
-    const enabled = listEnabledSteps(cluster, states[i] ?? cluster.initial[0]);
-    return (
-      enabled.find(({ step }) => isJsonEqual(step.action, action) && hashOf(step.after) === hash)
-        ?.edgeLabels ?? 0
-    );
+    const { edgeLabels } = listEnabledSteps(cluster, states[i]!).find(
+      ({ step }) => isJsonEqual(step.action, action) && hashOf(step.after) === hash,
+    )!;
+    const collides = assumesFairTimeouts(network) && isCollision(states[i]!, edgeLabels);
+    return edgeLabels | (collides ? edgeLabelFlags.collision : 0);
   });
 }
+
+const isCollision = ({ localStates }: ModelClusterState, edgeLabels: number): boolean =>
+  (edgeLabels & edgeLabelFlags.timeout) !== 0 && localStates.some(awaitsElectionMessage);
 
 const hasLabel =
   (label: number) =>
@@ -263,13 +322,21 @@ const stabilityAnalyses: readonly ProgressProperty["analysis"][] = [
 /** The maximum number of states that {@link canLeaderChange} explores. */
 const maxStates = 20_000;
 
-/** Tests whether the leader can change or lose its quorum without a fault, restart or heal. */
-function canLeaderChange(cluster: ClusterTransitionSystem, from: ModelClusterState): boolean {
+/**
+ * Tests whether the leader can change or lose its quorum without a fault, restart or heal, and, if
+ * timeouts are fair, without a collision. This runs a search, so it is expensive.
+ */
+function canLeaderChange(
+  cluster: ClusterTransitionSystem,
+  from: ModelClusterState,
+  hasFairTimeouts: boolean,
+): boolean {
   const visited = new Set<string>();
   const queue = [canonicalizeState(cluster, from)];
   for (let i = 0; i < queue.length && i < maxStates; i += 1) {
     for (const { step, edgeLabels: stepLabels } of listEnabledSteps(cluster, queue[i] ?? from)) {
       if ((stepLabels & faultOrRepairLabels) !== 0) continue;
+      if (hasFairTimeouts && isCollision(queue[i]!, stepLabels)) continue;
       if ((stepLabels & leaderChangeLabels) !== 0) return true;
       if (!hasLeaderWithQuorum(step.after.localStates)) return true;
       const next = canonicalizeState(cluster, step.after);
@@ -310,8 +377,8 @@ const cycleRefutes: Readonly<Record<ProgressProperty["analysis"], CycleCheck>> =
 function computeMetric(
   analysis: WorstCaseMetric | LivenessPropertyName,
   stepLabels: readonly number[],
-  cluster: ClusterTransitionSystem,
   states: readonly ModelClusterState[],
+  isStable: (state: ModelClusterState) => boolean,
 ): number | null {
   const count = (label: number, labelList = stepLabels): number =>
     labelList.filter((labels) => (labels & label) !== 0).length;
@@ -329,7 +396,7 @@ function computeMetric(
       if (last === -1) return 0;
       const first = 1 + stepLabels.findLastIndex((labels) => (labels & faultOrRepairLabels) !== 0);
       const ticks = count(edgeLabelFlags.time, stepLabels.slice(first, 1 + last));
-      if (first > 0 || isStableState(cluster, states[0]!)) return ticks;
+      if (first > 0 || isStable(states[0]!)) return ticks;
       return ticks + countExtraTickIfMidRound(states[last]!.shared, stepLabels[last]!);
     }
     default:

@@ -46,7 +46,7 @@ import {
   safetyProperties,
 } from "../properties/properties.ts";
 import { adaptUserProperty } from "../properties/user-property.ts";
-import type { AdaptedUserProperty, UserProperty } from "../properties/user-property.ts";
+import type { UserProperty } from "../properties/user-property.ts";
 import type { Property } from "../properties/properties.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
@@ -374,7 +374,7 @@ export async function loadProperties(
   given: readonly (string | UserProperty)[],
 ): Promise<Property[]> {
   const names: string[] = [];
-  const userProperties: AdaptedUserProperty[] = [];
+  const userProperties: ReturnType<typeof adaptUserProperty>[] = [];
   for (const [i, entry] of given.entries()) {
     if (typeof entry !== "string") {
       userProperties.push(
@@ -476,10 +476,10 @@ export function validateUserProperty(value: unknown, where: string): UserPropert
 
 function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknown }):
   string | null {
-  const { name, description, checkState, checkTransition, relevant, ...others } = given;
+  const { name, description, checkState, checkTransition, relevant, eventually, ...others } = given;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
-    return `unknown field "${unknown}"; expected one of name, description, checkState, checkTransition, relevant`;
+    return `unknown field "${unknown}"; expected one of name, description, checkState, checkTransition, relevant, eventually`;
   if (typeof name !== "string" || !/^[\w][\w .:+-]{0,99}$/.test(name)) {
     return `name: expected 1 to 100 letters, digits, underscores, spaces or characters from ".:+-", starting with a letter, digit or underscore, got ${formatValueForError(name)}`;
   }
@@ -488,8 +488,12 @@ function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknow
   if (functions.some((field) => typeof field !== "function")) {
     return `${name}: checkState, checkTransition and relevant must be functions`;
   }
-  if (checkState === undefined && checkTransition === undefined)
-    return `${name}: expected checkState or checkTransition`;
+  if (eventually !== undefined) {
+    if (typeof eventually !== "function") return `${name}: eventually must be a function`;
+    if (functions.length > 0)
+      return `${name}: eventually cannot be combined with checkState, checkTransition or relevant; export separate properties`;
+  } else if (checkState === undefined && checkTransition === undefined)
+    return `${name}: expected checkState, checkTransition or eventually`;
   const isTaken = propertyGroups.has(name) || findProperty(name) !== null;
   return isTaken || propertyCatalog.some((property) => property.name === name)
     ? `name: "${name}" is a built-in property. Choose another name`

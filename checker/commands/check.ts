@@ -191,7 +191,11 @@ function needsWorkers(
 ): boolean {
   const questions = checks.flat();
   // A user-defined property is a function, which cannot be sent to a worker.
-  if (questions.some(({ properties }) => properties.some(({ kind }) => kind === "user"))) {
+  if (
+    questions.some(({ properties }) =>
+      properties.some(({ kind }) => kind === "user" || kind === "eventually"),
+    )
+  ) {
     if (jobs === undefined || jobs === 1) return false;
     throw new UsageError(`--jobs ${jobs} has no effect: a property file runs on the main thread.`);
   }

@@ -6,7 +6,6 @@ import type { Trace } from "../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../traces/format/read.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../check/replay.ts";
 import { importUserProperties, readTextFile } from "../check/user-files.ts";
-import type { ClusterInvariant } from "../properties/invariants.ts";
 import { findInvariant } from "../properties/properties.ts";
 import { adaptUserProperty } from "../properties/user-property.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
@@ -69,19 +68,20 @@ export async function runReplayCommand(
       `The verdict on ${name} was not checked, because that requires a search. Use "quorate check" to run one.`,
     );
   if (kind === "walk") out("No property was checked, because the trace is not a counterexample.");
-  if (kind !== "counterexample") return 0;
-  const violatingStep = (trace.violatedAt ?? steps.length - 1) + 1;
-  const uncheckedNote = `${name} is defined in ${propertyFile} and was not checked. To check the property, add --property ${propertyFile}.`;
-  out(
-    property === null ? uncheckedNote : `${name} is violated at step ${violatingStep}: ${reason}`,
-  );
+  if (propertyFile !== undefined && property === null) {
+    out(
+      `${name} is defined in ${propertyFile} and was not checked. To check the property, add --property ${propertyFile}.`,
+    );
+  } else if (kind === "counterexample") {
+    out(`${name} is violated at step ${(trace.violatedAt ?? steps.length - 1) + 1}: ${reason}`);
+  }
   return 0;
 }
 
 async function loadUserProperty(
   { property: name }: Trace,
   file: string,
-): Promise<ClusterInvariant> {
+): Promise<ReturnType<typeof adaptUserProperty>> {
   const properties = await importUserProperties(file);
   const found = properties.find((property) => property.name === name);
   if (found !== undefined) return adaptUserProperty(found, file);

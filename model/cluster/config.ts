@@ -22,6 +22,8 @@ export interface NetworkModel {
    * as the `expiries` and `heartbeats` budgets allow. See free-timers.ts.
    */
   readonly timers?: "free";
+  /** If false, liveness is checked without the assumption of fair timeouts (see collisions.ts). */
+  readonly fairTimeouts?: false;
 }
 
 /**
@@ -88,6 +90,7 @@ const groupOfField = {
   dup: "network",
   skew: "network",
   timers: "network",
+  fairTimeouts: "network",
   capacity: "bounds",
   maxCampaigns: "bounds",
   countedStepDowns: "bounds",

@@ -15,33 +15,43 @@
 import { knowsLeader, nodeStateKey } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
 import type { StepCache } from "../cluster/step-cache.ts";
+import { memoizeByObject } from "../memoize.ts";
 import { createTimeoutWithLowerBound } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
 import type { NodeState } from "../raft/node.ts";
 import type { RaftRules } from "../raft/rules.ts";
 
-/** Returns the member with the parts of its election timer reset that a delivery will reset. */
-export function resetTimerEarly(member: Member, rules: RaftRules, steps: StepCache): Member {
-  const { node, inbox, pendingAdvanceTicks, advancing } = member;
-  const hasExpiredLease = knowsLeader(node) && node.electionElapsed >= rules.electionTick;
-  const ticksAtAnyTime = pendingAdvanceTicks > 0 || advancing;
-  if (inbox.length === 0 || node.role === "leader" || hasExpiredLease || ticksAtAnyTime)
-    return member;
-
-  const deliver = (receiver: NodeState, message: Message): string =>
+/** Returns a function that resets the parts of a member's timer that a delivery will reset. */
+export function createEarlyTimerReset(
+  rules: RaftRules,
+  steps: StepCache,
+): (member: Member) => Member {
+  const deliver = (node: NodeState, message: Message): string =>
     steps
-      .outcomes(receiver, { kind: "deliver", message })
+      .outcomes(node, { kind: "deliver", message })
       .map(({ step }) => nodeStateKey(step.node))
       .join("|");
-  const hasSameResult = (other: NodeState, message: Message): boolean =>
-    deliver(other, message) === deliver(node, message);
-  const messages = inbox.map(({ message }) => message);
-  const restarted = { ...node, electionElapsed: 0 };
-  const redrawn = { ...restarted, ...createTimeoutWithLowerBound(rules.electionTick, rules) };
-  const redraws = (message: Message): boolean =>
-    (node.role !== "follower" || message.type !== "MsgVote") && hasSameResult(redrawn, message);
-  if (messages.some(redraws)) return { ...member, node: redrawn };
-  if (messages.some((message) => hasSameResult(restarted, message)))
-    return { ...member, node: restarted };
-  return member;
+
+  const prepareResets = memoizeByObject((node: NodeState) => {
+    const restarted = { ...node, electionElapsed: 0 };
+    const redrawn = { ...restarted, ...createTimeoutWithLowerBound(rules.electionTick, rules) };
+    const findReset = memoizeByObject((message: Message): NodeState => {
+      const mayRedraw = node.role !== "follower" || message.type !== "MsgVote";
+      const candidates = mayRedraw ? [redrawn, restarted] : [restarted];
+      return candidates.find((reset) => deliver(reset, message) === deliver(node, message)) ?? node;
+    });
+    return { restarted, redrawn, findReset };
+  });
+
+  return (member) => {
+    const { node, inbox, pendingAdvanceTicks, advancing } = member;
+    const hasExpiredLease = knowsLeader(node) && node.electionElapsed >= rules.electionTick;
+    const ticksAtAnyTime = pendingAdvanceTicks > 0 || advancing;
+    if (inbox.length === 0 || node.role === "leader" || hasExpiredLease || ticksAtAnyTime)
+      return member;
+    const { restarted, redrawn, findReset } = prepareResets(node);
+    const resets = inbox.map(({ message }) => findReset(message));
+    if (resets.includes(redrawn)) return { ...member, node: redrawn };
+    return resets.includes(restarted) ? { ...member, node: restarted } : member;
+  };
 }

@@ -70,6 +70,11 @@ export interface ModelOptions extends Partial<FaultBudgets> {
    * limit. Default: 1, or "async" on the asynchronous network.
    */
   readonly skew?: number | "async";
+  /**
+   * Whether liveness assumes that timeouts collide with an election only finitely often. It applies
+   * only if `delay` is a number. Default: true.
+   */
+  readonly fairTimeouts?: boolean;
   /** The members that may fail, by name or number. Default: all, unless the scenario names some. */
   readonly targets?: readonly string[];
   /**
@@ -218,6 +223,11 @@ const networkOptions = {
       description: 'a positive number of ticks or "async"',
     }),
   ),
+  fairTimeouts: {
+    schema: Type.Boolean(),
+    syntax: "negation",
+    help: "with --delay N, let timeouts collide with elections forever",
+  },
 } as const;
 
 const faultOptions = {
@@ -332,7 +342,8 @@ export const toFlagName = (name: string): string =>
 export const toCliArguments = (options: object): readonly string[] =>
   Object.entries(options).flatMap(([name, value]): readonly string[] => {
     const flag = name === "delay" && typeof value === "string" ? "network" : toFlagName(name);
-    if (value === undefined || (value === true && name in reductionOptions)) return [];
+    const isOnByDefault = name in reductionOptions || name === "fairTimeouts";
+    if (value === undefined || (value === true && isOnByDefault)) return [];
     return typeof value === "boolean"
       ? [value ? `--${flag}` : `--no-${flag}`]
       : [`--${flag}`, String(value)];

@@ -3,6 +3,7 @@
  * or restarting ("absent") member cannot disrupt the leader (see proofs/absent-member.ts).
  */
 
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { hasOneFaultyMember, verifyAbsentMemberCannotDisrupt } from "../../proofs/absent-member.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
 import { worstCaseMetrics } from "../../properties/properties.ts";
@@ -27,9 +28,14 @@ export const absentMemberProof: Method = {
     const searchConfig = withoutStateSpaceReductions(setup.searchConfig);
     const proof = await verifyAbsentMemberCannotDisrupt({ ...setup, searchConfig }, context);
     if (proof === null) return { findings: [], searches: [] };
+    const entries = formatCountWithNoun(proof.automaton.maxWrites, "write");
+    const bound =
+      proof.automaton.maxWrites === 0
+        ? ""
+        : `, provided that the leader appends at most ${entries}, counting each duplicate of a forwarded write`;
     const note =
       `the leader never changes, even if ${proof.memberName} has any number of partitions, pauses ` +
-      "and restarts, any clock drift, and any delay, loss, duplication and reordering on its links";
+      `and restarts, any clock drift, and any delay, loss, duplication and reordering on its links${bound}`;
     const findings = properties.map((property): Finding => ({
       property,
       ...completeEvidence,

@@ -2,8 +2,12 @@
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ModelClusterState } from "../../../traces/format/record.ts";
 import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
 import { withZeroCounts } from "../../explore/counters.ts";
+import { exploreStateSpace } from "../../explore/explore.ts";
+import { splitRemainingSearchTime } from "../../explore/search-context.ts";
+import type { SearchContext } from "../../explore/search-context.ts";
 import type { MethodSearch } from "./method.ts";
 import { listAppliedReductions } from "./reductions.ts";
 
@@ -17,6 +21,27 @@ export interface FinishedSearch {
 /** Names a search in progress messages. */
 export const labelSearch = ({ variant, scenario }: ModelSetup): string =>
   `${variant.name}, ${scenario.name}`;
+
+/** Explores all states of a model within the limits, and records the graph. */
+export function exploreStateGraph(
+  setup: ModelSetup,
+  cluster: Omit<ClusterTransitionSystem, "initial"> & {
+    readonly initial: readonly ModelClusterState[];
+  },
+  context: SearchContext,
+  isDecided: (states: number, snapshot: () => ClusterSearchResult) => boolean = () => false,
+): Promise<ClusterSearchResult> {
+  return exploreStateSpace(cluster, {
+    properties: [],
+    keepsGraph: true,
+    exploresAll: true,
+    limits: splitRemainingSearchTime(context),
+    nowMs: context.nowMs,
+    isInterrupted: context.isInterrupted,
+    onProgress: (progress) => context.progress.show(labelSearch(setup), progress),
+    isDecided,
+  });
+}
 
 export function toMethodSearch({ setup, cluster, explored }: FinishedSearch): MethodSearch {
   const { states, transitions, depth, frontier, stopReason } = explored;

@@ -3,6 +3,7 @@
  * analysis/fixed-timeouts.ts). It only reports violations.
  */
 
+import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { listTimeoutAssignments, withFixedTimeouts } from "../../analysis/fixed-timeouts.ts";
 import { analyzeProgressProperties } from "../../analysis/progress.ts";
@@ -102,6 +103,7 @@ function findLassos(search: FinishedSearch, properties: readonly ProgressPropert
   const analyzed = analyzeProgressProperties(
     search.explored,
     properties.map(({ analysis }) => analysis),
+    assumesFairTimeouts(search.setup.searchConfig.network),
   );
   return properties.flatMap((property) => {
     const { violation, largest, execution } = analyzed.find(

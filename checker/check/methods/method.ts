@@ -50,6 +50,11 @@ export interface Finding extends Evidence {
   readonly largest?: number | "unbounded";
   /** A value that no execution exceeds, although none may attain it. */
   readonly upperBound?: number;
+  /**
+   * The largest value with at most one collision, if timeouts are assumed to be fair. `largest` then
+   * covers the executions with no collision.
+   */
+  readonly largestWithCollision?: number;
   readonly recovery?: RecoveryTimeOdds;
   /** The counterexample, or an execution that attains `largest`. */
   readonly trace?: Trace;

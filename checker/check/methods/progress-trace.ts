@@ -1,8 +1,13 @@
 /** Records a path or a lasso of a state graph as a trace of the unreduced model. */
 
+import { memberKey } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
+import type {
+  ClusterStepWithOutputs,
+  RecordableClusterModel,
+} from "../../../traces/format/record.ts";
 import { concretizeGraphPath, createUnreducedStateMachine } from "../../analysis/concretize.ts";
 import type { StatePathEdge } from "../../analysis/concretize.ts";
 import type { GraphPath } from "../../analysis/paths.ts";
@@ -14,25 +19,38 @@ import { withoutAbstraction } from "./reductions.ts";
 const noConcretePath = "cannot concretize the path";
 const maxWarmUpIterations = 8;
 
+/** Returns the concrete steps along consecutive paths of a search's graph, or null if there are none. */
+export function concretizeSearchPath(
+  { cluster, explored }: FinishedSearch,
+  paths: readonly GraphPath[],
+): readonly ClusterStepWithOutputs[] | null {
+  const edgesOf = ({ edges, states }: GraphPath): readonly StatePathEdge[] =>
+    edges.map((edge, i) => ({
+      to: explored.stateAt(states[i + 1]!),
+      edgeLabels: explored.graph!.edgeLabels[edge]!,
+    }));
+  return concretizeGraphPath(cluster, paths.flatMap(edgesOf));
+}
+
 /**
  * Records the trace of a finding. The trace of a lasso ends with two iterations of its cycle.
  * Returns null if term normalization made the path spurious.
+ *
+ * @param prefix - If the search did not start in the scenario's initial state, the steps that lead
+ *   from there to a state with the same members as the search's initial state.
  */
 export function recordProgressTrace(
-  { setup, cluster, explored }: FinishedSearch,
+  search: FinishedSearch,
   property: string,
   reason: string,
   execution: WorstCasePathOrLasso,
+  prefix?: readonly ClusterStepWithOutputs[],
 ): Trace | null {
+  const { setup, cluster, explored } = search;
   const handleSpuriousPath = (problem: string): null => {
     if ((explored.boundHits["largeGap"] ?? 0) > 0) return null;
     throw new Error(`${property} of ${cluster.name}: ${problem}`);
   };
-  const edgesOf = ({ edges, states }: GraphPath): readonly StatePathEdge[] =>
-    edges.map((edge, i) => ({
-      to: explored.stateAt(states[i + 1] ?? 0),
-      edgeLabels: explored.graph?.edgeLabels[edge] ?? 0,
-    }));
   // Traces are replayed without abstraction.
   const concreteSetup: ModelSetup = {
     ...setup,
@@ -40,8 +58,14 @@ export function recordProgressTrace(
   };
   const header = { ...concreteSetup, kind: execution.kind, property, reason };
   const machine = createUnreducedStateMachine(createTransitionSystemForSetup(concreteSetup));
+  const concretize = (paths: readonly GraphPath[]): readonly ClusterStepWithOutputs[] | null => {
+    const steps = concretizeSearchPath(search, paths);
+    return steps === null || prefix === undefined
+      ? steps
+      : repeatSteps(machine, [...prefix, ...steps]);
+  };
   if (execution.kind === "witness") {
-    const steps = concretizeGraphPath(cluster, edgesOf(execution.path));
+    const steps = concretize([execution.path]);
     return steps === null
       ? handleSpuriousPath(noConcretePath)
       : recordTrace(header, machine, steps);
@@ -50,8 +74,7 @@ export function recordProgressTrace(
   // Values that the abstraction hides may still change during the first iterations of the cycle.
   // Add warm-up iterations until an iteration starts and ends in the same concrete state.
   for (let warmUp = 0; warmUp < maxWarmUpIterations; warmUp += 1) {
-    const loopIterations = Array.from({ length: warmUp + 2 }, () => edgesOf(cycle)).flat();
-    const path = concretizeGraphPath(cluster, [...edgesOf(stem), ...loopIterations]);
+    const path = concretize([stem, ...Array.from({ length: warmUp + 2 }, () => cycle)]);
     if (path === null) return handleSpuriousPath(noConcretePath);
     const start = path.length - 2 * cycle.edges.length;
     const next = path.length - cycle.edges.length;
@@ -60,4 +83,21 @@ export function recordProgressTrace(
     if (keyAt(start) === keyAt(next)) return recordTrace(header, machine, path, start);
   }
   return handleSpuriousPath(`the cycle does not close in ${maxWarmUpIterations} iterations`);
+}
+
+/** Takes the same steps in another model, whose shared state may differ, as in its budgets. */
+function repeatSteps(
+  machine: RecordableClusterModel,
+  steps: readonly ClusterStepWithOutputs[],
+): readonly ClusterStepWithOutputs[] {
+  const describe = ({ action, after }: ClusterStepWithOutputs): string =>
+    JSON.stringify([action, after.localStates.map(memberKey)]);
+  let state = machine.initial;
+  return steps.map((original) => {
+    const step = machine.successors(state).find((step) => describe(step) === describe(original));
+    if (step === undefined)
+      throw new Error(`cannot repeat the step ${JSON.stringify(original.action)}`);
+    state = step.after;
+    return step;
+  });
 }

@@ -1,29 +1,33 @@
 /** Decides liveness properties and worst cases by analyzing the state graph of a scenario. */
 
-import { getMaxMessageDelayTicks, overrideSearchConfig } from "../../../model/cluster/config.ts";
+import { partition, uniqWith } from "es-toolkit";
+
+import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { analyzeProgressProperties } from "../../analysis/progress.ts";
 import type { ProgressFinding } from "../../analysis/progress.ts";
 import { listSearchGaps } from "../../analysis/search-gaps.ts";
 import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
-import { exploreStateSpace } from "../../explore/explore.ts";
-import {
-  AnalysisAborted,
-  splitRemainingSearchTime,
-  throwIfOutOfTime,
-} from "../../explore/search-context.ts";
+import { AnalysisAborted, throwIfOutOfTime } from "../../explore/search-context.ts";
 import type { SearchContext } from "../../explore/search-context.ts";
-import { metricUnitNames } from "../../properties/properties.ts";
+import {
+  dependsOnFairTimeouts,
+  metricUnitNames,
+  submitsWrite,
+} from "../../properties/properties.ts";
 import type { ProgressProperty, WorstCaseMetric } from "../../properties/properties.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
-import { labelSearch, toMethodSearch } from "./finished-search.ts";
+import { exploreStateGraph, labelSearch, toMethodSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import { selectScenarioProperties } from "./method.ts";
-import type { Finding, Method, MethodOutcome } from "./method.ts";
+import type { Finding, Method, MethodOutcome, MethodSearch } from "./method.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
+import { searchClientWrite } from "./progress-write.ts";
 import { withProgressReductions } from "./reductions.ts";
 import { findProgressVacuity, listTimeGaps } from "./vacuity.ts";
 
@@ -45,15 +49,15 @@ export const progressSearch: Method<ProgressProperty> = {
 };
 
 /**
- * Looks for lassos on a network without delay, reordering, loss or duplication, which has far fewer
- * states. Every execution on that network is also possible on the requested one, so a lasso found
- * there is a valid counterexample. This method never decides that a property holds.
+ * Looks for lassos on stricter networks, which have far fewer states. Every fair execution on such
+ * a network is also a fair execution on the requested one, so a lasso found there is a valid
+ * counterexample. This method never decides that a property holds.
  */
 export const stricterNetworkSearch: Method<ProgressProperty> = {
   name: "stricter-network",
 
   plan(question) {
-    if (tightenNetwork(question.setup.searchConfig) === null) return [];
+    if (listStricterNetworks(question.setup.searchConfig).length === 0) return [];
     // A stable leader that is unreachable on the stricter network may still be reachable on the
     // requested one.
     const properties = selectScenarioProperties(question, "progress").filter(
@@ -63,26 +67,40 @@ export const stricterNetworkSearch: Method<ProgressProperty> = {
   },
 
   async run(question, context) {
-    const { setup } = question;
-    const stricter = { ...setup, searchConfig: tightenNetwork(setup.searchConfig)! };
-    const { findings, searches } = await progressSearch.run(
-      { ...question, setup: stricter },
-      context,
-    );
-    const lassos = findings.filter(
-      ({ violation, trace }) => violation !== null && trace?.kind === "lasso",
-    );
-    return { findings: lassos, searches };
+    const findings: Finding[] = [];
+    const searches: MethodSearch[] = [];
+    for (const searchConfig of listStricterNetworks(question.setup.searchConfig)) {
+      const properties = question.properties.filter((property) =>
+        findings.every((finding) => finding.property !== property),
+      );
+      if (properties.length === 0) break;
+      const setup = { ...question.setup, searchConfig };
+      const outcome = await progressSearch.run({ ...question, setup, properties }, context);
+      findings.push(
+        ...outcome.findings.filter(
+          ({ violation, trace }) => violation !== null && trace?.kind === "lasso",
+        ),
+      );
+      searches.push(...outcome.searches);
+      if (searches.some(({ stopReason }) => stopReason === "time" || stopReason === "interrupted"))
+        break;
+    }
+    return { findings, searches };
   },
 };
 
-/** Returns the configuration with a reliable network, or null if its network already is one. */
-function tightenNetwork(searchConfig: SearchConfig): SearchConfig | null {
-  const { network } = searchConfig;
-  const isUnreliable = network.order === "any" || network.loss > 0 || network.dup > 0;
-  if (!isUnreliable && (getMaxMessageDelayTicks(network) ?? 0) === 0) return null;
-  const delay = network.delay === "sync" ? "sync" : 0;
-  return overrideSearchConfig(searchConfig, { delay, order: "fifo", loss: 0, dup: 0 });
+/** Lists configurations whose networks are stricter than the given one, the smallest first. */
+function listStricterNetworks(searchConfig: SearchConfig): SearchConfig[] {
+  const { delay } = searchConfig.network;
+  const reliable = { order: "fifo", loss: 0, dup: 0 } as const;
+  const candidates = [
+    overrideSearchConfig(searchConfig, { ...reliable, delay: "sync" }),
+    overrideSearchConfig(searchConfig, { delay: "sync" }),
+    overrideSearchConfig(searchConfig, { ...reliable, delay: delay === "sync" ? delay : 0 }),
+  ];
+  return uniqWith([searchConfig, ...candidates], (a, b) => isJsonEqual(a.network, b.network)).slice(
+    1,
+  );
 }
 
 /**
@@ -128,28 +146,19 @@ export async function searchProgress(
     }
   };
 
-  let explored = await exploreStateSpace(cluster, {
-    properties: [],
-    keepsGraph: true,
-    exploresAll: true,
-    limits: splitRemainingSearchTime(context),
-    nowMs: context.nowMs,
-    isInterrupted: context.isInterrupted,
-    onProgress: (progress) => context.progress.show(label, progress),
-    isDecided: (states, snapshot) => {
-      if (states < checkpoint) return false;
-      checkpoint = nextCheckpoint(states);
-      const known = listRefuted(latest);
-      latest = analyze(snapshot());
-      const refuted = listRefuted(latest);
-      if (refuted.length === properties.length) return true;
-      const names = refuted.filter((name) => !known.includes(name)).join(", ");
-      if (names !== "")
-        context.progress.print(
-          `${label}: found a counterexample for ${names}. Still searching; press Ctrl-C to stop and print the report.`,
-        );
-      return false;
-    },
+  let explored = await exploreStateGraph(setup, cluster, context, (states, snapshot) => {
+    if (states < checkpoint) return false;
+    checkpoint = nextCheckpoint(states);
+    const known = listRefuted(latest);
+    latest = analyze(snapshot());
+    const refuted = listRefuted(latest);
+    if (refuted.length === properties.length) return true;
+    const names = refuted.filter((name) => !known.includes(name)).join(", ");
+    if (names !== "")
+      context.progress.print(
+        `${label}: found a counterexample for ${names}. Still searching; press Ctrl-C to stop and print the report.`,
+      );
+    return false;
   });
 
   let findings = explored.isDecided && latest !== undefined ? latest : analyze(explored);
@@ -158,7 +167,16 @@ export async function searchProgress(
     explored = { ...explored, stopReason };
     findings = findings.map((finding) => ({ ...finding, gaps: listSearchGaps(explored) }));
   }
-  return { findings, searches: [toMethodSearch({ setup, cluster, explored })] };
+  const search = { setup, cluster, explored };
+  const searches = [toMethodSearch(search)];
+  const index = findings.findIndex(({ property }) => submitsWrite(property));
+  const mayContinue = explored.stopReason === null || explored.stopReason === "states";
+  if (index === -1 || !mayContinue) return { findings, searches };
+  const write = await searchClientWrite(search, findings[index]!, context);
+  return {
+    findings: findings.toSpliced(index, 1, ...write.findings),
+    searches: [...searches, ...write.searches],
+  };
 }
 
 /** Lists the properties whose result no larger graph can change. */
@@ -168,17 +186,27 @@ const listRefuted = (findings: readonly Finding[] = []): string[] =>
     .map(({ property }) => property.name);
 
 function analyzeGraph(search: FinishedSearch, properties: readonly ProgressProperty[]): Finding[] {
-  const analyzed = analyzeProgressProperties(
-    search.explored,
-    properties.map(({ analysis }) => analysis),
+  const isFair = assumesFairTimeouts(search.setup.searchConfig.network);
+  const [fair, others] = partition(
+    properties,
+    (property) => isFair && dependsOnFairTimeouts(property),
   );
-  return properties.map((property) =>
-    toFinding(
-      property,
-      analyzed.find(({ name }) => name === property.analysis)!,
-      search,
-    ),
-  );
+  const analyzeGroup = (
+    group: readonly ProgressProperty[],
+    hasFairTimeouts: boolean,
+  ): Finding[] => {
+    if (group.length === 0) return [];
+    const names = group.map(({ analysis }) => analysis);
+    const analyzed = analyzeProgressProperties(search.explored, names, hasFairTimeouts);
+    return group.map((property) =>
+      toFinding(
+        property,
+        analyzed.find(({ name }) => name === property.analysis)!,
+        search,
+      ),
+    );
+  };
+  return [...analyzeGroup(fair, true), ...analyzeGroup(others, false)];
 }
 
 /**
@@ -187,7 +215,7 @@ function analyzeGraph(search: FinishedSearch, properties: readonly ProgressPrope
  */
 function toFinding(
   property: ProgressProperty,
-  { name, largest, execution, ...evidence }: ProgressFinding,
+  { name, largest, largestWithCollision, execution, ...evidence }: ProgressFinding,
   search: FinishedSearch,
 ): Finding {
   let { violation, gaps, vacuity } = evidence;
@@ -201,8 +229,16 @@ function toFinding(
     const amount = formatCountWithNoun(largest, metricUnitNames[name as WorstCaseMetric]);
     if (largest > (property.max ?? Infinity)) violation = `an execution has ${amount}`;
     summary = violation ?? `${gaps.length > 0 ? "at least" : "at most"} ${amount}`;
+    if (largestWithCollision !== undefined) summary += " with no collision";
   }
-  const finding = { property, violation, gaps, vacuity, ...(largest !== null && { largest }) };
+  const finding = {
+    property,
+    violation,
+    gaps,
+    vacuity,
+    ...(largest !== null && { largest }),
+    ...(largestWithCollision !== undefined && { largestWithCollision }),
+  };
   if (execution === null) return finding;
   const trace = recordProgressTrace(search, property.name, summary, execution);
   // A path without a concrete execution shows nothing. It can exist only if term normalization

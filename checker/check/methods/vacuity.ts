@@ -26,7 +26,7 @@ export function findProgressVacuity(
 
 /** Returns the reason why time can stop in the model although it would pass in a real cluster. */
 export function listTimeGaps(
-  name: ProgressPropertyName,
+  name: ProgressPropertyName | null,
   { setup, explored }: FinishedSearch,
 ): string[] {
   if (

@@ -110,7 +110,7 @@ function tabulateVerdicts(
 
 /** Formats a verdict with its worst case, such as "holds, at most 1". */
 function formatVerdictCell(result: PropertyResult): string {
-  const { property, verdict, worst, atLeast, upperBound, recovery } = result;
+  const { property, verdict, worst, atLeast, upperBound, withOneCollision, recovery } = result;
   // "holds" beside RecoveryTime:3s would read as a guarantee of recovery within 3 s.
   if (recovery !== undefined && verdict === "holds")
     return summarizeRecoveryTime(recovery) + describeExpectation(result);
@@ -123,7 +123,9 @@ function formatVerdictCell(result: PropertyResult): string {
     parts.push(`${verdict === "holds" ? "at most" : "up to"} ${format(worst)}`);
   else if (upperBound !== undefined) parts.push(`upper bound ${format(upperBound)}`);
   else if (atLeast !== undefined) parts.push(`at least ${format(atLeast)}`);
-  return parts.join(", ") + describeExpectation(result);
+  const collisions =
+    withOneCollision === undefined ? "" : ` with no collision, ${withOneCollision} with one`;
+  return parts.join(", ") + collisions + describeExpectation(result);
 }
 
 function describeExpectation(result: PropertyResult): string {

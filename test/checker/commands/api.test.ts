@@ -34,8 +34,8 @@ test("check returns results, traces and search statistics", async () => {
   assert.equal(explorations[0]?.stopReason, null);
   assert.equal(
     (await quorate.check(syncRejoin)).results.length,
-    12,
-    "the default properties should be safety, liveness and election rounds",
+    13,
+    "the default properties should be safety, a stable leader, election rounds and commits",
   );
 });
 

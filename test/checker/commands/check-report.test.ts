@@ -82,7 +82,7 @@ fastTest("reports the bounds of an incomplete search in every output format", as
   const [summary] = checks;
   assert.equal(summary?.complete, false);
   assert.equal(summary.scenarioSettings.members, 5);
-  assert.equal(results.length, 12);
+  assert.equal(results.length, 13);
   for (const { scope } of results) assert.equal(scope, summary.scope);
   assert.equal(summary.scope, "partition, sync, loss 2, 5 members");
 });

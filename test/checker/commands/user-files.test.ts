@@ -11,7 +11,7 @@ import type { MemberView, UserProperty, ScenarioFile } from "../../../checker/ap
 import { check, parseTrace, replay } from "../../../checker/api.ts";
 import { importUserProperties } from "../../../checker/check/user-files.ts";
 import {
-  adaptUserProperty,
+  adaptUserInvariant,
   withFullStateObservation,
 } from "../../../checker/properties/user-property.ts";
 import { buildModelSetup } from "../../support/model.ts";
@@ -61,7 +61,7 @@ async function findsViolation(
   const explored = await exploreStateSpace(
     withFullStateObservation(createTransitionSystemForSetup(setup)),
     {
-      properties: [adaptUserProperty(property, "test")],
+      properties: [adaptUserInvariant(property, "test")],
       limits: noSearchLimits,
       keepsGraph: false,
       exploresAll: false,
@@ -78,7 +78,7 @@ test("finds a violation of a user property that a reduction would hide", async (
   const { searchConfig } = buildModelSetup(syncRejoin.variant, {
     searchConfig: { delay: syncRejoin.delay },
   });
-  const full = withInvariantReductions(searchConfig, adaptUserProperty(termsBelow153, "test"));
+  const full = withInvariantReductions(searchConfig, adaptUserInvariant(termsBelow153, "test"));
   assert.equal(
     await findsViolation(termsBelow153, overrideSearchConfig(full, { termNormalization: true })),
     false,
@@ -197,7 +197,7 @@ test("imports TypeScript and JavaScript property modules, and rejects invalid on
     [
       "k.ts",
       "export const property = { name: 'K', description: 's' };",
-      /K: expected checkState or checkTransition/,
+      /K: expected checkState, checkTransition or eventually/,
     ],
     [
       "l.ts",

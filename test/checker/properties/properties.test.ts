@@ -122,6 +122,7 @@ test("liveness is checked by default only if delay and skew are bounded", () => 
     "safety",
     "EventuallyStableLeader",
     "ElectionRounds",
+    "EventuallyCommitted",
   ]);
   for (const field of ["delay", "skew"])
     assert.deepEqual(selectDefaultPropertyNames(buildSearchConfig({ [field]: "async" }).network), [

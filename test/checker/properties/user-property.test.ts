@@ -3,7 +3,7 @@ import test from "node:test";
 
 import { electionSafetyInvariant } from "../../../checker/properties/invariants.ts";
 import {
-  adaptUserProperty,
+  adaptUserInvariant,
   isUserProperty,
   withFullStateObservation,
 } from "../../../checker/properties/user-property.ts";
@@ -37,7 +37,10 @@ const state = {
   shared: cluster.observeShared(cluster.initial[0].shared),
 };
 const adapt = (functions: object) =>
-  adaptUserProperty({ name: "Mine", description: "A claim.", ...functions }, "./my/checks/mine.ts");
+  adaptUserInvariant(
+    { name: "Mine", description: "A claim.", ...functions },
+    "./my/checks/mine.ts",
+  );
 
 test("passes a user property a frozen state that has member names and omits timeouts", () => {
   const views: StateView[] = [];

@@ -55,11 +55,14 @@ test("the priority variant livelocks when two members have equal logs, unless Pr
 });
 
 test("the tie-break variant prevents the repeated split votes that are possible with PreVote alone", async () => {
-  assert.deepEqual(await worstCase("etcd-3.4+prevote", twoEqual, "--delay 1"), [
+  assert.deepEqual(await worstCase("etcd-3.4+prevote", twoEqual, "--delay 1 --no-fair-timeouts"), [
     "unbounded",
     "unbounded",
   ]);
-  assert.deepEqual(await worstCase(variantPath("tie-break"), twoEqual, "--delay 1"), [1, 17]);
+  assert.deepEqual(
+    await worstCase(variantPath("tie-break"), twoEqual, "--delay 1 --no-fair-timeouts"),
+    [1, 17],
+  );
 });
 
 test("a cluster with a witness elects a leader unless only the witness has the last entry", async () => {

@@ -1,0 +1,116 @@
+/**
+ * Completes the check of `EventuallyCommitted`: submits one more write in the settled states of a
+ * finished search (see analysis/client-write.ts).
+ */
+
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
+import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import type { ModelClusterState } from "../../../traces/format/record.ts";
+import {
+  isNoWritePending,
+  listSettledStates,
+  prepareForWrite,
+  withClientWrite,
+} from "../../analysis/client-write.ts";
+import { checkAlwaysEventually } from "../../analysis/liveness.ts";
+import { findShortestPath } from "../../analysis/paths.ts";
+import { flagStatesWhere, livenessViolationTexts } from "../../analysis/progress.ts";
+import { findSccs, unionOfLabelsByComponent } from "../../analysis/scc.ts";
+import { listSearchGaps } from "../../analysis/search-gaps.ts";
+import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
+import type { SearchContext } from "../../explore/search-context.ts";
+import { canonicalizeState } from "../../explore/successors.ts";
+import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import { exploreStateGraph, toMethodSearch } from "./finished-search.ts";
+import type { FinishedSearch } from "./finished-search.ts";
+import type { Finding, MethodOutcome } from "./method.ts";
+import { concretizeSearchPath, recordProgressTrace } from "./progress-trace.ts";
+
+/**
+ * @param finding - What the graph of `search` shows about the entries that it already contains.
+ * @returns That finding, combined with what happens to the additional write.
+ */
+export async function searchClientWrite(
+  search: FinishedSearch,
+  finding: Finding,
+  context: SearchContext,
+): Promise<MethodOutcome> {
+  const settled = listSettledStates(search.explored);
+  if (settled.length === 0)
+    return { findings: [{ ...finding, vacuity: "no leader ever becomes stable" }], searches: [] };
+
+  const { scenario } = search.setup;
+  const budgets = { ...scenario.budgets, proposals: scenario.budgets.proposals + 1 };
+  const setup = { ...search.setup, scenario: { ...scenario, budgets } };
+  const { abstraction, timeouts } = setup.searchConfig.reductions;
+  const ordersDeliveries =
+    abstraction !== "none" && timeouts === "lazy" && setup.variant.rules.module === undefined;
+  const cluster = withClientWrite(createTransitionSystemForSetup(setup), ordersDeliveries);
+  const initial = settled.map((state) => prepareForWrite(search.explored.stateAt(state)));
+  const explored = await exploreStateGraph(setup, { ...cluster, initial }, context);
+  const { reductions = [], ...size } = toMethodSearch({ setup, cluster, explored });
+  const searches = [
+    { ...size, reductions: ordersDeliveries ? [...reductions, "stable leader"] : reductions },
+  ];
+  const gaps = [...finding.gaps, ...listSearchGaps(explored)];
+  const pending = findStateWithWritePendingForever(explored);
+  if (pending === null) return { findings: [{ ...finding, gaps }], searches };
+
+  const startKey = clusterStateKey(explored.pathTo(pending)[0]!);
+  const start = initial.findIndex(
+    (state) => clusterStateKey(canonicalizeState(cluster, state)) === startKey,
+  );
+  const trace = await recordWrite(search, settled[start]!, { setup, cluster }, context);
+  if (trace !== null)
+    return { findings: [{ ...finding, violation: trace.reason, trace }], searches };
+  gaps.push("a write may never be committed, but no concrete execution was found");
+  return { findings: [{ ...finding, gaps }], searches };
+}
+
+/** Returns a state on a fair cycle on which the write is always pending, or null. */
+function findStateWithWritePendingForever(explored: ClusterSearchResult): number | null {
+  const graph = explored.graph!;
+  const excludedStates = flagStatesWhere(explored, isNoWritePending);
+  const components = findSccs(graph, { excludedLabels: 0, excludedStates });
+  const labelsWithin = unionOfLabelsByComponent(graph, components, 0);
+  const isOnFairCycle = (state: number): boolean =>
+    (labelsWithin[components.componentOf[state]!]! & edgeLabelFlags.time) !== 0;
+  return components.order.find(isOnFairCycle) ?? null;
+}
+
+/**
+ * Repeats the search from the concrete state that a settled state represents, and records the whole
+ * execution. Returns null if that search finds no violation.
+ */
+async function recordWrite(
+  search: FinishedSearch,
+  settledState: number,
+  { setup, cluster: base }: { setup: ModelSetup; cluster: ClusterTransitionSystem },
+  context: SearchContext,
+): Promise<Trace | null> {
+  const path = findShortestPath(search.explored.graph!, (state) => state === settledState)!;
+  const prefix = concretizeSearchPath(search, [path]);
+  if (prefix === null) return null;
+  const start: ModelClusterState = prefix.at(-1)?.after ?? search.cluster.initial[0];
+  const cluster = { ...base, initial: [prepareForWrite(start)] as const };
+  const explored = await exploreStateGraph(setup, cluster, context);
+  const result = checkAlwaysEventually(
+    explored.graph!,
+    flagStatesWhere(explored, isNoWritePending),
+    {
+      time: edgeLabelFlags.time,
+      faults: 0,
+    },
+  );
+  if (result.kind !== "violated") return null;
+  return recordProgressTrace(
+    { setup, cluster, explored },
+    "EventuallyCommitted",
+    livenessViolationTexts.EventuallyCommitted,
+    { kind: "lasso", lasso: result.lasso },
+    prefix,
+  );
+}

@@ -1,0 +1,81 @@
+/** Decides a user's `eventually` property by analyzing the state graph of a scenario. */
+
+import { basename } from "node:path";
+
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { analyzeGoal } from "../../analysis/progress.ts";
+import type { SearchContext } from "../../explore/search-context.ts";
+import { allocateTimeShare } from "../../explore/search-context.ts";
+import { userLivenessViolationText } from "../../properties/user-property.ts";
+import type { UserLivenessProperty } from "../../properties/user-property.ts";
+import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import { verifyTrace } from "../replay.ts";
+import { exploreStateGraph, toMethodSearch } from "./finished-search.ts";
+import { selectScenarioProperties } from "./method.ts";
+import type { Finding, Method, MethodOutcome } from "./method.ts";
+import { searchWithModuleSafeguards } from "./module-safeguards.ts";
+import { recordProgressTrace } from "./progress-trace.ts";
+import { withoutStateSpaceReductions, withoutTermNormalization } from "./reductions.ts";
+import { listTimeGaps } from "./vacuity.ts";
+
+/**
+ * The property may read any part of a state, so only a search without reductions can show that it
+ * holds. That search cannot find a livelock, whose terms grow forever. A search with term
+ * normalization therefore runs first, and its lasso counts if the concrete states confirm it.
+ */
+export const userLivenessSearch: Method<UserLivenessProperty> = {
+  name: "exact",
+
+  plan: (question) => selectScenarioProperties(question, "eventually").map((one) => [one]),
+
+  async run({ setup, properties: [property] }, context) {
+    const concrete = withoutStateSpaceReductions(setup.searchConfig);
+    if (setup.searchConfig.reductions.termNormalization) {
+      const searchConfig = overrideSearchConfig(concrete, { termNormalization: true });
+      const share = allocateTimeShare(1 / 2, context);
+      const outcome = await searchWithModuleSafeguards(
+        search,
+        { ...setup, searchConfig },
+        property!,
+        share,
+      );
+      const { violation, trace } = outcome.findings[0]!;
+      if (violation !== null && verifyTrace(trace!, property!).ok) return outcome;
+    }
+    const searchConfig = withoutTermNormalization(concrete);
+    return searchWithModuleSafeguards(search, { ...setup, searchConfig }, property!, context);
+  },
+};
+
+async function search(
+  setup: ModelSetup,
+  property: UserLivenessProperty,
+  context: SearchContext,
+): Promise<MethodOutcome> {
+  const cluster = createTransitionSystemForSetup(setup);
+  const finished = { setup, cluster, explored: await exploreStateGraph(setup, cluster, context) };
+  const searches = [toMethodSearch(finished)];
+  const { lasso, gaps } = analyzeGoal(
+    finished.explored,
+    property.createGoal(cluster.members),
+    setup.searchConfig.network,
+  );
+  if (gaps.length === 0) gaps.push(...listTimeGaps(null, finished));
+  const finding: Finding = { property, violation: null, gaps, vacuity: null };
+  const violation = userLivenessViolationText;
+  const trace =
+    lasso && recordProgressTrace(finished, property.name, violation, { kind: "lasso", lasso });
+  if (trace === null) return { findings: [finding], searches };
+  const propertyFile = basename(property.origin);
+  const repeatsWithHigherTerms = trace.steps
+    .slice(trace.loop)
+    .some(({ changes }) => Object.values(changes.members).some(({ term }) => term !== undefined));
+  const notes = repeatsWithHigherTerms
+    ? ["the cycle repeats with ever higher terms; the condition was evaluated on two iterations"]
+    : [];
+  return {
+    findings: [{ ...finding, violation, notes, trace: { ...trace, propertyFile } }],
+    searches,
+  };
+}

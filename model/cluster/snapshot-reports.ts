@@ -1,0 +1,43 @@
+/**
+ * Decides when a leader's server reports the end of a snapshot transfer to the library (rafthttp
+ * snapshot_sender.go, `ReportSnapshot`). Until then, the leader sends that peer no entries, so a
+ * lost snapshot or a lost response would otherwise stall the peer forever.
+ *
+ * Differs from etcd: the server reports every transfer as soon as its HTTP request ends. In the
+ * model, it reports only a transfer that is still unanswered after the longest round trip, and may
+ * report either outcome, because either the snapshot or the response may have been lost. If delay
+ * or clock skew is unbounded, there is no longest round trip, and nothing is reported.
+ */
+
+import type { NodeId } from "../raft/ids.ts";
+import type { NetworkModel } from "./config.ts";
+import type { ModelMemberTransition } from "./member-transition.ts";
+import type { Member } from "./member.ts";
+
+/** Returns the first peer whose snapshot must be reported before the next tick, or null. */
+export function findOverdueSnapshotPeer(
+  member: Member,
+  { delay, skew }: NetworkModel,
+): NodeId | null {
+  const peer = member.node.progress.find(({ state }) => state === "snapshot");
+  if (peer === undefined || delay === "async" || skew === "async") return null;
+  // On a synchronous network, the report waits until no message is in flight.
+  const isOverdue = delay === "sync" || (member.snapshotTicks ?? 0) > 2 * (skew + delay);
+  return isOverdue ? peer.id : null;
+}
+
+/** Updates `snapshotTicks` in the member's state after a transition. */
+export function countSnapshotTicks(
+  transition: ModelMemberTransition,
+  { delay, skew }: NetworkModel,
+): ModelMemberTransition {
+  const { localState, kind, sent } = transition;
+  if (typeof delay !== "number" || skew === "async") return transition;
+  const isWaiting =
+    localState.node.progress.some(({ state }) => state === "snapshot") &&
+    !sent.some(({ type }) => type === "MsgSnap");
+  const { snapshotTicks: before = 0, ...others } = localState;
+  const snapshotTicks = isWaiting ? before + Number(kind === "tick") : 0;
+  if (snapshotTicks === before) return transition;
+  return { ...transition, localState: snapshotTicks === 0 ? others : { ...others, snapshotTicks } };
+}

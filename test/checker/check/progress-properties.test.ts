@@ -1,0 +1,141 @@
+/** Tests EventuallyCommitted, a user's `eventually`, lost snapshots and fair timeouts. */
+
+import assert from "node:assert/strict";
+
+import { check, replay } from "../../../checker/api.ts";
+import type { ModelConfig, UserProperty, VariantModule } from "../../../checker/api.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
+
+const healthy = {
+  scenario: "leader-crash",
+  electionTick: 3,
+  crashes: 0,
+  restarts: 0,
+  proposals: 0,
+};
+
+const listVerdicts = async (config: ModelConfig, ...properties: (string | UserProperty)[]) =>
+  (await check(config, { properties })).results.map(({ verdict }) => verdict);
+
+const neverCommits: VariantModule = {
+  extends: "etcd-3.5",
+  step(node, input, rules, base) {
+    const result = base(node, input, rules);
+    const sent = result.sent.map((message) => ({
+      ...message,
+      commit: message.commit > node.commit ? node.commit : message.commit,
+    }));
+    return { ...result, node: { ...result.node, commit: node.commit }, sent };
+  },
+};
+
+const neverForwardsWrites: VariantModule = {
+  extends: "etcd-3.5",
+  step(node, input, rules, base) {
+    const result = base(node, input, rules);
+    return { ...result, sent: result.sent.filter(({ type }) => type !== "MsgProp") };
+  },
+};
+
+for (const [test, name, variant] of [
+  [slowTest, "never commits", neverCommits],
+  [fastTest, "drops a follower's write", neverForwardsWrites],
+] as const) {
+  test(`EventuallyCommitted is violated by a variant that ${name}, and the trace shows the write`, async () => {
+    const { traces } = await check(
+      { variant, ...healthy },
+      { properties: ["EventuallyCommitted"] },
+    );
+    const trace = traces["EventuallyCommitted"]!;
+    assert.equal(trace.kind, "lasso");
+    assert.equal(trace.steps.filter(({ action }) => action.kind === "propose").length, 1);
+    assert.ok(replay(trace, null, variant).ok);
+  });
+}
+
+fastTest("EventuallyCommitted exempts a member that is not connected to the leader", async () => {
+  const config = { variant: "etcd-3.5", ...healthy, broken: ["mn-0->sn-2"] };
+  assert.deepEqual(await listVerdicts(config, "EventuallyCommitted"), ["holds"]);
+});
+
+slowTest("EventuallyCommitted is vacuous if no leader becomes stable", async () => {
+  const config = { variant: "etcd-3.5", ...healthy, broken: ["1--2", "1--3", "2--3"] };
+  assert.deepEqual(await listVerdicts(config, "EventuallyCommitted"), ["vacuous"]);
+});
+
+const defineEventually = (eventually: NonNullable<UserProperty["eventually"]>): UserProperty => ({
+  name: "Custom",
+  description: "A condition is eventually true.",
+  eventually,
+});
+
+fastTest("a user's eventually must become true again from every state", async () => {
+  const config = { variant: "etcd-3.5", ...healthy, proposals: 1 };
+  const agrees = defineEventually(({ members }) =>
+    members.every(({ commit }) => commit === members[0]!.index),
+  );
+  assert.deepEqual(await listVerdicts(config, agrees), ["holds"]);
+  const mayWrite = defineEventually(({ environment }) => environment.remainingBudget.proposals > 0);
+  const trace = (await check(config, { properties: [mayWrite] })).traces["Custom"]!;
+  assert.ok(replay(trace, mayWrite).ok);
+  assert.ok(!replay(trace, agrees).ok);
+});
+
+slowTest("a user's eventually is judged by concrete indexes, and can find a livelock", async () => {
+  const hasRealIndex = defineEventually(({ members }) => members[0]!.commit === 2603551);
+  assert.deepEqual(await listVerdicts({ variant: "etcd-3.5", ...healthy }, hasRealIndex), [
+    "holds",
+  ]);
+  const catchesUp = defineEventually(({ members }) => members[1]!.index === members[0]!.index);
+  assert.deepEqual(await listVerdicts({ variant: "etcd-3.4", electionTick: 3 }, catchesUp), [
+    "violated",
+  ]);
+});
+
+slowTest("a member catches up although its snapshot or its response is lost", async () => {
+  const config = { variant: "etcd-3.6", scenario: "rejoin-far-behind", electionTick: 3, loss: 1 };
+  assert.deepEqual(await listVerdicts(config, "EventuallyCaughtUp"), ["holds"]);
+});
+
+const afterLeaderCrash = {
+  format: "quorate-scenario",
+  version: 2,
+  name: "leader-down",
+  extends: "rejoin",
+  electionTick: 5,
+  cluster: (["up", "up", "down"] as const).map((condition, i) => ({
+    name: ["mn-0", "mn-1", "sn-2"][i]!,
+    condition,
+    term: 4,
+    commit: 9,
+    log: [{ term: 4, last: 9 }],
+  })),
+} as const;
+
+fastTest(
+  "with delayed messages, split votes are a counterexample only without fair timeouts",
+  async () => {
+    const config = { variant: "etcd-3.4", scenario: afterLeaderCrash, delay: 1 };
+    const properties = ["EventuallyStableLeader", "ElectionRounds"];
+    const fair = await check(config, { properties });
+    assert.deepEqual(
+      fair.results.map(({ verdict }) => verdict),
+      ["holds", "holds"],
+    );
+    const { worst, withOneCollision } = fair.results[1]!;
+    assert.deepEqual([worst, withOneCollision], [1, 3]);
+    assert.match(fair.checks[0]!.assumptions.fairness!, /--no-fair-timeouts/);
+
+    const unfair = await check({ ...config, fairTimeouts: false }, { properties });
+    const lasso = unfair.traces["EventuallyStableLeader"]!;
+    assert.ok(replay(lasso).ok);
+    const { fairTimeouts, ...network } = lasso.network;
+    assert.match(JSON.stringify(replay({ ...lasso, network })), /collision/);
+  },
+);
+
+fastTest("--no-fair-timeouts is an error if it has no effect", async () => {
+  const config = { variant: "etcd-3.5", fairTimeouts: false };
+  await assert.rejects(check(config), /only with --delay/);
+  await assert.rejects(check({ ...config, delay: 0 }, { properties: ["safety"] }), /no effect/);
+});
