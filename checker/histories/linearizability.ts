@@ -218,7 +218,7 @@ function search(register: Register, budget: Budget, options: SearchOptions) {
     const key = [value, probed, ...rest.pending.map(({ invokedAt }) => invokedAt)].join("\n");
     const usedSets = visited.get(key) ?? [];
     if (usedSets.some((other) => other === used || (other & used) === other)) continue;
-    if (budget.states >= lastState || !spendState(budget))
+    if (budget.states >= lastState || !spendState(budget, rest.pending.length))
       return { frontier, values, isStopped: true };
     visited.set(key, usedSets.filter((other) => (other & used) !== used).concat(used));
     for (const next of listExtensions(register, current, options).reverse()) stack.push(next);
@@ -256,13 +256,18 @@ class ConfigurationStack {
 /** The number of entries at which a `Map` throws. */
 const maxMapSize = 2 ** 24;
 
+/** The extensions of one configuration need memory that is quadratic in its pending operations. */
+const maxPending = 4000;
+
 /** Counts a state. Returns false instead if a limit has been reached. */
-function spendState(budget: Budget): boolean {
+function spendState(budget: Budget, pending: number): boolean {
   const { limits, states, endMs } = budget;
   if (states >= limits.maxStates) budget.stopReason ??= "states";
-  if (states % 16 === 0 && Date.now() > endMs) budget.stopReason ??= "time";
-  if (states % 16 === 0 && (states >= maxMapSize - 16 || limits.isHeapFull?.() === true))
-    budget.stopReason ??= "memory";
+  if (states >= maxMapSize || pending > maxPending) budget.stopReason ??= "memory";
+  if (states % 64 === 0 || pending > 64) {
+    if (Date.now() > endMs) budget.stopReason ??= "time";
+    if (limits.isHeapFull?.() === true) budget.stopReason ??= "memory";
+  }
   if (budget.stopReason === null) budget.states += 1;
   return budget.stopReason === null;
 }

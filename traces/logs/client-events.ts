@@ -48,10 +48,21 @@ function createEdnParser(): EDNListParser {
   return parser;
 }
 
+const maxTokenLength = 10_000;
+/** The code of the mode in which edn-data's parser reads neither a string nor a comment. */
+const outsideStrings = 0;
+
 /** Passes a line to an EDN parser, and returns the top-level values that it completes. */
 function feedEdnParser(parser: EDNListParser, text: string, line: number): unknown[] {
   try {
-    const values = parser.next(`${text} \n `);
+    // The parser needs quadratic time for a token, so a huge one is rejected while it is being read.
+    const input = `${text} \n `;
+    let values: unknown[] = [];
+    for (let from = 0; from < input.length; from += maxTokenLength) {
+      values = values.concat(parser.next(input.slice(from, from + maxTokenLength)));
+      if (Number(parser.mode) === outsideStrings && parser.state.length > maxTokenLength)
+        throw new Error(`a token has more than ${maxTokenLength} characters`);
+    }
     if (!parser.isDone()) return values;
   } catch (error) {
     if (!(error instanceof TypeError))

@@ -76,6 +76,7 @@ test("reports the line of a malformed or unsupported event", () => {
     "{:type :ok, :f :write": "a bracket or string is never closed",
     "]": "a closing bracket has no opening bracket",
     '{:error "\\q"}': "invalid EDN",
+    ["x".repeat(30_000)]: "a token has more than",
     "7": "expected a map",
     "{:type :ok, :process 0}": 'missing field "f"',
     "{:type :done, :f :read, :process 0}": "expected invoke, ok, fail or info",
