@@ -128,6 +128,12 @@ function buildScenario(text: string, where: string): Scenario {
   const names = listMemberNames(file.cluster, size, where);
   const cluster =
     file.cluster === undefined ? null : parseInitialMembers(file.cluster, names, where);
+  const minSize = Math.min(...initialStatesByScenario[base.start].sizes);
+  if (cluster === null && size < minSize) {
+    throw new UsageError(
+      `${where}: members: expected at least ${minSize} for the initial state of ${base.name}. Describe a smaller cluster in "cluster".`,
+    );
+  }
   if (cluster !== null && file.term !== undefined) {
     throw new UsageError(
       `${where}: remove the top-level "term" field, because each member in "cluster" has its own term.`,

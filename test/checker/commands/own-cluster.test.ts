@@ -67,6 +67,14 @@ test("a log may hold several membership changes of one term", async () => {
   assert.notEqual(results[0]!.verdict, "unknown");
 });
 
+test("a file may resize a built-in initial state", () => {
+  const { cluster, ...file } = createScenario([]);
+  const resize = (members: number) =>
+    resolveModelOptions("etcd-3.5", { scenario: { ...file, members } }).scenario.members;
+  assert.equal(resize(4), 4);
+  assert.throws(() => resize(2), /members: expected at least 3 .* in "cluster"/);
+});
+
 test("names the field of an inconsistent cluster", () => {
   const b = { ...follower, name: "b" };
   const change = { kind: "remove", member: 3 } as const;
