@@ -49,8 +49,10 @@ export function deriveEpisodeInitialState(
   if (leaderId !== "0" && newest.term < leaderTerm)
     newest = { term: leaderTerm, last: newest.last + 1 };
 
-  const logs = knownEnds.map((end) => buildLog(end ?? newest, known));
   const newestLog = buildLog(newest, known);
+  const logs = knownEnds.map((end, i) =>
+    end === undefined ? newestLog.filter(({ term }) => term <= terms[i]!) : buildLog(end, known),
+  );
   const replicated = logs.map((log) => {
     const end = log.at(-1);
     return Math.min(end?.last ?? 0, newestLog.find(({ term }) => term === end?.term)?.last ?? 0);
