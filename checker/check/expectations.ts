@@ -54,24 +54,40 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
 
 /**
  * Returns whether a verdict is the expected one. A property without an explicit expectation is
- * expected to hold. A safety invariant may also be vacuous, because few scenarios exercise every
- * invariant.
+ * expected to hold. A safety invariant may also be vacuous in a scenario, because few scenarios
+ * exercise every invariant.
  */
 export function hasExpectedVerdict(result: PropertyResult): boolean {
   const { verdict, expected } = result;
   if (expected !== undefined) return verdict === expected;
-  return verdict === "holds" || (verdict === "vacuous" && isSafetyResult(result));
+  return verdict === "holds" || (verdict === "vacuous" && mayBeVacuous(result));
 }
+
+const mayBeVacuous = (result: PropertyResult): boolean =>
+  isSafetyResult(result) && !isVacuousOnAnyNetwork(result);
+
+/** Tests whether no execution at all exercises a property, as when no entry is ever committed. */
+const isVacuousOnAnyNetwork = ({ verdict, method }: Pick<PropertyResult, "verdict" | "method">) =>
+  verdict === "vacuous" && method === "term-by-term";
 
 /** Returns whether a result is about one of the built-in safety invariants. */
 export const isSafetyResult = ({ property }: PropertyResult): boolean =>
   findInvariant(property)?.kind === "safety";
 
-/** Returns the verdict of a conjunction of properties. It is vacuous only if all of them are. */
-export const combineVerdicts = (results: readonly Pick<PropertyResult, "verdict">[]): Verdict =>
-  (["violated", "unknown", "holds"] as const).find((candidate) =>
+/**
+ * Returns the verdict of a conjunction of properties. It is vacuous if all of them are, or if one
+ * is vacuous on any network.
+ */
+export function combineVerdicts(
+  results: readonly Pick<PropertyResult, "verdict" | "method">[],
+): Verdict {
+  const worst = (["violated", "unknown", "holds"] as const).find((candidate) =>
     results.some(({ verdict }) => verdict === candidate),
-  ) ?? "vacuous";
+  );
+  return worst === "holds" && results.some(isVacuousOnAnyNetwork)
+    ? "vacuous"
+    : (worst ?? "vacuous");
+}
 
 /** Returns whether a verdict neither verifies nor refutes its property. */
 export const isInconclusiveVerdict = (verdict: Verdict): boolean =>

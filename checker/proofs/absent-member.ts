@@ -52,7 +52,7 @@ import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { exploreStateSpace } from "../explore/explore.ts";
 import { VariantModuleContractError } from "../variants/step-call.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { SearchLimitMonitor } from "./limit-monitor.ts";
+import { SearchLimitMonitor } from "../explore/limit-monitor.ts";
 import { MemberTimingAutomaton, eraseLogAndFlowControl } from "./timing-automaton.ts";
 
 interface AbsentMemberProof {

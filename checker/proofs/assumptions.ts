@@ -1,363 +1,216 @@
 /**
- * Checks the assumptions of the term-by-term search (see `term-search.ts`) by running the step
- * function. The checks do not read the rule flags in `RaftRules`, so they also cover any rule that
- * is added later.
+ * Checks the assumptions of the term-by-term search (see `term-search.ts`) on single steps. The
+ * checks only run the step function and read no rule flag, so they apply to any code.
  */
 
+import { asTerm, noNode } from "../../model/raft/ids.ts";
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
-import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
-import {
-  entriesAfter,
-  lastIndexOfEntries,
-  lastIndex,
-  lastTerm,
-  termAt,
-  truncateLog,
-} from "../../model/raft/log.ts";
-import type { Message } from "../../model/raft/message.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
 import { quorumSize } from "../../model/raft/node.ts";
-import { asLogIndex, incrementIndex, incrementTerm, noNode } from "../../model/raft/ids.ts";
-import type { NodeState, PeerProgress } from "../../model/raft/node.ts";
-import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
+import { isPlainDataEqual } from "../schedules/plain-data.ts";
+import type { StepFunctionCall } from "../variants/step-call.ts";
+import type { AbstractProtocol, Variation } from "./abstract-protocol.ts";
 import {
-  eraseTimersAndFlowControl,
+  invertRenaming,
+  listLogTerms,
+  relabelMessage,
+  relabelNode,
+  relabelResult,
+} from "./relabel.ts";
+import type { Relabeling, Renaming } from "./relabel.ts";
+import {
   createAbstractFollower,
-  currentTermPlaceholder,
   createDeliveryInput,
+  currentTermPlaceholder,
   earlierTermsPlaceholder,
-  createIncomingMessage,
+  eraseHiddenState,
   isAssumedAlwaysInFlight,
-  isPlainDataEqual,
-  listPeerIds,
-  nodeRestartInput,
-  expiringTickInput,
+  isPossibleAppend,
+  listRivalVoteRequests,
+  listSpontaneousInputs,
+  stepDown,
+  tickInput,
 } from "./term-model.ts";
-import type { ProtocolUnderTest } from "./term-model.ts";
 
 /** The text that the report prints for each assumption. */
-export const termByTermAssumptions = {
+const assumptionTexts = {
   termOrder: "terms never decrease, and a message carries its sender's term",
-  termEntry: "a member that enters a term keeps only its log and commit index",
-  inertMessages:
-    "stale messages, pre-votes and rejected votes have no effect other than making a member step down",
-  appends: "an append carries a slice of the leader's log and its commit index",
-  erasedState: "timers and flow control do not affect votes, logs or commit indexes",
-  finiteState: "a member has finitely many states within a term",
+  oneLeader:
+    "a member votes once per term, leads only with the votes of a majority, and otherwise addresses only the leader",
+  simulation:
+    "stale messages, rejections, flow control and the distance between terms do not affect votes, logs or commit indexes",
+  finiteState: "a member has few states within a term",
 } as const;
 
-/** The name of an assumption on which the soundness of the term-by-term search depends. */
-export type TermByTermAssumptionName = keyof typeof termByTermAssumptions;
+/** An assumption of the term-by-term search that a step function does not satisfy. */
+export interface BrokenAssumption {
+  readonly name: keyof typeof assumptionTexts;
+  /** The step that breaks the assumption, if a single step does. */
+  readonly step?: { readonly node: NodeState; readonly input: InputWithoutTimeoutDraws };
+}
 
-/** Returns the assumption that a transition of an abstract node breaks, or null. */
-export function findAssumptionBrokenByTransition(
-  protocol: ProtocolUnderTest,
-  before: NodeState,
-  input: NodeInput,
-  step: RaftStepResult,
-): TermByTermAssumptionName | null {
-  const { node, sent } = step;
-  if (node.term < before.term || node.term > currentTermPlaceholder) return "termOrder";
-  if (sent.some((message) => !isAssumedAlwaysInFlight(message) && message.term !== node.term))
-    return "termOrder";
-  if (node.term < currentTermPlaceholder)
-    return isInert(protocol, before, step) ? null : "inertMessages";
-  if (hasIrregularAppend(step)) return "appends";
-  // Ticks depend on timers, so `auditTicks` checks them instead.
-  if (input.kind === "tick") return null;
+export function describeBrokenAssumption({ name, step }: BrokenAssumption): string {
+  const text = `the rules violate the assumption that ${assumptionTexts[name]}`;
+  if (step === undefined) return text;
+  const { node, input } = step;
+  const role = node.role === "preCandidate" ? "pre-candidate" : node.role;
+  if (input.kind !== "deliver") return `${text} (in the "${input.kind}" step of a ${role})`;
+  const { type, term } = input.message;
+  return `${text} (when a ${role} in term ${node.term} receives ${type} of term ${term})`;
+}
 
-  const opposite = protocol.step(resetTimerAndMarkEntriesInflight(before), input);
-  if (hasIrregularAppend(opposite)) return "appends";
-  return isSameOutcome(protocol, opposite, step) ? null : "erasedState";
+/** A step in the terms of the abstraction. */
+interface AbstractStep {
+  readonly source: NodeState;
+  readonly outcome: RaftStepResult;
 }
 
 /**
- * Returns the node with a freshly reset timer and its whole log in flight. An abstract node has an
- * expired timer and nothing in flight, so comparing the two shows whether the erased fields affect
- * a step.
+ * Tests whether a concrete step has a counterpart in the abstraction: an abstract step from the
+ * image of its node to the image of its result, which sends at least the same messages. If the
+ * counterpart exists only in a variation that the abstraction has not used yet, this function
+ * refines the abstraction.
+ *
+ * @param ids - The real ID of each member of the abstraction.
  */
-export function resetTimerAndMarkEntriesInflight(node: NodeState): NodeState {
-  const last = lastIndex(node.log);
+export function simulateStep(
+  protocol: AbstractProtocol,
+  call: StepFunctionCall,
+  ids: Renaming,
+): boolean {
+  const { rules } = protocol;
+  const { node, input, result } = call;
+  if (result.node.term < node.term) return false;
+  const relabeling = createAbstraction(call, ids);
+  const image = relabelNode(node, relabeling);
+  const isEntering = image.term < currentTermPlaceholder;
+  const source = isEntering
+    ? createAbstractFollower(image.id, image, earlierTermsPlaceholder, rules)
+    : eraseHiddenState(image, rules);
+  const relabeled = relabelResult(result, relabeling);
+  const step = { source, outcome: { ...relabeled, node: eraseHiddenState(relabeled.node, rules) } };
+
+  if (!isEntering && covers(stepWithoutOutput(source), step)) return true;
+  if (covers(stepWithoutOutput(stepDown(source, rules)), step)) return true;
+
+  const variation = { ids, own: node.own, timers: call };
+  const message = input.kind === "deliver" ? relabelMessage(input.message, relabeling) : null;
+  const spontaneous = listSpontaneousInputs(source, rules);
+  const isDelivered = message?.term === currentTermPlaceholder && !isAssumedAlwaysInFlight(message);
+  if (!isDelivered) {
+    // The likeliest counterpart goes first. A campaign that ends with a pre-vote is a tick.
+    const kind = message?.type === "MsgProp" ? "propose" : input.kind;
+    const likeliest = spontaneous.find((other) => other.kind === kind && kind !== "deliver");
+    const inputs = [likeliest ?? tickInput, ...spontaneous];
+    return hasCounterpart(protocol, step, inputs) || refineFor(protocol, step, inputs, variation);
+  }
+
+  // The search delivers the leader's vote request itself, but only two that stand for its rivals'.
+  const alternatives = [[createDeliveryInput(message)]];
+  if (message.type === "MsgVote")
+    alternatives.push(listRivalVoteRequests(source, message.from).map(createDeliveryInput));
+  return alternatives.every(
+    (inputs) =>
+      hasCounterpart(protocol, step, [...inputs, ...spontaneous]) ||
+      refineFor(protocol, step, inputs, variation),
+  );
+}
+
+/**
+ * Returns the relabeling that makes the term in which a step ends the current term, and replaces
+ * the earlier terms of log entries with their ranks.
+ */
+function createAbstraction({ node, input, result }: StepFunctionCall, ids: Renaming): Relabeling {
+  const received = input.kind === "deliver" ? [input.message] : [];
+  // A panic leaves the node unchanged, although it belongs to the term of its message.
+  const now = Math.max(result.node.term, result.panic === null ? 0 : (received[0]?.term ?? 0));
+  const logTerms = listLogTerms([node, result.node], [...received, ...result.sent]);
+  const shift = (term: number) => asTerm(currentTermPlaceholder + term - now);
   return {
-    ...node,
-    electionElapsed: 0,
-    progress: node.progress.map((peer) => ({
-      ...peer,
-      state: "replicate",
-      next: incrementIndex(last),
-      inflights: peer.match < last ? [last] : [],
-      recentActive: true,
-    })),
+    ids: invertRenaming(ids),
+    term: shift,
+    logTerm: (term) => (term >= now ? shift(term) : asTerm(logTerms.indexOf(term) + 1)),
   };
 }
 
-const listLogIndexes = ({ log }: NodeState): LogIndex[] =>
-  Array.from({ length: lastIndex(log) + 1 }, (_, i) => asLogIndex(i));
-
-/**
- * Lists copies of a leader in each flow control state (probing, paused or replicating), for each
- * value of the peers' next index.
- */
-function listFlowControlStates(leader: NodeState): NodeState[] {
-  return listLogIndexes(leader).flatMap((sent) => {
-    const modes: Partial<PeerProgress>[] = [{}, { paused: true }, { state: "replicate" }];
-    return modes.map((mode) => ({
-      ...leader,
-      progress: leader.progress.map((peer) => ({
-        ...peer,
-        ...mode,
-        next: incrementIndex(sent),
-        recentActive: true,
-      })),
-    }));
-  });
-}
-
-/**
- * Ticks `concrete` once with an election timer that has just been reset, and once with a timer that
- * is about to expire. Each tick must either be inert (see {@link isInert}) or have the same outcome
- * as a tick of the abstract `node`.
- */
-function auditTicks(
-  protocol: ProtocolUnderTest,
-  node: NodeState,
-  concrete: NodeState,
-): TermByTermAssumptionName | null {
-  const expected = protocol.step(node, expiringTickInput);
-  for (const electionElapsed of [0, protocol.rules.electionTick - 1]) {
-    for (const fires of node.role === "leader" ? [false] : [false, true]) {
-      const actual = protocol.step(
-        { ...concrete, electionElapsed },
-        { kind: "tick", fires, draws: "open" },
-      );
-      if (hasIrregularAppend(actual)) return "appends";
-      if (!isSameOutcome(protocol, actual, expected) && !isInert(protocol, node, actual))
-        return "erasedState";
-    }
-  }
-  return null;
-}
-
-/** Checks that flow control affects neither a leader's ticks nor its handling of any response. */
-function auditLeader(
-  protocol: ProtocolUnderTest,
-  leader: NodeState,
-): TermByTermAssumptionName | null {
-  const { rules, step } = protocol;
-  const sender = listPeerIds(leader, rules)[0]!;
-  const unchanged = stepWithoutOutput(leader);
-  const outcomes = new Map([
-    [createIncomingMessage(leader, sender, "MsgHeartbeatResp"), unchanged],
-  ]);
-  const indexes = listLogIndexes(leader);
-  for (const index of indexes) {
-    const accepted = createIncomingMessage(leader, sender, "MsgAppResp", { index });
-    outcomes.set(accepted, step(leader, createDeliveryInput(accepted)));
-    for (const rejectHint of indexes)
-      outcomes.set({ ...accepted, reject: true, rejectHint }, unchanged);
-  }
-  for (const concrete of listFlowControlStates(leader)) {
-    for (const [response, expected] of outcomes) {
-      const actual = step(concrete, createDeliveryInput(response));
-      if (hasIrregularAppend(actual)) return "appends";
-      if (!isSameOutcome(protocol, actual, expected)) return "erasedState";
-    }
-    const broken = auditTicks(protocol, leader, concrete);
-    if (broken !== null) return broken;
-  }
-  return null;
-}
-
-/** Tests whether a step sends an append that breaks the `appends` assumption. */
-function hasIrregularAppend({ node: { role, log, commit }, sent }: RaftStepResult): boolean {
-  return sent.some((message) => {
-    const { type, index } = message;
-    if (type !== "MsgApp") return false;
-    if (role !== "leader" || index > lastIndex(log)) return true;
-    const entries = entriesAfter(
-      truncateLog(log, lastIndexOfEntries(message.entries, index)),
-      index,
-    );
-    return !isPlainDataEqual(message, { ...message, entries, commit, logTerm: termAt(log, index) });
-  });
-}
-
-/**
- * Checks how a node in the current term handles the inputs that the search omits. These are
- * messages of earlier and later terms, pre-votes, rejections of its campaign, and a timeout that
- * starts a campaign for the next term. Ticks and responses are also checked with the timer and flow
- * control values that the abstraction erases.
- *
- * @returns The assumption that the node breaks, or null.
- */
-export function findAssumptionBrokenByNode(
-  protocol: ProtocolUnderTest,
-  node: NodeState,
-): TermByTermAssumptionName | null {
-  const { rules, step } = protocol;
-  const peers = listPeerIds(node, rules);
-  // Prefer a sender that has not voted yet, because only a new vote could be miscounted.
-  const sender = peers.find((peer) => node.votes.every(({ from }) => from !== peer)) ?? peers[0]!;
-
-  const preVotes = listProbes(node, sender, currentTermPlaceholder).filter(
-    ({ type }) => type === "MsgPreVote",
+const hasCounterpart = (
+  protocol: AbstractProtocol,
+  step: AbstractStep,
+  inputs: readonly InputWithoutTimeoutDraws[],
+): boolean =>
+  inputs.some((input) =>
+    protocol.listOutcomes(step.source, input).some((outcome) => covers(outcome, step)),
   );
-  const extremes = [node, resetTimerAndMarkEntriesInflight(node)];
-  for (const message of [...listProbes(node, sender, earlierTermsPlaceholder), ...preVotes]) {
-    for (const concrete of extremes) {
-      if (!isInert(protocol, node, step(concrete, createDeliveryInput(message))))
-        return "inertMessages";
-    }
-  }
 
-  if (node.role === "candidate" || node.role === "preCandidate") {
-    const type = node.role === "candidate" ? "MsgVoteResp" : "MsgPreVoteResp";
-    let loser = node;
-    for (const peer of peers) {
-      const rejected = step(
-        loser,
-        createDeliveryInput(createIncomingMessage(node, peer, type, { reject: true })),
-      );
-      if (!isInert(protocol, node, rejected)) return "inertMessages";
-      loser = rejected.node;
-      if (loser.role !== "candidate" || peer === peers.at(-1)) continue;
-      const grant = createDeliveryInput(createIncomingMessage(node, peers.at(-1)!, type));
-      if (!isSameOutcome(protocol, step(loser, grant), step(node, grant))) return "inertMessages";
-    }
-  }
-
-  // When the search reaches the next term, this member starts as a follower that keeps only its log
-  // and commit index. It is then either still in its old term (`blank`) or already in the new one
-  // (`entered`).
-  const blank = createAbstractFollower(node.id, node, currentTermPlaceholder, rules);
-  const entered = createAbstractFollower(
-    node.id,
-    node,
-    incrementTerm(currentTermPlaceholder),
-    rules,
-  );
-  for (const message of listProbes(node, sender, incrementTerm(currentTermPlaceholder))) {
-    for (const concrete of extremes) {
-      const actual = step(concrete, createDeliveryInput(message));
-      if (actual.node.term === currentTermPlaceholder) {
-        if (!isInert(protocol, node, actual)) return "inertMessages";
-      } else if (!isInert(protocol, entered, actual)) {
-        const expected = step(blank, createDeliveryInput(message));
-        if (!isSameOutcome(protocol, actual, expected)) return "termEntry";
-      }
-    }
-  }
-
-  if (node.role === "leader") return auditLeader(protocol, node);
-  const campaign = forceNodeToCampaign(protocol, node);
-  const isSameCampaign = isSameOutcome(protocol, campaign, forceNodeToCampaign(protocol, blank));
-  if (!isSameCampaign || campaign.node.term !== entered.term) return "termEntry";
-  return auditTicks(protocol, node, node);
-}
-
-/**
- * Lists append, heartbeat, vote and pre-vote requests and responses. Each message is built so that
- * accepting it would change the node's state.
- */
-function listProbes(node: NodeState, from: NodeId, term: Term): Message[] {
-  const last = lastIndex(node.log);
-  const end = { term, index: last, logTerm: lastTerm(node.log) };
-  const entries = [{ term, last: incrementIndex(last) }];
-  return [
-    createIncomingMessage(node, from, "MsgApp", { ...end, entries, commit: last }),
-    createIncomingMessage(node, from, "MsgAppResp", { term, index: last }),
-    createIncomingMessage(node, from, "MsgHeartbeat", { term, commit: last }),
-    createIncomingMessage(node, from, "MsgHeartbeatResp", { term }),
-    createIncomingMessage(node, from, "MsgVote", end),
-    createIncomingMessage(node, from, "MsgVote", { term }),
-    createIncomingMessage(node, from, "MsgVoteResp", { term }),
-    createIncomingMessage(node, from, "MsgVoteResp", { term, reject: true }),
-    createIncomingMessage(node, from, "MsgPreVote", end),
-    createIncomingMessage(node, from, "MsgPreVoteResp", { term }),
-    createIncomingMessage(node, from, "MsgPreVoteResp", { term, reject: true }),
-  ];
-}
-
-/**
- * Expires a node's election timer, grants every pre-vote that it requests, and returns the last
- * step.
- */
-export function forceNodeToCampaign(
-  { rules, step }: ProtocolUnderTest,
-  node: NodeState,
-): RaftStepResult {
-  let last = step(node, expiringTickInput);
-  for (const peer of listPeerIds(node, rules)) {
-    if (last.node.term !== node.term) break;
-    const grant = createIncomingMessage(node, peer, "MsgPreVoteResp", {
-      term: incrementTerm(node.term),
-    });
-    last = step(last.node, createDeliveryInput(grant));
-  }
-  return last;
-}
-
-/**
- * Tests whether the search may ignore a step: it sends only messages that are assumed to be in
- * flight anyway, and either leaves `node` unchanged or has the effect of a restart.
- */
-function isInert(protocol: ProtocolUnderTest, node: NodeState, step: RaftStepResult): boolean {
-  if (step.panic !== null || !step.sent.every(isAssumedAlwaysInFlight)) return false;
-  const after = eraseTimersAndFlowControl(step.node, protocol.rules);
+/** Tests whether an outcome of the abstraction does everything that a step does. */
+function covers({ node, sent, panic }: RaftStepResult, { outcome }: AbstractStep): boolean {
+  if (panic !== null || outcome.panic !== null) return panic !== null && outcome.panic !== null;
   return (
-    isPlainDataEqual(after, node) ||
-    isPlainDataEqual(
-      after,
-      eraseTimersAndFlowControl(protocol.step(node, nodeRestartInput).node, protocol.rules),
+    isPlainDataEqual(node, outcome.node) &&
+    outcome.sent.every(
+      (message) =>
+        isAssumedAlwaysInFlight(message) ||
+        isPossibleAppend(node, message) ||
+        sent.some((other) => isPlainDataEqual(message, other)),
     )
   );
 }
 
 /**
- * Tests whether two steps agree on everything that the search retains. Appends are ignored, because
- * `listPossibleAppends` already generates all of them.
+ * Refines the abstraction by as little of `variation` as gives a step a counterpart. Returns false
+ * if even all of it does not.
  */
-function isSameOutcome(
-  { rules }: ProtocolUnderTest,
-  a: RaftStepResult,
-  b: RaftStepResult,
+function refineFor(
+  protocol: AbstractProtocol,
+  step: AbstractStep,
+  inputs: readonly InputWithoutTimeoutDraws[],
+  variation: Variation,
 ): boolean {
-  return (
-    a.panic === b.panic &&
-    isPlainDataEqual(
-      eraseTimersAndFlowControl(a.node, rules),
-      eraseTimersAndFlowControl(b.node, rules),
-    ) &&
-    isPlainDataEqual(a.sent.filter(isCompared), b.sent.filter(isCompared))
-  );
+  for (const input of inputs) {
+    const isEnough = (tried: Variation): boolean =>
+      covers(protocol.runVariation(step.source, input, tried), step);
+    if (!isEnough(variation)) continue;
+    let needed = variation;
+    for (const part of ["timers", "own", "ids"] as const) {
+      const smaller = { ...needed, [part]: undefined };
+      if (isEnough(smaller)) needed = smaller;
+    }
+    protocol.refine(input, needed);
+    return true;
+  }
+  return false;
 }
 
-const isCompared = (message: Message): boolean =>
-  !isAssumedAlwaysInFlight(message) && message.type !== "MsgApp";
+/** Tests whether an abstract step satisfies the `termOrder` assumption. */
+export const obeysTermOrder = (before: NodeState, { node, sent }: RaftStepResult): boolean =>
+  node.term >= before.term &&
+  sent.every((message) => isAssumedAlwaysInFlight(message) || message.term === node.term);
 
 /**
- * Checks one transition against the three conditions that together imply at most one leader per
+ * Checks an abstract step against the three conditions that together imply at most one leader per
  * term: a vote never changes, only the recorded vote is granted, and a leader has counted a
  * majority.
  */
 export function obeysVotingRules(
-  { rules }: ProtocolUnderTest,
+  rules: RaftRules,
   before: NodeState,
-  input: NodeInput,
+  input: InputWithoutTimeoutDraws,
   { node, sent }: RaftStepResult,
 ): boolean {
-  if (node.term < before.term) return false;
   if (node.term === before.term && before.vote !== noNode && node.vote !== before.vote)
     return false;
   if (sent.some(({ type, reject, to }) => type === "MsgVoteResp" && !reject && to !== node.vote))
     return false;
+  if (node.role !== "candidate" && (node.role !== "leader" || before.role === "leader"))
+    return true;
 
   const supporters = new Set(before.votes.map(({ from }) => from));
   if (node.vote === node.id) supporters.add(node.id);
   if (input.kind === "deliver" && input.message.type === "MsgVoteResp" && !input.message.reject) {
     supporters.add(input.message.from);
   }
-  if (node.role === "candidate")
-    return node.votes.every(({ from, granted }) => !granted || supporters.has(from));
-  const isElected = node.role === "leader" && before.role !== "leader";
-  return !isElected || supporters.size >= quorumSize(rules.members.length);
+  if (node.role === "candidate") return node.votes.every(({ from }) => supporters.has(from));
+  return supporters.size >= quorumSize(rules.members.length);
 }

@@ -1,183 +1,197 @@
 /**
- * Runs the term-by-term search (see `term-search.ts`) within the resource limits. That search
- * over-approximates, so a violation that it finds is only suspected until a concrete trace confirms
- * it.
+ * Runs the term-by-term search (see `term-search.ts`) and the tests of its assumptions within the
+ * resource limits. That search over-approximates, so a violation that it finds is only suspected
+ * until a concrete trace confirms it.
  */
 
-import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
-import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
-import type { NodeState } from "../../model/raft/node.ts";
-import type { RaftRules } from "../../model/raft/rules.ts";
 import type { Trace } from "../../traces/format/documents.ts";
-import type { SearchContext } from "../explore/search-context.ts";
-import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
-import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { SearchStopReason } from "../explore/explore.ts";
+import { SearchLimitMonitor } from "../explore/limit-monitor.ts";
+import type { SearchContext } from "../explore/search-context.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { termByTermInvariants } from "../properties/properties.ts";
-import type { TermByTermAssumptionName } from "./assumptions.ts";
+import { createRandomChooser, generatePlans } from "../schedules/random.ts";
+import type { SamplingOptions } from "../schedules/random.ts";
+import { resolveSetupRules, ScheduleRunner } from "../schedules/runner.ts";
+import { shrinkCounterexample } from "../schedules/shrink.ts";
+import { recordCounterexample } from "../schedules/trace.ts";
+import type { ConcreteTimeoutStepFunction } from "../variants/step-call.ts";
+import { AbstractProtocol } from "./abstract-protocol.ts";
+import type { BrokenAssumption } from "./assumptions.ts";
 import { CounterexampleConcretizer, planCounterexampleGoalPerTerm } from "./counterexample.ts";
-import { SearchLimitMonitor } from "./limit-monitor.ts";
 import { MemberReachableStatesCache } from "./local-closure.ts";
-import { replayScheduleInExactModel } from "./schedule-trace.ts";
-import type { ProtocolUnderTest } from "./term-model.ts";
+import { SimulationAudit } from "./simulation-audit.ts";
 import { TermByTermSearch } from "./term-search.ts";
 import type { ClusterStateAtTermStart } from "./term-search.ts";
 
-export interface AsyncSafetyRequest {
-  /**
-   * The setup from which counterexamples start: a cluster with empty logs, on an asynchronous
-   * network that reorders messages.
-   */
-  readonly setup: ModelSetup;
+export interface AsyncSafetyRequest extends SamplingOptions {
   /**
    * The invariants for which to construct counterexamples. The search checks all safety invariants
    * regardless.
    */
   readonly properties: readonly ClusterInvariant[];
   readonly maxEntries: number;
-  readonly step: (node: NodeState, input: NodeInput, rules: RaftRules) => RaftStepResult;
+  readonly step: ConcreteTimeoutStepFunction;
 }
 
-export interface AsyncSafetyOutcome {
+/** The result of one search of the abstraction. */
+interface SearchOutcome {
   readonly counterexamples: ReadonlyMap<ClusterInvariant, Trace>;
   /** The invariants that are violated in the abstraction, with or without a counterexample. */
   readonly suspected: readonly ClusterInvariant[];
-  /**
-   * The invariants that no abstract state exercises, for example because no leader is ever elected.
-   */
-  readonly vacuous: readonly ClusterInvariant[];
-  readonly brokenAssumption: TermByTermAssumptionName | null;
   readonly stopReason: SearchStopReason | null;
   /** The depth of the search, measured in Raft terms rather than steps. */
   readonly depth: number;
   readonly states: number;
-  readonly transitions: number;
   readonly frontier: number;
 }
 
-/**
- * Limits on the number of suspected violations examined per invariant, and on the number of
- * concrete states searched per term. The `further` limits apply once a counterexample has been
- * found.
- */
-const confirmationLimits = {
-  first: { maxAttempts: 8, maxStates: 5000 },
-  further: { maxAttempts: 2, maxStates: 500 },
-};
+export interface AsyncSafetyOutcome extends SearchOutcome {
+  /**
+   * The invariants that no abstract state exercises, for example because no leader is ever elected.
+   */
+  readonly vacuous: readonly ClusterInvariant[];
+  /** The invariants that no random execution exercises. They may be vacuous too. */
+  readonly unexercised: readonly ClusterInvariant[];
+  readonly brokenAssumption: BrokenAssumption | null;
+  readonly transitions: number;
+  /** The number of concrete steps whose counterparts in the abstraction were looked up. */
+  readonly testedSteps: number;
+}
+
+/** The size of the sample on which the `simulation` assumption is tested, per log entry. */
+const auditSize = { realSteps: 7500, madeUpSteps: 15_000 };
 
 /**
- * The number of additional states that the search examines after it finds the first counterexample,
- * in order to find violations of other invariants.
+ * Limits on the confirmation of suspected violations: the boundaries examined per invariant, and
+ * the concrete actions tried per member, in one attempt and in all of them. Random schedules take
+ * over where these limits end.
+ */
+const confirmationLimits = { boundaries: 8, actionsPerAttempt: 8000, actions: 16_000 };
+
+/**
+ * The number of additional states that the search examines after it has confirmed a violation or
+ * given up on one, in order to find violations of other invariants.
  */
 const statesAfterViolation = 300;
 
 /**
  * Checks the safety invariants on every asynchronous execution with at most `maxEntries` entries
  * per log.
+ *
+ * @throws VariantModuleContractError if a module breaks its contract in a real execution.
  */
 export async function checkAsyncSafety(
   request: AsyncSafetyRequest,
-  run: SearchContext,
-  isSingleLeader = true,
+  context: SearchContext,
 ): Promise<AsyncSafetyOutcome> {
-  const { setup, properties, maxEntries } = request;
-  const local = new MemberReachableStatesCache(
-    createProtocol(request, setup),
-    maxEntries,
-    isSingleLeader,
-  );
+  const { setup, step, maxEntries, seed, effort } = request;
+  const scale = maxEntries * effort;
+  const monitor = new SearchLimitMonitor(context, `${setup.variant.name}, any network`);
+  const protocol = new AbstractProtocol(resolveSetupRules(setup), step);
+  const audit = new SimulationAudit(protocol, maxEntries, await createRandomChooser(seed));
+  // The executions go first, because they find most refinements before any search is wasted.
+  for (const plan of await generatePlans(request)) {
+    if (audit.steps >= auditSize.realSteps * scale || audit.brokenAssumption !== null) break;
+    if ((await monitor.poll(0)) !== null) break;
+    audit.testExecution(plan);
+  }
+
+  for (;;) {
+    const { refinements } = protocol;
+    const local = new MemberReachableStatesCache(protocol, maxEntries);
+    const outcome = await searchAbstraction(request, local, monitor);
+    let { stopReason } = outcome;
+    const findBrokenAssumption = (): BrokenAssumption | null =>
+      local.brokenAssumption ??
+      audit.brokenAssumption ??
+      (protocol.hasTooManyVariations ? { name: "finiteState" } : null);
+    const hasFailed = (): boolean =>
+      stopReason !== null || outcome.suspected.length > 0 || findBrokenAssumption() !== null;
+
+    const tests = audit.testMadeUpSteps(local.steps, auditSize.madeUpSteps * scale);
+    while (!hasFailed() && tests.next().done !== true) stopReason = await monitor.poll(0);
+    if (!hasFailed() && protocol.refinements > refinements) continue;
+    return {
+      ...outcome,
+      stopReason,
+      vacuous: termByTermInvariants.filter((_, i) => (local.exercised & (1 << i)) === 0),
+      unexercised: audit.unexercised,
+      brokenAssumption: findBrokenAssumption(),
+      transitions: local.steps.length,
+      testedSteps: audit.steps,
+    };
+  }
+}
+
+/** Searches the abstraction, and tries to confirm each violation that it finds. */
+async function searchAbstraction(
+  request: AsyncSafetyRequest,
+  local: MemberReachableStatesCache,
+  monitor: SearchLimitMonitor,
+): Promise<SearchOutcome> {
+  const { properties } = request;
   const search = new TermByTermSearch(local);
   const counterexamples = new Map<ClusterInvariant, Trace>();
   const attempts = new Map<ClusterInvariant, Set<ClusterStateAtTermStart>>();
-  const monitor = new SearchLimitMonitor(run, `${setup.variant.name}, any network`);
+  const { members } = request.setup.scenario;
+  const budget = { actions: confirmationLimits.actions * members };
   let lastState = Infinity;
   let stopReason: SearchStopReason | null = null;
 
-  const examine = (property: ClusterInvariant, boundary: ClusterStateAtTermStart): void => {
+  async function examine(property: ClusterInvariant, boundary: ClusterStateAtTermStart) {
     const tried = attempts.get(property) ?? new Set();
     attempts.set(property, tried);
     if (!properties.includes(property) || counterexamples.has(property)) return;
-    const { maxAttempts, maxStates } =
-      counterexamples.size === 0 ? confirmationLimits.first : confirmationLimits.further;
-    if (tried.has(boundary) || tried.size >= maxAttempts) return;
+    if (tried.has(boundary) || tried.size >= confirmationLimits.boundaries) return;
+    if (budget.actions <= 0) return;
     tried.add(boundary);
-    const trace = findTrace(request, local, boundary, property, maxStates);
-    if (trace === null) return;
-    counterexamples.set(property, trace);
-    lastState = Math.min(lastState, search.states + statesAfterViolation);
-  };
+    const trace = await findTrace(request, local, boundary, property, budget, monitor);
+    if (trace !== null) counterexamples.set(property, trace);
+    if (trace !== null || budget.actions <= 0 || tried.size === confirmationLimits.boundaries)
+      lastState = Math.min(lastState, search.states + statesAfterViolation);
+  }
 
   for (const { boundary, state } of search.run()) {
-    if (local.brokenAssumption === "finiteState") break;
-    if (isSingleLeader && local.needsAllLeaders) {
-      if (counterexamples.size > 0) break;
-      return await checkAsyncSafety(request, run, false);
-    }
+    if (local.brokenAssumption?.name === "finiteState" || local.protocol.hasTooManyVariations)
+      break;
     for (const [i, property] of termByTermInvariants.entries()) {
-      if ((state.suspected & (1 << i)) !== 0) examine(property, boundary);
+      if ((state.suspected & (1 << i)) !== 0) await examine(property, boundary);
     }
     if (counterexamples.size === properties.length || search.states >= lastState) break;
     stopReason = await monitor.poll(search.states);
     if (stopReason !== null) break;
   }
-  run.progress.done();
-
-  const { brokenAssumption, transitions } = local;
   const { states, depth, frontier } = search;
-  const suspected = [...attempts.keys()];
-  return {
-    counterexamples,
-    suspected,
-    vacuous: termByTermInvariants.filter((_, i) => (local.exercised & (1 << i)) === 0),
-    brokenAssumption,
-    stopReason,
-    states,
-    transitions,
-    depth,
-    frontier,
-  };
-}
-
-function createProtocol(
-  { step }: AsyncSafetyRequest,
-  { variant, scenario }: ModelSetup,
-): ProtocolUnderTest {
-  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
-  return {
-    rules,
-    isBuiltIn: rules.module === undefined,
-    step: (node, input) => step(node, input, rules),
-  };
+  return { counterexamples, suspected: [...attempts.keys()], stopReason, states, depth, frontier };
 }
 
 /**
  * Searches for a concrete execution that confirms a suspected violation. It first allows any number
  * of entries per MsgApp. If that fails, it retries with one entry per MsgApp, because the scenario
- * in Figure 8 of the Raft paper requires that limit.
+ * in Figure 8 of the Raft paper requires that limit. The actions that it tries are deducted from
+ * `budget`.
  */
-function findTrace(
-  request: AsyncSafetyRequest,
+async function findTrace(
+  { setup, step }: AsyncSafetyRequest,
   local: MemberReachableStatesCache,
   boundary: ClusterStateAtTermStart,
   property: ClusterInvariant,
-  maxStates: number,
-): Trace | null {
-  const goals = planCounterexampleGoalPerTerm(local, boundary, property);
+  budget: { actions: number },
+  monitor: SearchLimitMonitor,
+): Promise<Trace | null> {
+  const goals = await planCounterexampleGoalPerTerm(local, boundary, property, monitor);
   for (const oneEntryPerAppend of [false, true]) {
-    const setup = { ...request.setup, scenario: { ...request.setup.scenario, oneEntryPerAppend } };
-    const nodes = createTransitionSystemForSetup(setup).initial[0].localStates.map(
-      ({ node }) => node,
-    );
-    const schedule = new CounterexampleConcretizer(
-      local,
-      createProtocol(request, setup),
-      property,
-      nodes,
-      maxStates,
-    ).findSchedule(goals);
-    const trace = schedule === null ? null : replayScheduleInExactModel(setup, schedule, property);
-    if (trace !== null) return trace;
+    const scenario = { ...setup.scenario, oneEntryPerAppend };
+    const start = { setup: { ...setup, scenario }, draw: 0 };
+    const runner = new ScheduleRunner(start, step, [property]);
+    const maxActions = confirmationLimits.actionsPerAttempt * scenario.members;
+    const concretizer = new CounterexampleConcretizer(local, runner, maxActions, monitor);
+    const schedule = await concretizer.findSchedule(goals);
+    budget.actions -= concretizer.actions;
+    if (schedule === null) continue;
+    const found = { start, schedule, property };
+    return recordCounterexample(await shrinkCounterexample(found, setup, step, monitor), step);
   }
   return null;
 }

@@ -5,39 +5,25 @@
  * execution.
  */
 
-import { messageKey, createStateInterners } from "../../model/cluster/member.ts";
+import { createStateInterners } from "../../model/cluster/member.ts";
+import { decrementIndex } from "../../model/raft/ids.ts";
 import type { Message } from "../../model/raft/message.ts";
-import { noNode, asNodeId, decrementIndex } from "../../model/raft/ids.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../model/raft/ids.ts";
+import type { SearchLimitMonitor } from "../explore/limit-monitor.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import { selectInvariantsAsBitmask, stepViolatesInvariant } from "./local-closure.ts";
+import { isPlainDataEqual } from "../schedules/plain-data.ts";
+import type { Execution, ScheduleAction, ScheduleRunner } from "../schedules/runner.ts";
+import { selectInvariantsAsBitmask } from "./local-closure.ts";
 import type { MemberReachableStatesCache } from "./local-closure.ts";
-import {
-  createLogTermRanker,
-  createDeliveryInput,
-  isPlainDataEqual,
-  clientProposalInput,
-  nodeRestartInput,
-  expiringTickInput,
-} from "./term-model.ts";
-import type { ProtocolUnderTest, LogAndCommitIndex } from "./term-model.ts";
+import { createLogTermRanker } from "./term-model.ts";
+import type { LogAndCommitIndex } from "./term-model.ts";
 import { exploreSingleTerm } from "./term-search.ts";
 import type { ClusterStateAtTermStart, AbstractStateInTerm } from "./term-search.ts";
-
-/**
- * One step of a schedule. On "timeout" the member ticks until it sends a message or changes its
- * role. On "restart" it crashes, which drops the messages in flight to it, and starts again.
- */
-export type CounterexampleScheduleAction =
-  | { readonly kind: "timeout" | "restart" | "propose"; readonly member: NodeId }
-  | { readonly kind: "deliver"; readonly member: NodeId; readonly message: Message };
 
 /** Describes the state in which one term of the counterexample must end. */
 interface CounterexampleTermGoal {
   readonly boundary: ClusterStateAtTermStart;
-  /** The members that may campaign, as indexes into `boundary.replicas`. */
-  readonly candidates: readonly number[];
   /**
    * The distance to the goal in abstract transitions, by state key. A state that is missing here
    * cannot reach the goal.
@@ -57,13 +43,14 @@ interface TermEnd {
 
 /**
  * Returns the goal of each term, in order. The goals are computed backward from the term in which
- * the abstraction violates `property`.
+ * the abstraction violates `property`. There are none if the monitor stops the search.
  */
-export function planCounterexampleGoalPerTerm(
+export async function planCounterexampleGoalPerTerm(
   local: MemberReachableStatesCache,
   last: ClusterStateAtTermStart,
   property: ClusterInvariant,
-): CounterexampleTermGoal[] {
+  monitor: SearchLimitMonitor,
+): Promise<CounterexampleTermGoal[]> {
   const mask = selectInvariantsAsBitmask((invariant) => invariant === property);
   const goals: CounterexampleTermGoal[] = [];
   let minCommits: LogIndex[] | null = null;
@@ -86,13 +73,13 @@ export function planCounterexampleGoalPerTerm(
           ...replica,
           commit: decrementIndex(replicas[i]!.commit),
         });
-        if (findGoals(local, lowered, isGoal).size === 0) break;
+        if ((await findGoals(local, lowered, isGoal, monitor)).size === 0) break;
         replicas = lowered;
       }
     }
-    const states = findGoals(local, replicas, isGoal);
-    const candidates = chooseCandidates(local, [...states][0]!);
-    goals.unshift({ boundary, candidates, distances: measureDistances(states), minCommits });
+    const states = await findGoals(local, replicas, isGoal, monitor);
+    if (states.size === 0) return [];
+    goals.unshift({ boundary, distances: measureDistances(states), minCommits });
     minCommits = replicas.toSorted((a, b) => a.source - b.source).map(({ commit }) => commit);
     end = boundary.previous;
   }
@@ -105,32 +92,20 @@ export function planCounterexampleGoalPerTerm(
  */
 const statesAfterGoal = 200;
 
-function findGoals(
+async function findGoals(
   local: MemberReachableStatesCache,
   start: readonly LogAndCommitIndex[],
   isGoal: (state: AbstractStateInTerm) => boolean,
-): Set<AbstractStateInTerm> {
+  monitor: SearchLimitMonitor,
+): Promise<Set<AbstractStateInTerm>> {
   const goals = new Set<AbstractStateInTerm>();
   let statesLeft = statesAfterGoal;
   for (const state of exploreSingleTerm(local, start)) {
     if (isGoal(state)) goals.add(state);
     if (goals.size > 0) statesLeft -= 1;
-    if (statesLeft === 0) break;
+    if (statesLeft === 0 || (await monitor.poll(0)) !== null) break;
   }
   return goals;
-}
-
-/**
- * Returns the positions of the members that may campaign: the designated leader in a single-leader
- * search, and otherwise the members that received a vote in `goal`. If fewer than two members
- * received a vote, others are added until there are two.
- */
-function chooseCandidates(local: MemberReachableStatesCache, goal: AbstractStateInTerm): number[] {
-  if (local.isSingleLeader) return [0];
-  const votes = goal.nodes.map((set) => local.nodesIn(set)[0]!.vote);
-  const candidates = new Set(votes.filter((vote) => vote !== noNode).map((vote) => vote - 1));
-  for (let i = 0; candidates.size < 2; i += 1) candidates.add(i);
-  return [...candidates];
 }
 
 function measureDistances(goals: ReadonlySet<AbstractStateInTerm>): Map<string, number> {
@@ -143,58 +118,35 @@ function measureDistances(goals: ReadonlySet<AbstractStateInTerm>): Map<string, 
   return new Map([...distances].map(([{ key }, distance]) => [key, distance]));
 }
 
-interface Execution {
-  readonly nodes: readonly NodeState[];
-  /**
-   * The messages in the network. A message stays in this list after delivery, because the network
-   * may duplicate it.
-   */
-  readonly inFlight: readonly Message[];
-  readonly schedule: readonly CounterexampleScheduleAction[];
-  readonly lastSent: readonly Message[];
-  readonly isViolation: boolean;
-}
-
-/**
- * The maximum duration of a "timeout" step, in election timeouts. A member that sends nothing for
- * this long is assumed to have no running timer.
- */
-export const maxTimeoutsWithoutOutput = 4;
-
 /** Searches for a concrete execution that follows the goals of an abstract counterexample. */
 export class CounterexampleConcretizer {
-  readonly #initial: Execution;
+  /** The number of actions that the search has tried. */
+  actions = 0;
   readonly #ids = createStateInterners();
 
   constructor(
     readonly local: MemberReachableStatesCache,
-    readonly protocol: ProtocolUnderTest,
-    readonly property: ClusterInvariant,
-    nodes: readonly NodeState[],
-    readonly maxStatesPerTerm: number,
-  ) {
-    this.#initial = { nodes, inFlight: [], schedule: [], lastSent: [], isViolation: false };
-  }
+    readonly runner: ScheduleRunner,
+    readonly maxActions: number,
+    readonly monitor: SearchLimitMonitor,
+  ) {}
 
-  /**
-   * Returns a schedule that violates the property and from which no step can be removed, or null if
-   * none was found.
-   */
-  findSchedule(
+  /** Returns a schedule that violates the runner's property, or null if none was found. */
+  async findSchedule(
     goals: readonly CounterexampleTermGoal[],
-  ): readonly CounterexampleScheduleAction[] | null {
-    let execution = this.#initial;
-    let members = this.protocol.rules.members;
+  ): Promise<readonly ScheduleAction[] | null> {
+    let execution = this.runner.initial;
+    let { members } = this.runner.rules;
     for (const [i, goal] of goals.entries()) {
       const previous = members;
       members =
         goal.boundary.previous === null
           ? members
           : goal.boundary.replicas.map(({ source }) => previous[source]!);
-      const reached = this.#searchTerm(execution, i + 1, goal, members);
+      const reached = await this.#searchTerm(execution, i + 1, goal, members);
       if (reached === null) return null;
       execution = this.#endTerm(reached, i + 1);
-      if (execution.isViolation) return this.#shrink(execution.schedule);
+      if (execution.violated !== null) return execution.schedule;
     }
     return null;
   }
@@ -203,33 +155,30 @@ export class CounterexampleConcretizer {
    * Extends `start` until it reaches the goal of one term or violates the property. Returns null if
    * the search fails. `members` holds the concrete member at each position of the abstract state.
    */
-  #searchTerm(
+  async #searchTerm(
     start: Execution,
     term: number,
     goal: CounterexampleTermGoal,
     members: readonly NodeId[],
-  ): Execution | null {
+  ): Promise<Execution | null> {
     const rank = createLogTermRanker(start.nodes);
-    const coreOf = (node: NodeState): number => {
-      const vote = node.term === term ? asNodeId(members.indexOf(node.vote) + 1) : noNode;
-      return this.local.coreOf({ log: rank(node.log), vote });
-    };
-    const candidates = goal.candidates.map((position) => members[position]!);
+    const coreOf = (node: NodeState): number => this.local.coreOf(rank(node.log));
     const queuesByCost: (Execution[] | undefined)[] = [[start]];
     const visited = new Set<string>();
 
-    while (visited.size < this.maxStatesPerTerm) {
+    while (this.actions < this.maxActions) {
       const execution = queuesByCost.find((queue) => queue?.length)?.shift();
-      if (execution === undefined) break;
-      for (const step of listSteps(execution, term, candidates)) {
-        const next = this.#apply(execution, step);
+      if (execution === undefined || (await this.monitor.poll(0)) !== null) break;
+      const messages = new Map(execution.inFlight.map((sent) => [this.#ids.message(sent), sent]));
+      for (const step of listSteps(execution, [...messages.values()], term, members[0]!)) {
+        const next = this.runner.apply(execution, step);
+        this.actions += 1;
         if (next === null) continue;
-        if (next.isViolation) return next;
-        if (
-          next.inFlight.length <= execution.inFlight.length &&
-          isPlainDataEqual(next.nodes, execution.nodes)
-        )
-          continue;
+        if (next.violated !== null) return next;
+        const sendsNothingNew = next.lastSent.every((sent) =>
+          messages.has(this.#ids.message(sent)),
+        );
+        if (sendsNothingNew && isPlainDataEqual(next.nodes, execution.nodes)) continue;
         const nodes = members.map((id) => next.nodes[id - 1]!);
         const key = nodes.map(coreOf).join();
         const distance = goal.distances.get(key);
@@ -258,74 +207,15 @@ export class CounterexampleConcretizer {
    * every member, so that no leader lease blocks the next election.
    */
   #endTerm(execution: Execution, term: number): Execution {
-    const steps: CounterexampleScheduleAction[] = [];
+    const steps: ScheduleAction[] = [];
     for (const { id: member } of execution.nodes) {
       const message = execution.inFlight.find(
         (sent) => sent.to === member && sent.type === "MsgVote" && sent.term === term,
       );
-      if (message !== undefined) steps.push({ kind: "deliver", member, message });
+      if (message !== undefined) steps.push({ kind: "deliver", member, message, draw: 0 });
     }
-    for (const { id: member } of execution.nodes) steps.push({ kind: "restart", member });
-    return this.#run(execution, steps);
-  }
-
-  #shrink(
-    schedule: readonly CounterexampleScheduleAction[],
-  ): readonly CounterexampleScheduleAction[] {
-    for (let i = schedule.length - 1; i >= 0; i -= 1) {
-      const shorter = this.#run(this.#initial, schedule.toSpliced(i, 1));
-      if (shorter.isViolation) return this.#shrink(shorter.schedule);
-    }
-    return schedule;
-  }
-
-  /** Applies steps up to the first violation, skipping those that are not enabled. */
-  #run(start: Execution, steps: readonly CounterexampleScheduleAction[]): Execution {
-    let execution = start;
-    for (const step of steps) {
-      if (execution.isViolation) break;
-      execution = this.#apply(execution, step) ?? execution;
-    }
-    return execution;
-  }
-
-  /**
-   * Applies one step. Returns null if the step is not enabled, or ends in a panic that does not
-   * violate the property.
-   */
-  #apply(
-    { nodes, inFlight, schedule }: Execution,
-    step: CounterexampleScheduleAction,
-  ): Execution | null {
-    const { protocol } = this;
-    const i = step.member - 1;
-    const before = nodes[i]!;
-    const isInFlight = (message: Message): boolean =>
-      inFlight.some((sent) => messageKey(sent) === messageKey(message));
-    if (step.kind === "deliver" && !isInFlight(step.message)) return null;
-    if (step.kind === "propose" && before.role !== "leader") return null;
-
-    let result = protocol.step(
-      before,
-      step.kind === "deliver" ? createDeliveryInput(step.message) : inputsByStepKind[step.kind],
-    );
-    let ticksLeft =
-      step.kind === "timeout" ? maxTimeoutsWithoutOutput * protocol.rules.electionTick : 0;
-    while (ticksLeft > 1 && result.sent.length === 0 && result.node.role === before.role) {
-      result = protocol.step(result.node, expiringTickInput);
-      ticksLeft -= 1;
-    }
-    const isViolation = stepViolatesInvariant(this.property, before, result, nodes.toSpliced(i, 1));
-    if (result.panic !== null && !isViolation) return null;
-    const kept =
-      step.kind === "restart" ? inFlight.filter(({ to }) => to !== step.member) : inFlight;
-    return {
-      nodes: nodes.with(i, result.node),
-      inFlight: [...kept, ...result.sent.filter((message) => !isInFlight(message))],
-      schedule: [...schedule, step],
-      lastSent: result.sent,
-      isViolation,
-    };
+    for (const { id: member } of execution.nodes) steps.push({ kind: "restart", member, draw: 0 });
+    return this.runner.run(steps, execution);
   }
 }
 
@@ -339,28 +229,24 @@ function estimateCost({ schedule }: Execution, distance: number): number {
   return schedule.length + 2 * restarts + 3 * distance;
 }
 
-const inputsByStepKind = {
-  timeout: expiringTickInput,
-  restart: nodeRestartInput,
-  propose: clientProposalInput,
-};
-
-/** Lists the steps to try in a term in which only `candidates` campaign. */
+/** Lists the steps to try in a term in which only `candidate` campaigns. */
 function listSteps(
-  { nodes, inFlight }: Execution,
+  { nodes }: Execution,
+  inFlight: readonly Message[],
   term: number,
-  candidates: readonly NodeId[],
-): CounterexampleScheduleAction[] {
-  const steps: CounterexampleScheduleAction[] = inFlight.map((message) => ({
+  candidate: NodeId,
+): ScheduleAction[] {
+  const steps: ScheduleAction[] = inFlight.map((message) => ({
     kind: "deliver",
     member: message.to,
     message,
+    draw: 0,
   }));
   for (const { id: member, role, term: ownTerm } of nodes) {
-    if (role === "leader" || (ownTerm < term && candidates.includes(member)))
-      steps.push({ kind: "timeout", member });
-    if (role === "leader") steps.push({ kind: "propose", member });
-    if (ownTerm === term) steps.push({ kind: "restart", member });
+    if (role === "leader" || (ownTerm < term && member === candidate))
+      steps.push({ kind: "timeout", member, draw: 0 });
+    if (role === "leader") steps.push({ kind: "propose", member, draw: 0 });
+    if (ownTerm === term) steps.push({ kind: "restart", member, draw: 0 });
   }
   return steps;
 }

@@ -5,53 +5,45 @@
  * is computed and checked only once.
  */
 
-import { listFreeTimerExpiryChoices } from "../../model/cluster/free-timers.ts";
-import {
-  createMember,
-  messageKey,
-  nodeStateKey,
-  toObservableMemberState,
-} from "../../model/cluster/member.ts";
+import { messageKey, nodeStateKey } from "../../model/cluster/member.ts";
 import type { ObservableMemberState } from "../../model/cluster/member.ts";
-import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { Message } from "../../model/raft/message.ts";
 import { asLogIndex, noNode, asNodeId } from "../../model/raft/ids.ts";
-import type { NodeState } from "../../model/raft/node.ts";
+import type { NodeState, RaftLog } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import { Interner } from "../explore/interner.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { termByTermInvariants } from "../properties/properties.ts";
+import { isPlainDataEqual } from "../schedules/plain-data.ts";
 import {
-  findAssumptionBrokenByNode,
-  findAssumptionBrokenByTransition,
-  forceNodeToCampaign,
-  obeysVotingRules,
-  resetTimerAndMarkEntriesInflight,
-} from "./assumptions.ts";
-import type { TermByTermAssumptionName } from "./assumptions.ts";
+  drawTimeouts,
+  listViolatedInvariants,
+  observeNode as observe,
+  unreadSharedState as shared,
+} from "../schedules/runner.ts";
+import type { AbstractProtocol } from "./abstract-protocol.ts";
+import { obeysTermOrder, obeysVotingRules, simulateStep } from "./assumptions.ts";
+import type { BrokenAssumption } from "./assumptions.ts";
 import { IntegerSetInterner, memoizeByIds } from "./id-sets.ts";
 import type { InternedSetId } from "./id-sets.ts";
+import type { SearchedStep } from "./simulation-audit.ts";
 import {
-  eraseTimersAndFlowControl,
   createAbstractFollower,
-  createLogTermRanker,
   currentTermPlaceholder,
   createDeliveryInput,
   onlyElectableNodeId,
   earlierTermsPlaceholder,
   logEntriesKey,
   isAssumedAlwaysInFlight,
-  isPlainDataEqual,
   isRivalCampaignMessage,
-  listMessagesAssumedInFlight,
   listPossibleAppends,
   listRivalCampaignMessages,
-  clientProposalInput,
-  nodeRestartInput,
-  expiringTickInput,
+  listSpontaneousInputs,
+  stepDown,
 } from "./term-model.ts";
-import type { ProtocolUnderTest, LogAndCommitIndex } from "./term-model.ts";
+import type { LogAndCommitIndex } from "./term-model.ts";
 
 /** A set of invariants: bit `i` stands for `termByTermInvariants[i]`. */
 export type InvariantBitmask = number;
@@ -104,53 +96,23 @@ interface LocalTransition {
  */
 const maxNodesPerClosure = 5000;
 
-/** A placeholder for the shared state, which the safety invariants never read. */
-const shared = { campaigns: 0, stepDowns: 0 };
-
-/**
- * Tests whether a member's step, or its new state together with `others`, violates an invariant.
- */
-export function stepViolatesInvariant(
-  property: ClusterInvariant,
-  before: NodeState,
-  { node, panic }: RaftStepResult,
-  others: readonly NodeState[] = [],
-): boolean {
-  const after = { ...observe(node), panic };
-  const localStates = [after, ...others.map(observe)];
-  return Boolean(
-    property.checkTransition?.(observe(before), after) ??
-    property.checkState?.({ localStates, shared }),
-  );
-}
-
-const observe = (node: NodeState): ObservableMemberState =>
-  toObservableMemberState(createMember(node));
-
 /** Computes and caches the closures of single members, and checks the invariants on them. */
 export class MemberReachableStatesCache {
   readonly sets = new IntegerSetInterner();
-  /** The number of distinct local transitions computed so far. */
-  transitions = 0;
-  brokenAssumption: TermByTermAssumptionName | null = null;
-  /**
-   * Whether a transition was found for which the single-leader search is unsound. That search
-   * allows only one fixed member to lead. If so, the search must be repeated with every member
-   * allowed to lead.
-   */
-  needsAllLeaders = false;
+  /** The inputs that have been applied so far. Each of them is a distinct local transition. */
+  readonly steps: SearchedStep[] = [];
+  brokenAssumption: BrokenAssumption | null = null;
   /** The invariants that some state exercises. The others are vacuous. */
   exercised: InvariantBitmask = 0;
 
   readonly #nodes: NodeState[] = [];
   readonly #messages: Message[] = [];
   readonly #observations: ObservableMemberState[] = [];
-  readonly #audited = new Set<string>();
   readonly #coreByNode: number[] = [];
   readonly #coreIds = new Interner<string>(String);
   readonly #nodeIds = new Interner(
     nodeStateKey,
-    (_id, node) => this.#coreByNode.push(this.coreOf(node)),
+    (_id, node) => this.#coreByNode.push(this.coreOf(node.log)),
     this.#nodes,
   );
   readonly #messageIds = new Interner(messageKey, undefined, this.#messages);
@@ -161,17 +123,16 @@ export class MemberReachableStatesCache {
   );
 
   constructor(
-    readonly protocol: ProtocolUnderTest,
+    readonly protocol: AbstractProtocol,
     readonly maxEntries: number,
-    readonly isSingleLeader: boolean,
   ) {}
 
   /**
-   * Returns the ID of a node's core: its log and, unless the search has a single leader, its vote.
-   * The search merges nodes that have the same core into one abstract state.
+   * Returns the ID of a node's core, which is its log. The search merges nodes that have the same
+   * core into one abstract state.
    */
-  coreOf({ log, vote }: Pick<NodeState, "log" | "vote">): number {
-    return this.#coreIds.idOf(`${this.isSingleLeader ? noNode : vote} ${logEntriesKey(log)}`);
+  coreOf(log: RaftLog): number {
+    return this.#coreIds.idOf(logEntriesKey(log));
   }
 
   /**
@@ -208,8 +169,7 @@ export class MemberReachableStatesCache {
       const byCore = new Map([[this.#coreByNode[first]!, sameCore]]);
       const overflows: number[] = [];
       let violated = 0;
-      const take = (transition: LocalTransition | null): void => {
-        if (transition === null) return;
+      const take = (transition: LocalTransition): void => {
         const core = this.#coreByNode[transition.target]!;
         let group = byCore.get(core);
         if (group === undefined) byCore.set(core, (group = { nodes: new Set(), sent: new Set() }));
@@ -219,10 +179,11 @@ export class MemberReachableStatesCache {
         if (transition.overflow !== undefined) overflows.push(transition.overflow);
       };
       for (const node of sameCore.nodes) {
-        if (sameCore.nodes.size > maxNodesPerClosure) this.brokenAssumption = "finiteState";
-        if (this.brokenAssumption === "finiteState") break;
+        if (sameCore.nodes.size > maxNodesPerClosure)
+          this.brokenAssumption = { name: "finiteState" };
+        if (this.brokenAssumption?.name === "finiteState") break;
         this.#spontaneous(node).forEach(take);
-        for (const message of sets.elements(inbox)) take(this.#deliver(message, node));
+        for (const message of sets.elements(inbox)) this.#deliver(message, node).forEach(take);
       }
 
       const [closed, ...exits] = [...byCore].map(([core, { nodes, sent }]) => ({
@@ -250,11 +211,11 @@ export class MemberReachableStatesCache {
   });
 
   /**
-   * Returns the ID under which a member's transitions are computed. In a single-leader search, all
-   * followers use ID 2, so that they share cached transitions.
+   * Returns the ID under which a member's transitions are computed. All followers use ID 2,
+   * so that they share cached transitions.
    */
   #localId(member: NodeId): NodeId {
-    return this.isSingleLeader && member !== onlyElectableNodeId ? asNodeId(2) : member;
+    return member === onlyElectableNodeId ? member : asNodeId(2);
   }
 
   readonly #summarize = memoizeByIds((set: InternedSetId) => {
@@ -307,101 +268,72 @@ export class MemberReachableStatesCache {
 
   /** Lists the transitions of a node that need no message from its inbox. */
   readonly #spontaneous = memoizeByIds((id): readonly LocalTransition[] => {
-    const { protocol } = this;
-    const { rules } = protocol;
+    const { rules } = this.protocol;
     const node = this.#nodes[id]!;
-    const messages = listMessagesAssumedInFlight(node, rules);
-    if (this.isSingleLeader) messages.push(...listRivalCampaignMessages(node, rules));
-    const transitions = messages.map((message) => this.#apply(id, createDeliveryInput(message)));
-
-    if (node.term === earlierTermsPlaceholder) {
-      const target = this.#nodeIds.idOf(
-        createAbstractFollower(node.id, node, currentTermPlaceholder, rules),
-      );
-      transitions.push({ target, sent: [], violated: 0 });
-      transitions.push(this.#record(id, expiringTickInput, forceNodeToCampaign(protocol, node)));
-    } else {
-      transitions.push(this.#apply(id, nodeRestartInput), this.#apply(id, clientProposalInput));
-      for (const { member } of listFreeTimerExpiryChoices(createMember(node), rules)) {
-        const step = protocol.step(member.node, expiringTickInput);
-        // Skip campaigns, because they belong to the next term. `findAssumptionBrokenByNode` checks
-        // that the search of that term covers them.
-        const isCampaign = node.role !== "leader" && step.node.term > currentTermPlaceholder;
-        if (!isCampaign) transitions.push(this.#record(id, expiringTickInput, step));
-      }
-      if (protocol.isBuiltIn) this.#audit(node);
-    }
+    const rivals = listRivalCampaignMessages(node, rules).map(createDeliveryInput);
+    const inputs = [...listSpontaneousInputs(node, rules), ...rivals];
+    const transitions = inputs.flatMap((input) => this.#apply(id, input));
+    transitions.push({ target: this.#nodeIds.idOf(stepDown(node, rules)), sent: [], violated: 0 });
     if (node.role === "leader") {
-      const sent = listPossibleAppends(node, rules).map((message) =>
-        this.#messageIds.idOf(message),
-      );
+      const sent = listPossibleAppends(node, rules).map((append) => this.#messageIds.idOf(append));
       transitions.push({ target: id, sent, violated: 0 });
     }
-    if (node.role === "leader" && protocol.isBuiltIn) {
-      // Also tick the leader with all of its entries marked as in flight. If heartbeats depend on
-      // the flow control state, this step lets the search find a counterexample instead of only
-      // reporting a broken assumption.
-      const tick = protocol.step(resetTimerAndMarkEntriesInflight(node), expiringTickInput);
-      transitions.push(this.#record(id, expiringTickInput, tick));
-    }
-    return transitions.filter((transition) => transition !== null);
+    return transitions;
   });
 
-  #apply(source: number, input: NodeInput): LocalTransition | null {
-    return this.#record(source, input, this.protocol.step(this.#nodes[source]!, input));
+  #apply(source: number, input: InputWithoutTimeoutDraws): LocalTransition[] {
+    const node = this.#nodes[source]!;
+    this.steps.push({ node, input });
+    const outcomes = this.protocol.listOutcomes(node, input);
+    return outcomes.flatMap((outcome) => this.#record(source, input, outcome) ?? []);
   }
 
   /**
    * Checks a step against the invariants and the search's assumptions, and interns its result.
    * Returns null if there is nothing to explore or check.
    */
-  #record(source: number, input: NodeInput, step: RaftStepResult): LocalTransition | null {
-    const { protocol, isSingleLeader } = this;
+  #record(
+    source: number,
+    input: InputWithoutTimeoutDraws,
+    outcome: RaftStepResult,
+  ): LocalTransition | null {
     const before = this.#nodes[source]!;
-    const { node, panic } = step;
-    this.transitions += 1;
-    if (lastIndex(node.log) > this.maxEntries) {
-      const mayLead = !isSingleLeader || node.id === onlyElectableNodeId;
-      if (!mayLead || node.role !== "leader" || before.role === "leader") return null;
-      const overflow = this.#observe(this.#nodeIds.idOf(node));
-      return { target: source, sent: [], violated: 0, overflow };
-    }
-    if (protocol.isBuiltIn)
-      this.brokenAssumption ??= findAssumptionBrokenByTransition(protocol, before, input, step);
-    const recorded = step.sent.filter(
-      (message) =>
-        !isAssumedAlwaysInFlight(message) && !(isSingleLeader && isRivalCampaignMessage(message)),
+    const { node } = outcome;
+    const mayLead = node.id === onlyElectableNodeId;
+    const recorded = outcome.sent.filter(
+      (message) => !isAssumedAlwaysInFlight(message) && !isRivalCampaignMessage(message),
     );
-    this.needsAllLeaders ||= !obeysVotingRules(protocol, before, input, step);
-
-    const isUnchanged = panic === null && isPlainDataEqual(node, before);
-    const violated = isUnchanged
-      ? 0
-      : selectInvariantsAsBitmask((property) => stepViolatesInvariant(property, before, step));
-    if (isSingleLeader && node.id !== onlyElectableNodeId) {
-      if (node.role === "leader") return null;
-      this.needsAllLeaders ||= recorded.some(({ to }) => to !== onlyElectableNodeId);
+    const step = { node: before, input };
+    if (!obeysTermOrder(before, outcome)) this.brokenAssumption ??= { name: "termOrder", step };
+    const violations = listViolatedInvariants(termByTermInvariants, before, outcome);
+    const violated = selectInvariantsAsBitmask((property) => violations.includes(property));
+    if (node.term !== currentTermPlaceholder) {
+      // The search of the term in which this step ends must have a counterpart of it.
+      const { rules, renamings } = this.protocol;
+      const call = { node: before, input: { ...input, draws: drawTimeouts(0, rules) }, rules };
+      if (!simulateStep(this.protocol, { ...call, result: outcome }, renamings[0]!))
+        this.brokenAssumption ??= { name: "simulation", step };
+      return { target: source, sent: [], violated };
     }
-    if (node.term !== currentTermPlaceholder) return { target: source, sent: [], violated };
 
-    const after = isUnchanged ? before : eraseTimersAndFlowControl(node, protocol.rules);
-    const target = isPlainDataEqual(after, before) ? source : this.#nodeIds.idOf(after);
+    const isRivalLeader = !mayLead && node.role === "leader";
+    const addressesFollower = !mayLead && recorded.some(({ to }) => to !== onlyElectableNodeId);
+    if (
+      !obeysVotingRules(this.protocol.rules, before, input, outcome) ||
+      (addressesFollower && !isRivalLeader)
+    )
+      this.brokenAssumption ??= { name: "oneLeader", step };
+    if (isRivalLeader) return null;
+    if (lastIndex(node.log) > this.maxEntries) {
+      if (node.role !== "leader" || before.role === "leader") return null;
+      const overflow = this.#observe(this.#nodeIds.idOf(node));
+      return { target: source, sent: [], violated, overflow };
+    }
+
+    const target = isPlainDataEqual(node, before) ? source : this.#nodeIds.idOf(node);
     const sent = recorded.map((message) => this.#messageIds.idOf(message));
     return target === source && sent.length === 0 && violated === 0
       ? null
       : { target, sent, violated };
-  }
-
-  /**
-   * Checks the search's assumptions on a node. Skips the node if it differs from an already checked
-   * node only in the numbering of earlier terms.
-   */
-  #audit(node: NodeState): void {
-    const runs = node.log.runs.filter((run) => run.term < currentTermPlaceholder);
-    const rank = createLogTermRanker([{ ...node, log: { ...node.log, runs } }]);
-    const key = nodeStateKey({ ...node, log: rank(node.log) });
-    if (this.#audited.has(key)) return;
-    this.#audited.add(key);
-    this.brokenAssumption ??= findAssumptionBrokenByNode(this.protocol, node);
   }
 }

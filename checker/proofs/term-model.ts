@@ -3,27 +3,23 @@
  * `term-search.ts` explains why this abstraction is sound.
  */
 
-import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
-import { entriesAfter, lastIndex, termAt, truncateLog } from "../../model/raft/log.ts";
+import type { InputWithoutTimeoutDraws } from "../../model/raft/inputs.ts";
+import {
+  entriesAfter,
+  lastIndex,
+  lastIndexOfEntries,
+  termAt,
+  truncateLog,
+} from "../../model/raft/log.ts";
 import { createMessage } from "../../model/raft/message.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
-import { asLogIndex, noIndex, noNode, asNodeId, noTerm, asTerm } from "../../model/raft/ids.ts";
+import { asLogIndex, noIndex, noNode, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import type { RaftLog, NodeState } from "../../model/raft/node.ts";
 import type { NodeId, Term } from "../../model/raft/ids.ts";
 import { createPeerProgress } from "../../model/raft/progress.ts";
 import { createNode } from "../../model/raft/restart.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-
-/** The protocol under test. All members are voters and run the same rules. */
-export interface ProtocolUnderTest {
-  readonly rules: RaftRules;
-  /**
-   * Whether the step function is the built-in one. For a variant module, the search looks for
-   * violations, but does not check its assumptions and cannot prove safety.
-   */
-  readonly isBuiltIn: boolean;
-  readonly step: (node: NodeState, input: NodeInput) => RaftStepResult;
-}
+import { isPlainDataEqual } from "../schedules/plain-data.ts";
 
 /** The state that a member carries from one term into the next. */
 export type LogAndCommitIndex = Pick<NodeState, "log" | "commit">;
@@ -37,16 +33,13 @@ export const currentTermPlaceholder = asTerm(1000);
 /** The term number that represents every term before the current one. */
 export const earlierTermsPlaceholder = asTerm(currentTermPlaceholder - 1);
 
-/** The only member that becomes leader in a single-leader search (step 4 in `term-search.ts`). */
+/** The only member that becomes leader in the search (step 4 in `term-search.ts`). */
 export const onlyElectableNodeId = asNodeId(1);
 
-export const expiringTickInput: NodeInput = { kind: "tick", fires: true, draws: "open" };
-export const nodeRestartInput: NodeInput = { kind: "restart", advance: 0, draws: "open" };
-export const clientProposalInput: NodeInput = { kind: "propose", draws: "open" };
-export const createDeliveryInput = (message: Message): NodeInput => ({
+export const tickInput: InputWithoutTimeoutDraws = { kind: "tick", fires: false };
+export const createDeliveryInput = (message: Message): InputWithoutTimeoutDraws => ({
   kind: "deliver",
   message,
-  draws: "open",
 });
 
 export const listPeerIds = ({ id }: NodeState, { members }: RaftRules): readonly NodeId[] =>
@@ -63,21 +56,22 @@ export function createIncomingMessage(
 }
 
 /**
- * Erases timers, flow control, pre-votes and rejected votes. A non-leader ends up with an expired
- * election timer and an expired lease.
+ * Erases timers, flow control, pre-votes, rejected votes and a module's own state. A non-leader ends
+ * up with an expired election timer and an expired lease.
  */
-export function eraseTimersAndFlowControl(node: NodeState, rules: RaftRules): NodeState {
+export function eraseHiddenState(node: NodeState, rules: RaftRules): NodeState {
   // This function is on the hot path. Copy the node first and assign its fields afterward, because
   // in V8 a plain object spread is faster than a spread that overrides fields.
   const copy = { ...node };
   copy.timeout = rules.electionTick;
-  copy.timeoutOpen = true;
   copy.electionElapsed = node.role === "leader" ? 0 : rules.electionTick;
   copy.heartbeatElapsed = 0;
   copy.pendingConfIndex = noIndex;
   copy.votes = node.role === "candidate" ? node.votes.filter(({ granted }) => granted) : [];
   copy.progress = node.progress.map(({ id, match }) => createPeerProgress(id, match, match));
-  return copy;
+  if (copy.own === undefined) return copy;
+  const { own: _own, ...withoutOwn } = copy;
+  return withoutOwn;
 }
 
 /** Builds an abstract follower that has not voted and has no leader. */
@@ -87,33 +81,63 @@ export function createAbstractFollower(
   inTerm: Term,
   rules: RaftRules,
 ): NodeState {
-  return eraseTimersAndFlowControl(
-    createNode(id, { term: inTerm, vote: noNode, log, commit }, rules, "open"),
+  return eraseHiddenState(
+    createNode(id, { term: inTerm, vote: noNode, log, commit }, rules, rules.electionTick),
     rules,
   );
 }
 
 /**
- * Lists every MsgApp that the leader could send under any flow control: one for each slice of its
- * log and each peer.
+ * Returns a node as a follower of the current term that knows no leader. The search allows this
+ * step at any time. It stands for a crash, a lost election, a failed quorum check, and entering the
+ * term on a message that has no other effect.
+ */
+export function stepDown(node: NodeState, rules: RaftRules): NodeState {
+  const follower = createAbstractFollower(node.id, node, currentTermPlaceholder, rules);
+  return node.term === currentTermPlaceholder ? { ...follower, vote: node.vote } : follower;
+}
+
+/** Builds the MsgApp that carries the leader's entries from `after` (exclusive) to `last`. */
+function createAppend(
+  leader: NodeState,
+  to: NodeId,
+  after: number,
+  last: number,
+  commit: number,
+): Message {
+  const index = asLogIndex(after);
+  return createMessage(to, "MsgApp", leader, {
+    index,
+    logTerm: termAt(leader.log, index),
+    commit: asLogIndex(commit),
+    entries: entriesAfter(truncateLog(leader.log, asLogIndex(last)), index),
+  });
+}
+
+/**
+ * Lists every MsgApp that the leader could send under any flow control: one for each peer, each
+ * slice of its log and each commit index up to its own.
  */
 export function listPossibleAppends(leader: NodeState, rules: RaftRules): Message[] {
-  const { log, commit } = leader;
   const appends: Message[] = [];
-  for (let start = 0; start <= lastIndex(log); start += 1) {
-    for (let end = start; end <= lastIndex(log); end += 1) {
-      const entries = entriesAfter(truncateLog(log, asLogIndex(end)), asLogIndex(start));
-      const fields = {
-        index: asLogIndex(start),
-        logTerm: termAt(log, asLogIndex(start)),
-        commit,
-        entries,
-      };
-      for (const peer of listPeerIds(leader, rules))
-        appends.push(createMessage(peer, "MsgApp", leader, fields));
+  for (const peer of listPeerIds(leader, rules)) {
+    for (let last = 0; last <= lastIndex(leader.log); last += 1) {
+      for (let after = 0; after <= last; after += 1) {
+        for (let commit = 0; commit <= leader.commit; commit += 1)
+          appends.push(createAppend(leader, peer, after, last, commit));
+      }
     }
   }
   return appends;
+}
+
+/** Tests whether {@link listPossibleAppends} lists a message for the node that sends it. */
+export function isPossibleAppend(sender: NodeState, message: Message): boolean {
+  const { type, to, index, entries, commit } = message;
+  if (type !== "MsgApp" || sender.role !== "leader" || to === sender.id) return false;
+  const last = lastIndexOfEntries(entries, index);
+  if (last > lastIndex(sender.log) || commit > sender.commit) return false;
+  return isPlainDataEqual(message, createAppend(sender, to, index, last, commit));
 }
 
 /**
@@ -137,28 +161,25 @@ export function isAssumedAlwaysInFlight(message: Message): boolean {
 }
 
 /**
- * Lists the messages that are assumed to be always in flight (see {@link isAssumedAlwaysInFlight})
- * and that a node can receive in the current term. Pre-vote requests are omitted, because
- * `assumptions.ts` checks them separately.
+ * Lists the inputs that the search applies to a node whatever the other members have sent. The
+ * messages that are assumed to be always in flight must have no effect beyond these inputs and
+ * {@link stepDown}.
  */
-export function listMessagesAssumedInFlight(node: NodeState, rules: RaftRules): Message[] {
-  const rejection = { term: currentTermPlaceholder, reject: true };
-  const peers = listPeerIds(node, rules);
-  const sender = peers[0]!;
-  return [
-    // Try every peer as the sender, because in etcd 3.1 a member that learns of a new term from a
-    // message records its sender as the leader.
-    ...peers.map((peer) =>
-      createIncomingMessage(node, peer, "MsgAppResp", { term: currentTermPlaceholder }),
-    ),
-    createIncomingMessage(node, sender, "MsgProp", { term: noTerm }),
-    createIncomingMessage(node, sender, "MsgHeartbeatResp", { term: currentTermPlaceholder }),
-    createIncomingMessage(node, sender, "MsgAppResp", { ...rejection, index: lastIndex(node.log) }),
-    createIncomingMessage(node, sender, "MsgVoteResp", rejection),
-    createIncomingMessage(node, sender, "MsgPreVoteResp", rejection),
-    // A granted pre-vote may arrive after its receiver has entered the term.
-    createIncomingMessage(node, sender, "MsgPreVoteResp", { term: currentTermPlaceholder }),
-  ];
+export function listSpontaneousInputs(
+  node: NodeState,
+  rules: RaftRules,
+): InputWithoutTimeoutDraws[] {
+  if (node.term === currentTermPlaceholder) {
+    // A restart follows a crash, which has made the member step down.
+    const mayRestart = node.role === "follower" && node.lead === noNode;
+    const inputs: InputWithoutTimeoutDraws[] = [tickInput, { kind: "propose" }];
+    return mayRestart ? [...inputs, { kind: "restart", advance: 0 }] : inputs;
+  }
+  // In etcd 3.1, a member that learns of a term from a response records its sender as the leader.
+  const responses = listPeerIds(node, rules).map((peer) =>
+    createIncomingMessage(node, peer, "MsgAppResp", { term: currentTermPlaceholder }),
+  );
+  return [tickInput, ...responses.map(createDeliveryInput)];
 }
 
 /**
@@ -169,17 +190,24 @@ export const isRivalCampaignMessage = ({ type, from, to }: Message): boolean =>
   (type === "MsgVote" && from !== onlyElectableNodeId) ||
   (type === "MsgVoteResp" && to !== onlyElectableNodeId);
 
+/** Lists the vote requests with the most and the least up-to-date log possible. */
+export function listRivalVoteRequests(node: NodeState, from: NodeId): Message[] {
+  const term = currentTermPlaceholder;
+  const newestLog = { logTerm: term, index: lastIndex(node.log) };
+  return [
+    createIncomingMessage(node, from, "MsgVote", { term, ...newestLog }),
+    createIncomingMessage(node, from, "MsgVote", { term }),
+  ];
+}
+
 /**
- * Lists the messages that a node can receive from campaigns of members other than {@link
- * onlyElectableNodeId}: vote requests with the least and the most up-to-date log possible, and
- * granted votes.
+ * Lists the vote requests and granted votes that a node can receive from campaigns of members other
+ * than {@link onlyElectableNodeId}.
  */
 export function listRivalCampaignMessages(node: NodeState, rules: RaftRules): Message[] {
-  const newestLog = { logTerm: currentTermPlaceholder, index: lastIndex(node.log) };
   return listPeerIds(node, rules)
     .flatMap((peer) => [
-      createIncomingMessage(node, peer, "MsgVote", { term: currentTermPlaceholder }),
-      createIncomingMessage(node, peer, "MsgVote", { term: currentTermPlaceholder, ...newestLog }),
+      ...listRivalVoteRequests(node, peer),
       createIncomingMessage(node, peer, "MsgVoteResp", { term: currentTermPlaceholder }),
     ])
     .filter(isRivalCampaignMessage);
@@ -206,25 +234,3 @@ export function createLogTermRanker(
 /** Returns a key for a log that has no snapshot and no membership change. */
 export const logEntriesKey = ({ runs }: RaftLog): string =>
   runs.map((run) => `${run.term}.${run.last}`).join();
-
-/**
- * Tests whether two JSON-like values are deeply equal. When most of their fields refer to the same
- * objects, this is much faster than serializing both values and comparing the strings.
- */
-export function isPlainDataEqual(a: unknown, b: unknown): boolean {
-  if (a === b) return true;
-  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
-  if (Array.isArray(a))
-    return (
-      Array.isArray(b) &&
-      a.length === b.length &&
-      a.every((item, i) => isPlainDataEqual(item, b[i]))
-    );
-  const [left, right] = [a as Record<string, unknown>, b as Record<string, unknown>];
-  let fields = 0;
-  for (const field in left) {
-    if (!isPlainDataEqual(left[field], right[field])) return false;
-    fields += 1;
-  }
-  return fields === Object.keys(right).length;
-}

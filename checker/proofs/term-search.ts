@@ -4,38 +4,35 @@
  * length of the logs is bounded. Membership changes, snapshots, transfers and reads are not
  * covered.
  *
- * The search over-approximates. If it finds no violation, the invariants hold. A violation may be
- * spurious, so it is reported only after `counterexample.ts` has found a real execution that
- * reproduces it.
+ * The search over-approximates. If its assumptions are true and it finds no violation, the
+ * invariants hold. A violation may be spurious, so it is reported only after `counterexample.ts` has
+ * found a real execution that reproduces it.
  *
  * ## Soundness
  *
  * 1. **Sort by term.** Stably sort the steps of an execution by the acting member's term after the
- *    step. In the sorted execution, each member takes the same steps in the same order
- *    (`termOrder`), and a message that is handled in its own term is still sent before it is
- *    handled. Any other message has at most the same effect on its receiver as a restart. In
- *    response to it, the receiver sends only messages that the search treats as always in flight,
- *    such as rejections (`inertMessages`). We call these messages *ambient*. Pre-votes only
+ *    step. In the sorted execution, each member takes the same steps in the same order, and a
+ *    message that is handled in its own term is still sent before it is handled (`termOrder`). Any
+ *    other message has only effects that the search allows at any time, such as stepping down. So
+ *    do the messages that the search treats as always in flight, such as rejections. Pre-votes only
  *    restrict when a member campaigns, and this search lets it campaign at any time.
- * 2. **Term boundaries.** A member keeps only its log and commit index when it enters a term
- *    (`termEntry`). We call the logs and commit indexes of all members a *boundary*. The search
- *    replaces each term in the logs with its rank and sorts the members, so there are finitely many
- *    boundaries. Each boundary also represents the boundaries that have the same logs and lower
- *    commit indexes.
+ * 2. **Term boundaries.** A member keeps only its log and commit index when it enters a term. We
+ *    call the logs and commit indexes of all members a *boundary*. The search replaces each term in
+ *    the logs with its rank and sorts the members, so there are finitely many boundaries. Each
+ *    boundary also represents the boundaries that have the same logs and lower commit indexes.
  * 3. **Within a term** the network is a growing set of messages, any timer may expire, and a leader
- *    may send any slice of its log (`appends`, `erasedState`). For each member, an abstract state
- *    records a *core* (the member's log and vote) and the set of *nodes* (Raft states) that the
- *    member may have with that core. Abstract states with equal cores are merged by taking the
- *    union of their sets. Merging can add behaviors, but never removes any.
- * 4. **One leader.** As long as every transition passes `obeysVotingRules`, the search lets only
- *    member 1 lead, and omits the vote from cores. To cover every possible leader, it explores each
- *    term repeatedly, renaming each member to member 1 in turn. The other members still campaign,
- *    and their requests and votes are always in flight. A step in which one of them becomes leader
- *    is checked against the voting rules, but its successors are not explored. This restriction
- *    does not assume ElectionSafety, because the search covers every execution up to the first step
- *    that elects a second leader in a term. If such a step existed, both leaders would have counted
- *    votes from a majority, so some member would have granted two votes, which the voting rules
- *    exclude. If a transition breaks those rules, the search restarts and lets every member lead.
+ *    may send any slice of its log. For each member, an abstract state records a *core* (the
+ *    member's log) and the set of *nodes* (Raft states) that the member may have with that core.
+ *    Abstract states with equal cores are merged by taking the union of their sets. Merging can add
+ *    behaviors, but never removes any.
+ * 4. **One leader.** The search lets only member 1 lead. To cover every possible leader, it explores
+ *    each term repeatedly, renaming each member to member 1 in turn. The other members still
+ *    campaign, and their requests and votes are always in flight. A step in which one of them
+ *    becomes leader is checked against the voting rules (`oneLeader`), but its successors are not
+ *    explored. This restriction does not assume ElectionSafety, because the search covers every
+ *    execution up to the first step that elects a second leader in a term. If such a step existed,
+ *    both leaders would have counted votes from a majority, so some member would have granted two
+ *    votes, which the voting rules exclude.
  * 5. **Invariants.** Transition invariants are checked on each local transition. State invariants
  *    relate two members, and depend on a member's role only if its term is at least as high as the
  *    other member's. It therefore suffices to check them in the higher of the two terms, on every
@@ -43,21 +40,16 @@
  *
  * ## Assumptions
  *
- * `assumptions.ts` checks the assumptions named above during the search. If one fails, nothing is
- * verified. `termOrder`, `appends` and the voting rules are checked on every local transition.
- * `erasedState` is checked in three ways. Every transition is repeated with a reset timer and with
- * the whole log in flight. Every tick is repeated once with a reset timer and once with a timer
- * that is about to expire. A leader's ticks and its handling of responses are repeated in every
- * flow control state. `termEntry` and `inertMessages` are checked on every node, with both an
- * expired and a reset timer, using one message of each kind.
- *
- * Three further assumptions are not checked, and follow from reading `model/raft`. First, the
- * sampled inputs, including the ambient messages and those of competing campaigns, are
- * representative. Second, terms are only compared and incremented. Third, member IDs are only
- * tested for equality. For any other step function, the search can find bugs but proves nothing.
+ * `termOrder` and `oneLeader` are checked on every transition of the search. Everything else that
+ * steps 1 to 4 say about a member is one assumption, `simulation`: each concrete step, under any
+ * naming of the members, has a counterpart among the transitions of the search (`simulateStep` in
+ * `assumptions.ts`). There are infinitely many concrete steps, so this assumption is tested on a
+ * sample of them (`simulation-audit.ts`), in the same way for every step function. For `model/raft`
+ * it also follows from reading the code. If an assumption fails, nothing is verified.
  */
 
-import { noIndex, noNode, noTerm } from "../../model/raft/ids.ts";
+import { noIndex } from "../../model/raft/ids.ts";
+import { emptyLog } from "../schedules/runner.ts";
 import type { InternedSetId } from "./id-sets.ts";
 import type {
   MemberReachableStates,
@@ -139,7 +131,7 @@ export function* exploreSingleTerm(
   };
 
   reach(
-    replicas.map(({ log }) => local.coreOf({ log, vote: noNode })),
+    replicas.map(({ log }) => local.coreOf(log)),
     local.protocol.rules.members.map((id, i) => local.startNodes(id, replicas[i]!)),
     replicas.map(() => sets.empty),
   );
@@ -183,7 +175,7 @@ export class TermByTermSearch {
   readonly #boundaries = new Map<string, readonly ClusterStateAtTermStart[]>();
 
   constructor(readonly local: MemberReachableStatesCache) {
-    const empty = { log: { base: { term: noTerm, last: noIndex }, runs: [] }, commit: noIndex };
+    const empty = { log: emptyLog, commit: noIndex };
     this.#add(
       local.protocol.rules.members.map(() => empty),
       null,
@@ -202,7 +194,7 @@ export class TermByTermSearch {
   }> {
     for (const sorted of this.#queue) {
       this.depth = Math.max(this.depth, countTerms(sorted));
-      for (const boundary of this.local.isSingleLeader ? rotateLeader(sorted) : [sorted]) {
+      for (const boundary of rotateLeader(sorted)) {
         const states = new Set<AbstractStateInTerm>();
         for (const state of exploreSingleTerm(this.local, boundary.replicas)) {
           if (!states.has(state)) this.states += 1;
@@ -228,7 +220,7 @@ export class TermByTermSearch {
         log: ranked,
         commit,
         source,
-        core: this.local.coreOf({ log: ranked, vote: noNode }),
+        core: this.local.coreOf(ranked),
       };
     });
     replicas.sort((a, b) => a.core - b.core || a.commit - b.commit);

@@ -69,8 +69,12 @@ const keyOf = (mutant: StrykerMutant) =>
   JSON.stringify([mutant.fileName, mutant.location, mutant.replacement]);
 
 /** Draws `size` mutants without replacement. The same sources and seed give the same sample. */
-export async function drawMutantSample(seed: string, size: number): Promise<MutantSample> {
-  const files = mutatedDirectories
+export async function drawMutantSample(
+  seed: string,
+  size: number,
+  directories = mutatedDirectories,
+): Promise<MutantSample> {
+  const files = directories
     .flatMap((directory) =>
       readdirSync(directory, { recursive: true, encoding: "utf8" }).map((name) =>
         join(directory, name),

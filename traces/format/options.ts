@@ -98,6 +98,11 @@ export interface ModelOptions extends Partial<FaultBudgets> {
    */
   readonly maxEntries?: number;
   /**
+   * The seed of the random schedules in the check of safety on any network. The same seed gives the
+   * same report. Default: 1.
+   */
+  readonly seed?: number;
+  /**
    * Selects when a randomized election timeout is chosen. With "eager", it is chosen when the timer
    * is reset, which enlarges the state space. With "lazy", the choice is deferred until the timer
    * can expire. Default: "lazy".
@@ -266,6 +271,10 @@ const boundOptions = {
   maxEntries: defineCount(
     "maximum log length when checking safety on any network; default: 2",
     positiveInteger,
+  ),
+  seed: defineCount(
+    "seed of the random schedules when checking safety on any network; default: 1",
+    createIntegerSchema("an integer from 0 to 2147483647", 0, 2 ** 31 - 1),
   ),
 } as const;
 

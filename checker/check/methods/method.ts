@@ -10,6 +10,7 @@ import type {
 import type { SearchContext } from "../../explore/search-context.ts";
 import type { Evidence } from "../../properties/evidence.ts";
 import type { Property } from "../../properties/properties.ts";
+import type { SamplingOptions } from "../../schedules/random.ts";
 
 /** Asks whether properties hold in one scope, which is a set of executions of one variant. */
 export interface Question<Asked extends Property = Property> {
@@ -21,7 +22,7 @@ export interface Question<Asked extends Property = Property> {
    * executions in which no log exceeds `maxEntries` entries, on any network and with any number of
    * faults. `setup` is then the model in which counterexamples are recorded.
    */
-  readonly anyNetwork: { readonly maxEntries: number } | null;
+  readonly anyNetwork: ({ readonly maxEntries: number } & Omit<SamplingOptions, "setup">) | null;
   readonly properties: readonly Asked[];
 }
 

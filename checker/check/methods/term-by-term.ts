@@ -3,68 +3,48 @@
  * over-approximation of the protocol one term at a time (see proofs/async-safety.ts).
  */
 
-import type { RaftVariant } from "../../../model/cluster/variants.ts";
-import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
+import { formatWithThousandsSeparators } from "../../../traces/util/format.ts";
 import { listSearchGaps } from "../../analysis/search-gaps.ts";
-import { termByTermAssumptions } from "../../proofs/assumptions.ts";
+import { describeBrokenAssumption } from "../../proofs/assumptions.ts";
 import { checkAsyncSafety } from "../../proofs/async-safety.ts";
-import type { AsyncSafetyOutcome, AsyncSafetyRequest } from "../../proofs/async-safety.ts";
+import type { AsyncSafetyOutcome } from "../../proofs/async-safety.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
-import { termByTermInvariants } from "../../properties/properties.ts";
-import { ensureVariantModuleLoaded } from "../../variants/load.ts";
+import { loadStepFunction } from "../../variants/load.ts";
 import type { Finding, Method } from "./method.ts";
+import { selectAnyNetworkInvariants } from "./random-schedules.ts";
 
 export const termByTermProof: Method<ClusterInvariant> = {
   name: "term-by-term",
-
-  plan: ({ anyNetwork, properties }) =>
-    anyNetwork === null
-      ? []
-      : [termByTermInvariants.filter((invariant) => properties.includes(invariant))],
+  plan: selectAnyNetworkInvariants,
 
   async run({ setup, anyNetwork, properties }, context) {
-    const request = { setup, properties, ...anyNetwork!, step: selectStep(setup.variant) };
+    const request = { ...anyNetwork!, setup, properties, step: loadStepFunction(setup.variant) };
     const outcome = await checkAsyncSafety(request, context);
+    const { states, transitions, depth, frontier, stopReason, testedSteps } = outcome;
+    const steps = formatWithThousandsSeparators(testedSteps);
+    const note = `the proof's assumptions about this code were tested on ${steps} steps, not proved`;
     const findings = properties.map((property): Finding => {
       const trace = outcome.counterexamples.get(property);
+      const gaps = listGaps(property, outcome);
       return {
         property,
         violation: trace?.reason ?? null,
-        gaps: listGaps(setup.variant, property, outcome),
+        gaps,
         vacuity: outcome.vacuous.includes(property)
-          ? "no reachable state exercises the property"
+          ? "no execution on any network exercises the property"
           : null,
+        notes: gaps.length === 0 && setup.variant.rules.module !== undefined ? [note] : [],
         ...(trace && { trace }),
       };
     });
-    const { states, transitions, depth, frontier, stopReason } = outcome;
-    return { findings, searches: [{ states, transitions, depth, frontier, stopReason }] };
+    const search = { states, transitions, depth, frontier, stopReason, testedSteps };
+    return { findings, searches: [search] };
   },
 };
 
-/**
- * Returns the variant's step function. A variant module needs concrete timeouts, so it is always
- * given the minimum election timeout. This excludes no executions, because clock drift is
- * unbounded.
- */
-function selectStep(variant: RaftVariant): AsyncSafetyRequest["step"] {
-  const moduleStep = ensureVariantModuleLoaded(variant);
-  if (moduleStep === null) return stepNodeUnfrozen;
-  return (node, input, rules) =>
-    moduleStep(
-      { ...node, timeoutOpen: false },
-      { ...input, draws: Array<number>(4).fill(rules.electionTick) },
-      rules,
-    );
-}
-
 /** Returns the main reason why the search does not prove an invariant, or nothing if it does. */
-function listGaps(
-  variant: RaftVariant,
-  property: ClusterInvariant,
-  outcome: AsyncSafetyOutcome,
-): string[] {
-  const { counterexamples, suspected, brokenAssumption } = outcome;
+function listGaps(property: ClusterInvariant, outcome: AsyncSafetyOutcome): string[] {
+  const { counterexamples, suspected, brokenAssumption, unexercised, vacuous } = outcome;
   if (counterexamples.size > 0) return ["another invariant is violated"];
   if (suspected.includes(property))
     return ["violated in the abstraction, but no concrete counterexample was found"];
@@ -72,14 +52,16 @@ function listGaps(
     const names = suspected.map(({ name }) => name).join(", ");
     return [`depends on invariants that may be violated: ${names}`];
   }
-  const hint = "add --scenario to check only a scenario";
-  if (brokenAssumption !== null) {
-    const assumption = termByTermAssumptions[brokenAssumption];
-    return [`the rules violate the assumption that ${assumption}; ${hint}`];
-  }
+  if (brokenAssumption !== null)
+    return [
+      `${describeBrokenAssumption(brokenAssumption)}; add --scenario to check only a scenario`,
+    ];
   const searchGaps = listSearchGaps(outcome);
-  if (searchGaps.length > 0 || variant.rules.module === undefined) return searchGaps;
-  return [
-    `no violation was found, but the abstraction is known to be sound only for built-in rules; ${hint}`,
-  ];
+  if (outcome.stopReason !== null && outcome.frontier === 0)
+    return searchGaps.map((gap) => `${gap} while it tested its assumptions`);
+  if (searchGaps.length === 0 && unexercised.includes(property) && !vacuous.includes(property))
+    return [
+      "no violation exists, but no random execution exercises the property, so it may be vacuous",
+    ];
+  return searchGaps;
 }

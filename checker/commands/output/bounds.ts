@@ -55,6 +55,7 @@ export const listAssumptions = ({
 });
 
 const methodTitles: Readonly<Record<MethodName, string>> = {
+  "random-schedules": "random schedules",
   "term-by-term": "term-by-term proof",
   "absent-member": "absent-member proof",
   "fixed-timeouts": "search with fixed timeouts",
@@ -69,8 +70,17 @@ function describeSearches(
   searches: readonly SearchStatistics[],
 ): LabeledFields["fields"] {
   const sizes = Object.values(groupBy(searches, ({ method }) => method)).map((group) => {
+    const { method, seed, testedSteps } = group[0]!;
+    const title = methodTitles[method];
+    if (seed !== undefined) {
+      // A later random search repeats the executions of an earlier one.
+      const executions = Math.max(...group.map((search) => search.executions!));
+      return `${title}, ${formatWithThousandsSeparators(executions)} executions (--seed ${seed})`;
+    }
     const states = formatWithThousandsSeparators(sumBy(group, (search) => search.states));
-    return `${methodTitles[group[0]!.method]}, ${states} states`;
+    if (testedSteps === undefined) return `${title}, ${states} states`;
+    const steps = formatWithThousandsSeparators(testedSteps);
+    return `${title}, ${states} states, assumptions tested on ${steps} steps`;
   });
   return {
     Search: [...sizes, complete ? "complete" : "incomplete"].join("; "),

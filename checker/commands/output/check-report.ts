@@ -66,7 +66,9 @@ function collapseSafety(results: readonly PropertyResult[]): readonly PropertyRe
     );
     if (result !== group[0]) return [];
     const verdict = combineVerdicts(group);
-    const notes = verdict === "holds" ? describeVacuousInvariants(group) : [];
+    const notes = group.some((member) => member.verdict === "holds")
+      ? describeVacuousInvariants(group)
+      : [];
     for (const member of group) {
       const isNamed = member.verdict === "violated" || member.expected !== undefined;
       if (!isNamed && member.verdict !== verdict) continue;

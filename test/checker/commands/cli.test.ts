@@ -160,6 +160,7 @@ fastTest(
     assert.deepEqual(
       report.value.explorations.map(({ scope, method }) => [scope, method]),
       [
+        ["any network", "random-schedules"],
         ["any network", "term-by-term"],
         ["rejoin, sync", "exact"],
       ],

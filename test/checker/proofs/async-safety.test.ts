@@ -6,15 +6,13 @@
 
 import assert from "node:assert/strict";
 
-import type { TermByTermAssumptionName } from "../../../checker/proofs/assumptions.ts";
+import type { BrokenAssumption } from "../../../checker/proofs/assumptions.ts";
 import { checkAsyncSafety } from "../../../checker/proofs/async-safety.ts";
 import type {
   AsyncSafetyRequest,
   AsyncSafetyOutcome,
 } from "../../../checker/proofs/async-safety.ts";
-import { MemberReachableStatesCache } from "../../../checker/proofs/local-closure.ts";
 import { currentTermPlaceholder } from "../../../checker/proofs/term-model.ts";
-import { TermByTermSearch } from "../../../checker/proofs/term-search.ts";
 import { check as checkQuestions } from "../../../checker/check/check.ts";
 import { check, replay } from "../../../checker/api.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
@@ -22,8 +20,8 @@ import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { electionSafetyInvariant } from "../../../checker/properties/invariants.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { mutantVariants } from "../../../model/cluster/variants.ts";
+import { stepWithoutOutput } from "../../../model/raft/inputs.ts";
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { noNode, noTerm, decrementIndex } from "../../../model/raft/ids.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
@@ -44,19 +42,30 @@ function search(request: Partial<AsyncSafetyRequest>) {
     setup: createAsyncNetworkSetup("etcd-3.5"),
     properties: safetyProperties,
     maxEntries: 1,
+    electionTicks: [2, 5],
+    seed: 1,
+    effort: 1,
     step: stepNodeUnfrozen,
   };
   return checkAsyncSafety({ ...defaults, ...request }, createSilentSearchContext(noSearchLimits));
 }
 
 fastTest(
-  "a check on the async network runs only the term-by-term search and reports maxEntries",
+  "a check on the async network runs only random schedules and the proof, and reports maxEntries and the seed",
   async () => {
-    const { checks, results } = await check({
+    const { checks, results, explorations } = await check({
       variant: "etcd-3.5",
       network: "async",
       maxEntries: 1,
+      seed: 7,
     });
+    assert.deepEqual(
+      explorations.map(({ method, seed }) => [method, seed]),
+      [
+        ["random-schedules", 7],
+        ["term-by-term", undefined],
+      ],
+    );
     assert.deepEqual(
       checks.map(({ scope, maxEntries, complete }) => [scope, maxEntries, complete]),
       [["any network", 1, true]],
@@ -74,7 +83,7 @@ fastTest("reports unknown when the state limit is reached", async () => {
     { maxStates: 2 },
   );
   assert.ok(results.every(({ verdict }) => verdict === "unknown"));
-  assert.equal(explorations[0]?.stopReason, "states");
+  assert.ok(explorations.every(({ stopReason }) => stopReason === "states"));
 });
 
 fastTest(
@@ -112,43 +121,14 @@ fastTest(
   },
 );
 
-fastTest("rejects maxEntries together with a scenario, where it has no effect", async () => {
-  await assert.rejects(
-    check({ variant: "etcd-3.5", scenario: "rejoin", maxEntries: 3 }),
-    /--max-entries has no effect/,
-  );
-});
-
 fastTest(
-  "reports unknown and falls back to the exact search if the rules break an assumption",
+  "rejects maxEntries and seed together with a scenario, where they have no effect",
   async () => {
-    const { results } = await check(
-      { variant: "mutant:pre-vote-changes-term", network: "async" },
-      { maxStates: 50 },
-    );
-    assert.deepEqual(
-      results.map(({ method }) => method),
-      [...safetyProperties.map(() => "term-by-term"), ...safetyProperties.map(() => "exact")],
-    );
-    for (const { verdict, reason } of results.slice(0, safetyProperties.length)) {
-      assert.equal(verdict, "unknown");
-      assert.match(reason!, /violate the assumption that a member that enters a term/);
-    }
+    const options = { variant: "etcd-3.5", scenario: "rejoin" };
+    await assert.rejects(check({ ...options, maxEntries: 3 }), /--max-entries has no effect/);
+    await assert.rejects(check({ ...options, seed: 3 }), /--seed has no effect/);
   },
 );
-
-slowTest("never reports that a property holds for a variant module", async () => {
-  const variant = "checker/examples/variants/keep-timer.variant.ts";
-  const { results } = await check({ variant, network: "async", maxEntries: 1 }, { maxStates: 50 });
-  assert.match(results[0]!.reason!, /sound only for built-in rules/);
-  assert.ok(results.every(({ verdict }) => verdict === "unknown"));
-});
-
-slowTest("finds a real violation in a variant module", async () => {
-  const variant = "checker/examples/variants/eager-commit.variant.ts";
-  const { traces } = await check({ variant, maxEntries: 1 }, { properties: ["NoPanic"] });
-  assert.ok(replay(traces["NoPanic"]!).ok);
-});
 
 for (const { name, caughtBy, rules } of mutantVariants) {
   if (!safetyProperties.some((property) => property.name === caughtBy)) continue;
@@ -171,6 +151,7 @@ fastTest(
   "a violation that exists only in the abstraction gives neither a proof nor a counterexample",
   async () => {
     const outcome = await search({
+      effort: 0.1,
       step(node, input, rules) {
         const result = stepNodeUnfrozen(node, input, rules);
         // Keep real executions in term 0, so that only the abstraction reaches the panic below.
@@ -187,8 +168,8 @@ fastTest(
   },
 );
 
-/** For each assumption, a change to the rules that breaks it. */
-const assumptionViolations: Record<TermByTermAssumptionName, StepFunction> = {
+/** Changes to the rules, each named after the assumption that it breaks. */
+const assumptionViolations: Record<BrokenAssumption["name"], StepFunction> = {
   termOrder(node, input, rules) {
     const result = stepNodeUnfrozen(node, input, rules);
     return {
@@ -198,51 +179,24 @@ const assumptionViolations: Record<TermByTermAssumptionName, StepFunction> = {
       ),
     };
   },
-  termEntry(node, input, rules) {
+  oneLeader: (node, input, rules) =>
+    stepNodeUnfrozen(node, input, { ...rules, bug: "minorityQuorum" }),
+  simulation(node, input, rules) {
     const result = stepNodeUnfrozen(node, input, rules);
     const keepsLead = result.node.term > node.term && result.node.lead === noNode;
     return keepsLead ? { ...result, node: { ...result.node, lead: node.lead } } : result;
   },
-  inertMessages(node, input, rules) {
-    const isStaleVote =
-      input.kind === "deliver" &&
-      input.message.type === "MsgVoteResp" &&
-      input.message.term < node.term;
-    return stepNodeUnfrozen(
-      node,
-      isStaleVote ? { ...input, message: { ...input.message, term: node.term } } : input,
-      rules,
-    );
-  },
-  appends(node, input, rules) {
-    const result = stepNodeUnfrozen(node, input, rules);
-    const commit = lastIndex(result.node.log);
-    return {
-      ...result,
-      sent: result.sent.map((sent) => (sent.type === "MsgApp" ? { ...sent, commit } : sent)),
-    };
-  },
-  erasedState(node, input, rules) {
-    const trustsInflights = node.progress.some(({ inflights }) => inflights.length > 0);
-    return stepNodeUnfrozen(
-      trustsInflights ? { ...node, commit: lastIndex(node.log) } : node,
-      input,
-      rules,
-    );
-  },
   finiteState(node, input, rules) {
-    const result = stepNodeUnfrozen(node, input, rules);
-    return {
-      ...result,
-      node: { ...result.node, own: { steps: Number(node.own?.["steps"] ?? 0) + 1 } },
-    };
+    const steps = Number(node.own?.["steps"] ?? 0);
+    const ignoresTick = input.kind === "tick" && steps < 3;
+    const result = ignoresTick ? stepWithoutOutput(node) : stepNodeUnfrozen(node, input, rules);
+    return { ...result, node: { ...result.node, own: { steps: steps + 1 } } };
   },
 };
 
-for (const [assumption, violatingStep] of Object.entries(assumptionViolations)) {
-  const declareTest = ["erasedState", "finiteState"].includes(assumption) ? slowTest : fastTest;
-  declareTest(`detects a step function that breaks the ${assumption} assumption`, async () => {
-    assert.equal((await search({ step: violatingStep })).brokenAssumption, assumption);
+for (const [assumption, step] of Object.entries(assumptionViolations)) {
+  slowTest(`detects a step function that breaks the ${assumption} assumption`, async () => {
+    assert.equal((await search({ step, properties: [] })).brokenAssumption?.name, assumption);
   });
 }
 
@@ -288,28 +242,15 @@ const hiddenBugs: Record<string, StepFunction> = {
   },
 };
 
-/** Tests whether the search finds a possible invariant violation or a broken assumption. */
-function findsProblem(buggyStep: StepFunction, maxEntries: number): boolean {
-  const { variant, scenario } = createAsyncNetworkSetup("etcd-3.5");
-  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
-  const local = new MemberReachableStatesCache(
-    { rules, isBuiltIn: true, step: (node, input) => buggyStep(node, input, rules) },
-    maxEntries,
-    true,
-  );
-  for (const { state } of new TermByTermSearch(local).run()) {
-    if (state.suspected !== 0 || local.brokenAssumption !== null) return true;
-  }
-  return false;
+for (const [name, step] of Object.entries(hiddenBugs)) {
+  slowTest(`the proof alone does not accept a bug in which ${name}`, async () => {
+    assert.ok(!isVerified(await search({ step, properties: [] })));
+  });
 }
 
-for (const [name, bug] of Object.entries(hiddenBugs)) {
-  fastTest(`detects a bug in which ${name}`, () => assert.ok(findsProblem(bug, 1)));
-}
-
-fastTest(
+slowTest(
   "detects the election of a stale candidate even if the winner's log already has maxEntries entries",
-  () => {
+  async () => {
     const comparesOnlyLengths: StepFunction = (node, input, rules) => {
       if (input.kind !== "deliver" || input.message.type !== "MsgVote")
         return stepNodeUnfrozen(node, input, rules);
@@ -319,13 +260,13 @@ fastTest(
         rules,
       );
     };
-    assert.ok(findsProblem(comparesOnlyLengths, 1));
-    assert.ok(!findsProblem(stepNodeUnfrozen, 1));
+    assert.notDeepEqual((await search({ step: comparesOnlyLengths })).suspected, []);
   },
 );
 
 fastTest("invariants about leaders are vacuous if no leader is elected", async () => {
   const { vacuous } = await search({
+    effort: 0.1,
     step: (node, input, rules) => ({ ...stepNodeUnfrozen(node, input, rules), sent: [] }),
   });
   const names = vacuous.map(({ name }) => name);
@@ -346,7 +287,7 @@ slowTest("safety holds for every value of every rule", async () => {
         ...variant,
         rules: { ...variant.rules, [name]: value },
       });
-      const outcome = await search({ setup });
+      const outcome = await search({ setup, effort: 0.1 });
       if (!isVerified(outcome))
         unverified.push(`${name}=${value}: ${[...outcome.counterexamples.keys()][0]?.name}`);
     }
@@ -357,6 +298,7 @@ slowTest("safety holds for every value of every rule", async () => {
 slowTest("stepNodeUnfrozen agrees with stepNode, and leaves its argument unchanged", async () => {
   const outcome = await search({
     setup: createAsyncNetworkSetup("etcd-3.6"),
+    effort: 0.1,
     step(node, input, rules) {
       const before = JSON.stringify(node);
       const result = stepNodeUnfrozen(node, input, rules);

@@ -4,8 +4,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
+import { AbstractProtocol } from "../../../checker/proofs/abstract-protocol.ts";
 import { MemberReachableStatesCache } from "../../../checker/proofs/local-closure.ts";
 import {
   createLogTermRanker,
@@ -20,7 +20,7 @@ import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
-import { fastTest, isSlowSuite, slowTest } from "../../support/suite.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
 import { exploreWithTestDefaults } from "../explore/search-helpers.ts";
 
 /**
@@ -53,15 +53,12 @@ function describeNode(node: NodeState, term: number, order: readonly number[]): 
   return [role, commit, order.indexOf(vote), order.indexOf(lead), ...votes, ...matches].join();
 }
 
-function computeCoverage(variant: string, maxEntries: number, isSingleLeader = true): Coverage {
+function computeCoverage(variant: string, maxEntries: number): Coverage {
   const { rules } = createTransitionSystemForSetup(
     buildModelSetup(variant, { scenario: "bootstrap" }),
   );
-  const local = new MemberReachableStatesCache(
-    { rules, isBuiltIn: true, step: (node, input) => stepNodeUnfrozen(node, input, rules) },
-    maxEntries,
-    isSingleLeader,
-  );
+  const protocol = new AbstractProtocol(rules, stepNodeUnfrozen);
+  const local = new MemberReachableStatesCache(protocol, maxEntries);
   const coverage: Coverage = new Map();
   for (const { state } of new TermByTermSearch(local).run()) {
     assert.equal(state.suspected, 0);
@@ -71,14 +68,13 @@ function computeCoverage(variant: string, maxEntries: number, isSingleLeader = t
       currentTermPlaceholder,
     );
     const described = members.map((nodes, i) => {
-      // In a search with one designated leader, both followers use ID 2. For the third member, swap
-      // IDs 2 and 3 to restore the real IDs.
-      const order = isSingleLeader && i === 2 ? [1, 3, 2] : [1, 2, 3];
+      // Both followers use ID 2. For the third member, swap IDs 2 and 3 to restore the real IDs.
+      const order = i === 2 ? [1, 3, 2] : [1, 2, 3];
       return new Set(nodes.map((node) => describeNode(node, currentTermPlaceholder, order)));
     });
     coverage.set(key, [...(coverage.get(key) ?? []), described]);
   }
-  assert.deepEqual([local.brokenAssumption, local.needsAllLeaders], [null, false]);
+  assert.equal(local.brokenAssumption, null);
   return coverage;
 }
 
@@ -181,11 +177,3 @@ fastTest(
     assert.ok(!(await searchExactly("mutant:minority-quorum", options)).every(covered));
   },
 );
-
-test("a search with one designated leader reaches the same logs as a search in which any member may lead", () => {
-  const [single, all] = [true, false].map((isSingleLeader) => {
-    const keys = computeCoverage("etcd-3.4", isSlowSuite ? 2 : 1, isSingleLeader).keys();
-    return new Set([...keys].map((key) => key.split(" ").sort().join(" ")));
-  });
-  assert.deepEqual(single, all);
-});

@@ -3,9 +3,9 @@
  * `exploreStateSpace`.
  */
 
-import { splitRemainingSearchTime } from "../explore/search-context.ts";
-import type { SearchContext } from "../explore/search-context.ts";
-import type { SearchStopReason, SearchLimits } from "../explore/explore.ts";
+import { splitRemainingSearchTime } from "./search-context.ts";
+import type { SearchContext } from "./search-context.ts";
+import type { SearchStopReason, SearchLimits } from "./explore.ts";
 
 const msBetweenYields = 60;
 
@@ -14,6 +14,7 @@ export class SearchLimitMonitor {
   readonly #limits: SearchLimits;
   readonly #startMs: number;
   #yieldedMs: number;
+  #isHeapFull = false;
 
   constructor(
     readonly run: SearchContext,
@@ -33,11 +34,13 @@ export class SearchLimitMonitor {
     if (states >= this.#limits.maxStates) return "states";
     if (nowMs - this.#startMs >= this.#limits.maxSeconds * 1000) return "time";
     if (run.isInterrupted()) return "interrupted";
+    if (this.#isHeapFull) return "memory";
     if (nowMs - this.#yieldedMs < msBetweenYields) return null;
 
     run.progress.note(`${this.label}: ${states.toLocaleString("en")} states`);
     await new Promise((resume) => setImmediate(resume));
     this.#yieldedMs = run.nowMs();
-    return this.#limits.isHeapFull?.() === true ? "memory" : null;
+    this.#isHeapFull = this.#limits.isHeapFull?.() === true;
+    return this.#isHeapFull ? "memory" : null;
   }
 }

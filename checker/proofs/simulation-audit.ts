@@ -1,0 +1,204 @@
+/**
+ * Tests that concrete steps have counterparts in the abstraction. The steps have two sources.
+ * Random executions give steps that certainly occur. Rare states are covered by made-up steps, which
+ * take a node of the search and fill in at random everything that the abstraction omits: member
+ * IDs, terms and the gaps between them, timers, flow control, rejected votes and a module's own
+ * state. Their timers and messages are those of the random executions.
+ */
+
+import { groupBy } from "es-toolkit";
+
+import { asLogIndex, asTerm, incrementIndex } from "../../model/raft/ids.ts";
+import type { Term } from "../../model/raft/ids.ts";
+import type { InputWithoutTimeoutDraws } from "../../model/raft/inputs.ts";
+import { lastIndex, lastIndexOfEntries } from "../../model/raft/log.ts";
+import type { Message } from "../../model/raft/message.ts";
+import type { NodeState, PeerProgress } from "../../model/raft/node.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
+import { termByTermInvariants } from "../properties/properties.ts";
+import { runPlan } from "../schedules/random.ts";
+import type { Chooser, RandomPlan } from "../schedules/random.ts";
+import { observeNode, ScheduleRunner, unreadSharedState } from "../schedules/runner.ts";
+import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../variants/step-call.ts";
+import { copyTimers } from "./abstract-protocol.ts";
+import type { AbstractProtocol } from "./abstract-protocol.ts";
+import { simulateStep } from "./assumptions.ts";
+import type { BrokenAssumption } from "./assumptions.ts";
+import { listLogTerms, relabelInput, relabelMessage, relabelNode } from "./relabel.ts";
+import type { Relabeling, Renaming } from "./relabel.ts";
+import {
+  createDeliveryInput,
+  currentTermPlaceholder,
+  isAssumedAlwaysInFlight,
+  listPeerIds,
+} from "./term-model.ts";
+
+/** An input that the search has applied to an abstract node. */
+export interface SearchedStep {
+  readonly node: NodeState;
+  readonly input: InputWithoutTimeoutDraws;
+}
+
+/** The distances between consecutive terms of a made-up step, repeated to weight them. */
+const termGaps = [1, 1, 1, 1, 2, 2, 3, 4, 10, 1000];
+
+export class SimulationAudit {
+  /** The number of steps that have been tested. */
+  steps = 0;
+  brokenAssumption: BrokenAssumption | null = null;
+  /** The invariants that no state of a random execution has exercised. */
+  unexercised: readonly ClusterInvariant[] = termByTermInvariants;
+
+  /** The calls of the random executions, by the role of the member. */
+  readonly #callsByRole = new Map<string, StepFunctionCall[]>();
+  /** The messages of the random executions, by type and by whether they reject. */
+  readonly #messagesByKind = new Map<string, Message[]>();
+
+  constructor(
+    readonly protocol: AbstractProtocol,
+    readonly maxEntries: number,
+    readonly choose: Chooser,
+  ) {}
+
+  /** Tests every step of a random execution. */
+  testExecution(plan: RandomPlan): void {
+    const { protocol } = this;
+    const step: ConcreteTimeoutStepFunction = (node, input, rules) => {
+      const call = { node, input, rules, result: protocol.step(node, input, rules) };
+      protocol.recordOwnValue(call.result.node);
+      // The timers of a member that has crashed are meaningless.
+      if (input.kind !== "restart") append(this.#callsByRole, node.role, call);
+      for (const message of call.result.sent) {
+        if (lastIndexOfEntries(message.entries, message.index) <= this.maxEntries + 1)
+          append(this.#messagesByKind, `${message.type} ${message.reject}`, message);
+      }
+      this.#test(call, this.#pick(protocol.renamings));
+      return call.result;
+    };
+    const runner = new ScheduleRunner(plan.start, step, []);
+    const localStates = runPlan(runner, plan).nodes.map(observeNode);
+    this.unexercised = this.unexercised.filter(
+      ({ relevant }) => !relevant({ localStates, shared: unreadSharedState }),
+    );
+  }
+
+  /**
+   * Yields after each made-up step that it has tested. Half of the steps repeat an input of the
+   * search, and the others deliver a message that the search omits. Every kind of step is equally
+   * likely, however many nodes the search has of that kind.
+   */
+  *testMadeUpSteps(searched: readonly SearchedStep[], count: number): Generator<void> {
+    const byKind = groupBy(searched, ({ node, input }) =>
+      [node.role, node.term, input.kind === "deliver" ? input.message.type : input.kind].join(),
+    );
+    const current = searched.filter(({ node }) => node.term === currentTermPlaceholder);
+    const nodesByRole = groupBy([...new Set(current.map(({ node }) => node))], ({ role }) => role);
+    const [steps, nodes] = [Object.values(byKind), Object.values(nodesByRole)];
+    const messages = [...this.#messagesByKind.values()];
+    for (let i = 0; i < count && this.brokenAssumption === null; i += 1) {
+      if (i % 2 === 0 || messages.length === 0) {
+        const { node, input } = this.#pick(this.#pick(steps));
+        this.#testInVariation(node, input);
+      } else {
+        this.#testOmittedMessage(this.#pick(this.#pick(nodes)), this.#pick(this.#pick(messages)));
+      }
+      yield;
+    }
+  }
+
+  /**
+   * Delivers a message that was really sent, as a stale one, as one of a later term, or in the
+   * node's term if the search does not deliver such messages itself.
+   */
+  #testOmittedMessage(node: NodeState, sent: Message): void {
+    const isOmittedInTerm = isAssumedAlwaysInFlight(sent) || sent.type === "MsgVote";
+    const offset = this.#pick(isOmittedInTerm ? [-2, -1, 0, 0, 0, 1, 1, 2] : [-2, -1, 1, 2]);
+    const term = asTerm(currentTermPlaceholder + offset);
+    // The earlier terms that the message refers to become ranks, or the terms just before its own.
+    const earlier = listLogTerms([], [sent]).filter((logTerm) => logTerm < sent.term);
+    const first = this.choose(2) === 0 ? 1 + this.choose(2) : term - earlier.length;
+    const message = relabelMessage(sent, {
+      ids: this.protocol.renamings[0]!,
+      term: () => term,
+      logTerm: (logTerm) => (logTerm < sent.term ? asTerm(first + earlier.indexOf(logTerm)) : term),
+    });
+    const from = this.#pick(listPeerIds(node, this.protocol.rules));
+    this.#testInVariation(node, createDeliveryInput({ ...message, from, to: node.id }));
+  }
+
+  #testInVariation(abstractNode: NodeState, abstractInput: InputWithoutTimeoutDraws): void {
+    const { protocol } = this;
+    const calls = this.#callsByRole.get(abstractNode.role) ?? this.#callsByRole.get("follower")!;
+    const real = this.#pick(calls);
+    const relabeling = this.#chooseRelabeling(abstractNode, abstractInput, real.node.term);
+    const node = { ...relabelNode(copyTimers(real.node, abstractNode), relabeling) };
+    node.progress = node.progress.map((peer) =>
+      peer.id === node.id ? peer : this.#chooseFlowControl(peer, node),
+    );
+    if (node.role === "candidate" || node.role === "preCandidate")
+      node.votes = this.#chooseVotes(node);
+    // Prefer the latest value, so that a counter gets higher than in any of the executions.
+    const own = this.choose(4) === 0 ? protocol.ownValues.at(-1) : this.#pick(protocol.ownValues);
+    if (own !== undefined) node.own = own;
+
+    const input = relabelInput({ ...abstractInput, draws: real.input.draws }, relabeling);
+    const result = protocol.runMadeUpStep(node, input, real.rules);
+    this.#test({ node, input, rules: real.rules, result }, relabeling.ids);
+  }
+
+  /** Chooses member IDs, and terms above `lowest` that are in the same order as those of a step. */
+  #chooseRelabeling(node: NodeState, input: InputWithoutTimeoutDraws, lowest: Term): Relabeling {
+    const received = input.kind === "deliver" ? [input.message] : [];
+    const terms = [...listLogTerms([node], received), node.term, received[0]?.term ?? 0];
+    const chosen = new Map<number, Term>();
+    let last = lowest;
+    for (const term of terms.sort((a, b) => a - b)) {
+      if (!chosen.has(term)) chosen.set(term, (last = asTerm(last + this.#pick(termGaps))));
+    }
+    const map = (term: Term): Term => chosen.get(term)!;
+    return { ids: this.#pick(this.protocol.renamings), term: map, logTerm: map };
+  }
+
+  #chooseFlowControl(peer: PeerProgress, { log }: NodeState): PeerProgress {
+    const unacknowledged = Math.max(0, lastIndex(log) - peer.match);
+    const sent = asLogIndex(peer.match + this.choose(unacknowledged + 1));
+    const isReplicating = this.choose(2) === 0;
+    const copy = { ...peer };
+    copy.state = isReplicating ? "replicate" : "probe";
+    copy.next = incrementIndex(sent);
+    copy.paused = !isReplicating && this.choose(2) === 0;
+    copy.recentActive = this.choose(2) === 0;
+    copy.inflights = isReplicating && sent > peer.match ? [sent] : [];
+    return copy;
+  }
+
+  /** Adds the responses that the abstraction erases: rejections, and all pre-votes. */
+  #chooseVotes({ id, role, votes }: NodeState): NodeState["votes"] {
+    const { members } = this.protocol.rules;
+    return members.flatMap((from) => {
+      const vote = votes.find((known) => known.from === from);
+      if (vote !== undefined) return vote;
+      if (from === id) return role === "preCandidate" ? { from, granted: true } : [];
+      if (this.choose(3) !== 0) return [];
+      return { from, granted: role === "preCandidate" && this.choose(2) === 0 };
+    });
+  }
+
+  #test(call: StepFunctionCall, ids: Renaming): void {
+    if (this.brokenAssumption !== null) return;
+    this.steps += 1;
+    if (simulateStep(this.protocol, call, ids)) return;
+    const name = call.result.node.term < call.node.term ? "termOrder" : "simulation";
+    this.brokenAssumption = { name, step: call };
+  }
+
+  #pick<Item>(items: readonly Item[]): Item {
+    return items[this.choose(items.length)]!;
+  }
+}
+
+function append<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
+}

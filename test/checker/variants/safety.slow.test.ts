@@ -1,0 +1,158 @@
+/** Checks safety on any network for the safe and unsafe modules in `cases/` and the examples. */
+
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { check, replay } from "../../../checker/api.ts";
+import type { Method } from "../../../checker/check/methods/method.ts";
+import { longRandomSearch } from "../../../checker/check/methods/random-schedules.ts";
+import { termByTermProof } from "../../../checker/check/methods/term-by-term.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolveProperties } from "../../../checker/check/user-files.ts";
+import { noSearchLimits } from "../../../checker/explore/explore.ts";
+import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
+import { deriveVerdict } from "../../../checker/properties/evidence.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
+import { runQuorate } from "../commands/in-process.ts";
+import { resolveExampleVariantPath } from "./support.ts";
+
+const resolveCase = (path: string): string =>
+  fileURLToPath(new URL(`cases/${path}`, import.meta.url));
+const resolveModule = (name: string): string => resolveCase(`${name}.variant.mjs`);
+
+/** Runs a single method, with logs of one entry in the proof. */
+async function runMethod(
+  method: Method,
+  variant: string,
+  property: string,
+  options: ModelOptions = {},
+  effort = 1,
+) {
+  const [question] = resolveQuestions(variant, options, resolveProperties([property]));
+  const anyNetwork = { ...question!.anyNetwork!, maxEntries: 1, effort };
+  return method.run({ ...question!, anyNetwork }, createSilentSearchContext(noSearchLimits));
+}
+
+/** The unsafe modules, by an invariant that they violate. */
+const unsafeModules = {
+  ElectionSafety: [
+    "leader-adopts-term",
+    "prevote-as-vote",
+    "prevotes-carried-over",
+    "stale-vote",
+    "term-not-bumped",
+    "term-plus-one",
+  ],
+  LeaderCompleteness: [
+    "conflict-hint-as-match",
+    "gap-three",
+    "median-unsorted",
+    "own-desperate",
+    "uptodate-index-only",
+    "uptodate-term-only",
+  ],
+  NoPanic: [
+    "always-truncate",
+    "heartbeat-commit-next",
+    "match-is-log-length",
+    "match-is-next",
+    "match-starts-at-last",
+  ],
+  VoteOncePerTerm: [
+    "long-timeout",
+    "member-three-revotes",
+    "mid-timer",
+    "prevote-recorded",
+    "vote-cleared",
+  ],
+};
+
+test("random schedules find a short trace for every unsafe module, and it replays", async () => {
+  const listed = Object.values(unsafeModules).flat();
+  assert.deepEqual(
+    listed.map((name) => `${name}.variant.mjs`).sort(),
+    readdirSync(resolveCase("unsafe")).sort(),
+  );
+  for (const [property, names] of Object.entries(unsafeModules)) {
+    for (const name of names) {
+      const { findings } = await runMethod(
+        longRandomSearch,
+        resolveModule(`unsafe/${name}`),
+        property,
+      );
+      const trace = findings[0]?.trace ?? assert.fail(`${name}: no violation`);
+      assert.ok(trace.steps.length <= 50 && replay(trace).ok, name);
+    }
+  }
+});
+
+test("a duplicated vote that is counted twice is unsafe with five members", async () => {
+  const variant = resolveModule("safe/duplicate-vote");
+  const { traces } = await check({ variant, members: 5 }, { properties: ["ElectionSafety"] });
+  assert.ok(replay(traces["ElectionSafety"]!).ok);
+});
+
+for (const name of ["gap-three", "long-timeout", "member-three-revotes", "own-desperate"]) {
+  test(`the proof alone does not accept ${name}`, async () => {
+    // This module never panics, so the proof attempts no counterexample.
+    const { findings } = await runMethod(
+      termByTermProof,
+      resolveModule(`unsafe/${name}`),
+      "NoPanic",
+    );
+    assert.equal(deriveVerdict(findings[0]!), "unknown");
+  });
+}
+
+const safeModules = {
+  "member IDs": resolveExampleVariantPath("priority.variant.ts"),
+  "which member campaigns": resolveExampleVariantPath("witness.variant.ts"),
+  "its own state": resolveModule("safe/second-request"),
+  "its timers": resolveModule("safe/staggered"),
+  "rejected votes": resolveModule("safe/duplicate-vote"),
+};
+
+for (const [dependency, variant] of Object.entries(safeModules)) {
+  test(`safety holds after a full search for a module that depends on ${dependency}`, async () => {
+    const [actual, plain] = [
+      await runMethod(termByTermProof, variant, "safety", {}, 0.2),
+      await runMethod(termByTermProof, "etcd-3.4", "safety", {}, 0.1),
+    ];
+    assert.ok(actual.findings.every((finding) => deriveVerdict(finding) === "holds"));
+    assert.equal(actual.searches[0]!.states, plain.searches[0]!.states);
+  });
+}
+
+const checkAnyNetwork = (name: string, ...options: string[]) =>
+  runQuorate(
+    ...["check", resolveModule(name), "--network", "async", "--max-entries", "1", "--no-out"],
+    ...options,
+  );
+
+test("a module that holds is reported with the seed and the number of tested steps", async () => {
+  const { code, out } = await checkAnyNetwork("safe/lease-skipped", "--seed", "5");
+  assert.equal(code, 0);
+  const text = out.replaceAll(/\s+/g, " ");
+  assert.match(text, /assumptions about this code were tested on [\d,]+ steps, not proved/);
+  assert.match(text, /random schedules, 150 executions \(--seed 5\)/);
+});
+
+test("an invariant that is vacuous on any network gives exit code 3", async () => {
+  const { code, out } = await checkAnyNetwork("safe/never-commits");
+  assert.equal(code, 3);
+  assert.match(out, /^Safety \(10 invariants\) +any network +vacuous$/m);
+});
+
+test("an invariant that only the abstraction exercises is unknown", async () => {
+  const variant = resolveModule("safe/no-pre-votes");
+  const { findings } = await runMethod(termByTermProof, variant, "ElectionSafety", {}, 0.1);
+  assert.match(findings[0]!.gaps.join(), /may be vacuous/);
+});
+
+test("a module is not blamed for an input that the proof made up", async () => {
+  const variant = resolveModule("safe/throws-on-made-up");
+  const { findings } = await runMethod(termByTermProof, variant, "ElectionSafety", {}, 0.1);
+  assert.equal(deriveVerdict(findings[0]!), "unknown");
+});
