@@ -170,7 +170,7 @@ function buildReport(analysis: IncidentAnalysis, directory: string | null): Inci
     ...findings,
     outages: findings.outages.map((outage, i) => ({
       ...outage,
-      trace: locate(`${nameTrace(i, analysis)}.trace.json`, reproductions.get(i)?.found != null),
+      trace: locate(`${nameTrace(i, analysis)}.trace.json`, reproductions.get(i)?.trace != null),
     })),
     analyzed,
     reproduction: analyzed === null ? null : reproductions.get(analyzed)!.message,
@@ -185,11 +185,10 @@ async function writeReportFiles(analysis: IncidentAnalysis, directory: string): 
   const { writeIncidentPages } = await import("../../traces/render/html/page.tsx");
   const { logs, analyzed, reproductions, model } = analysis;
   const traces: IncidentReportTrace[] = [];
-  for (const [i, { found }] of reproductions) {
+  for (const [i, { trace }] of reproductions) {
     const isDrawn = i === analyzed;
     const title = isDrawn ? "The matching trace" : `The trace of outage ${i + 1}`;
-    if (found !== null)
-      traces.push({ name: nameTrace(i, analysis), title, trace: found.trace, isDrawn });
+    if (trace !== null) traces.push({ name: nameTrace(i, analysis), title, trace, isDrawn });
   }
   if (model !== null) {
     const { scenario, worstWithPreVote, livelock, improvement } = model;

@@ -72,6 +72,17 @@ const firstShare = 0.7;
 export async function checkImprovement(request: ImprovementRequest): Promise<ImprovementResult> {
   const { outage, scenario } = request;
   const columns = listColumns(request);
+  if (countRunning(scenario) === 0) {
+    const conclusion = "PreVote would not have helped: every member was down.";
+    const improvement = {
+      preVote: "doesNotHelp",
+      conclusion,
+      columns,
+      rows: [],
+      bounds: describeBounds(scenario),
+    } as const;
+    return { improvement, livelock: undefined, worstWithPreVote: undefined };
+  }
   const rows = listRows(request);
   const ask = (variant: string, options: ModelOptions, names: readonly string[]) =>
     resolveQuestions(variant, options, resolveProperties(names));

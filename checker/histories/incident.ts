@@ -18,7 +18,8 @@ import type { SearchContext } from "../explore/search-context.ts";
 import { UsageError } from "../usage-error.ts";
 import { checkImprovement } from "./improvement.ts";
 import type { CheckRunner, ImprovementResult } from "./improvement.ts";
-import { OutageTraceFinder, createOutageScenario } from "./outage-trace.ts";
+import { createOutageScenario } from "./outage-scenario.ts";
+import { OutageTraceFinder } from "./outage-trace.ts";
 import type { OutageReproduction } from "./outage-trace.ts";
 import { resolveTimers } from "./timers.ts";
 
@@ -73,24 +74,24 @@ export async function analyzeIncident(
   const timers = resolveTimers(history, options);
   const finder = new OutageTraceFinder(logs, timers);
   const periods = listReportedOutages(logs);
-  const { found } = reproductions
-    .set(analyzed, finder.find(periods[analyzed]!, limitTo(timeShares.analyzed)))
-    .get(analyzed)!;
+  const reproduction = finder.find(periods[analyzed]!, limitTo(timeShares.analyzed));
+  reproductions.set(analyzed, reproduction);
   const isTimeUp = limitTo(timeShares.others);
   const longestFirst = [...periods.keys()].sort(
     (a, b) => findings.outages[b]!.durationMs - findings.outages[a]!.durationMs,
   );
   for (const i of longestFirst.slice(0, maxReproducedOutages))
     if (i !== analyzed && !isTimeUp()) reproductions.set(i, finder.find(periods[i]!, isTimeUp));
-  if (found === null) return result;
+  const { trace } = reproduction;
+  if (trace === null) return result;
 
   const outage = findings.outages[analyzed]!;
-  const scenario = createOutageScenario(outage, found);
+  const scenario = createOutageScenario(trace, outage, periods[analyzed]!, logs);
   const checked = await checkImprovement({
     outage,
     scenario,
-    variant: found.trace.variant,
-    release: findLoggedRelease(history) ?? found.trace.variant,
+    variant: trace.variant,
+    release: findLoggedRelease(history) ?? trace.variant,
     runners,
     getRemainingSeconds: () => (deadlineMs - nowMs()) / 1000,
   });

@@ -1,16 +1,13 @@
 /**
- * Finds the trace that matches an outage, and derives the scenario that starts where the outage
- * does. An outage is a period without a stable leader. It can span several episodes, for example if
- * members restart during it.
+ * Finds the trace that matches an outage, which is a period without a stable leader. The trace is
+ * that of an episode (see episodes.ts), which may begin earlier or end later than the outage.
  */
 
 import { basename } from "node:path";
 
 import { maxBy } from "es-toolkit";
 
-import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
-import type { ScenarioFile, Trace } from "../../traces/format/documents.ts";
-import type { LoggedOutage } from "../../traces/format/incident.ts";
+import type { Trace } from "../../traces/format/documents.ts";
 import { maxClusterSize } from "../../traces/format/model-schema.ts";
 import type { LogAnalysis } from "../../traces/logs/history/analysis.ts";
 import type { SourceLocation } from "../../traces/logs/history/history.ts";
@@ -21,7 +18,6 @@ import { formatCountWithNoun, formatList } from "../../traces/util/format.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { listEpisodeLines, splitIntoEpisodes } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
-import { deriveEpisodeInitialState } from "./initial-state.ts";
 import { defaultMaxStatesPerEpisode, reproduceEpisode } from "./reproduce.ts";
 import type { EpisodeReproduction, TimerSettings } from "./reproduce.ts";
 import { validateLogsAgainstVariants } from "./select-variant.ts";
@@ -31,11 +27,7 @@ import { rankLikelyVariants } from "./validate.ts";
 export interface OutageReproduction {
   /** Sentences that state how the trace matches the logs, or what is missing. */
   readonly message: string;
-  readonly found: {
-    readonly trace: Trace;
-    /** The state of the members in the outage's first episode. */
-    readonly initial: readonly InitialMemberSpec[];
-  } | null;
+  readonly trace: Trace | null;
 }
 
 /** Searches for the traces of the outages in one history. */
@@ -56,7 +48,7 @@ export class OutageTraceFinder {
 
   /** Reproduces the episode in which an outage ends or, if it is ongoing, its longest episode. */
   find({ startMs, endMs, next }: LeaderOutage, isTimeUp: () => boolean): OutageReproduction {
-    const missing = (reason: string) => ({ message: `Not reproduced: ${reason}.`, found: null });
+    const missing = (reason: string) => ({ message: `Not reproduced: ${reason}.`, trace: null });
     if (!this.#hasSupportedSize())
       return missing(`the search needs the logs to mention 3 to ${maxClusterSize} members`);
     const linesByEpisode = new Map<LogEpisode, number>();
@@ -74,9 +66,6 @@ export class OutageTraceFinder {
 
     const { match, trace } = this.#results.get(episode) ?? this.#reproduce(episode, isTimeUp);
     if (match.stopReason !== null) return missing(describeFailure(match));
-    const [first = episode] = episodes;
-    const initial =
-      first === episode ? trace.scenarioSettings.cluster! : deriveEpisodeInitialState(first);
     const sentences = [
       `Reproduced: a trace of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
     ];
@@ -88,7 +77,7 @@ export class OutageTraceFinder {
     const assumptions = listAssumedFaults(trace);
     if (assumptions.length > 0) sentences.push(`It assumes that ${formatList(assumptions)}.`);
     if (trace.kind === "counterexample") sentences.push(`It violates ${trace.property}.`);
-    return { message: sentences.join(" "), found: { trace, initial } };
+    return { message: sentences.join(" "), trace };
   }
 
   #hasSupportedSize(): boolean {
@@ -135,8 +124,6 @@ const faultPhrases: Readonly<Record<string, string>> = {
   pause: "is paused",
 };
 
-const recoveryKinds: ReadonlySet<string> = new Set(["restart", "heal", "resume"]);
-
 function listAssumedFaults({ steps }: Trace): string[] {
   const faults = steps.flatMap(({ member, action: { kind } }) =>
     kind in faultPhrases ? `${member} ${faultPhrases[kind]}` : [],
@@ -145,69 +132,4 @@ function listAssumedFaults({ steps }: Trace): string[] {
   if (losses > 0)
     faults.push(`${formatCountWithNoun(losses, "message")} ${losses === 1 ? "is" : "are"} lost`);
   return [...new Set(faults)];
-}
-
-/** Returns the members that, according to a trace, cannot take part when its first election begins. */
-function listUnreachableMembers({ steps, scenarioSettings }: Trace): Set<string> {
-  const unreachable = new Set(
-    scenarioSettings
-      .cluster!.filter(({ condition }) => condition === "down" || condition === "isolated")
-      .map(({ name }) => name),
-  );
-  const firstLine = steps.findIndex(
-    ({ member, log }) => log.length > 0 && !unreachable.has(member),
-  );
-  const election = steps.findLastIndex(({ log }) =>
-    log.some((line) => line.includes("became leader")),
-  );
-  for (const [i, { member, action }] of steps.entries()) {
-    if (action.kind in faultPhrases && (election === -1 || i < election)) unreachable.add(member);
-    if (recoveryKinds.has(action.kind) && i < firstLine) unreachable.delete(member);
-  }
-  return unreachable;
-}
-
-/**
- * Returns the state at the start of an outage as a scenario, in which no further fault occurs. A
- * member that is paused or cut off is down in it, because the others cannot tell the difference.
- */
-export function createOutageScenario(
-  { cause, time }: LoggedOutage,
-  { trace, initial }: NonNullable<OutageReproduction["found"]>,
-): ScenarioFile {
-  const down = listUnreachableMembers(trace);
-  const isTransfer = cause.kind === "transfer";
-  if (cause.kind === "quorumDown" || cause.kind === "leaderDown")
-    for (const member of cause.members) down.add(member);
-  if (isTransfer || cause.kind === "higherTerm") down.delete(cause.members[0]!);
-  const nameOf = (member: number): string | null => initial[member - 1]?.name ?? null;
-  const { tickMs, electionTick } = trace.scenarioSettings;
-  return {
-    format: "quorate-scenario",
-    version: 2,
-    name: "outage",
-    description: `The state of the cluster at the start of the outage${time === null ? "" : ` at ${time}`}.`,
-    extends: "rejoin",
-    tickMs,
-    electionTick,
-    ...(isTransfer && { budgets: { transfers: 1 } }),
-    cluster: initial.map(({ name, id, condition, role, term, vote, lead, commit, log }) => {
-      const persistent = {
-        name,
-        ...(id !== undefined && { id }),
-        term,
-        vote: nameOf(vote),
-        commit,
-        log,
-      };
-      if (down.has(name)) return { ...persistent, condition: "down" };
-      const hasLostState = condition === "restarted" || condition === "down";
-      return {
-        ...persistent,
-        condition: hasLostState ? "restarted" : "up",
-        role,
-        lead: nameOf(lead),
-      };
-    }),
-  };
 }

@@ -49,7 +49,9 @@ export function formatIncidentScreen(report: IncidentReport): string {
   }
   if (improvement !== undefined) {
     blocks.push(
-      [...formatTable(improvement), ...wrap(`Bounds: ${improvement.bounds}`)],
+      improvement.rows.length === 0
+        ? []
+        : [...formatTable(improvement), ...wrap(`Bounds: ${improvement.bounds}`)],
       wrap(`Could it be improved? ${improvement.conclusion}`),
     );
   } else if (outage !== null) {

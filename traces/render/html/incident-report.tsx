@@ -64,7 +64,7 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
           <section>
             <h2>Could it be improved?</h2>
             <p class="fix">{improvement.conclusion}</p>
-            <ComparisonTable {...improvement} />
+            {improvement.rows.length > 0 && <ComparisonTable {...improvement} />}
             <p class="bounds">
               <b>Bounds:</b> {improvement.bounds}
             </p>
