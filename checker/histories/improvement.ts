@@ -29,6 +29,8 @@ export type CheckRunner = (
 
 export interface ImprovementRequest {
   readonly outage: LoggedOutage;
+  /** Whether the first campaign of the outage elected the next stable leader. */
+  readonly hadOneRound: boolean;
   readonly scenario: ScenarioFile;
   /** The variant that matches the logs, and its name for display, such as "etcd 3.1.12". */
   readonly variant: string;
@@ -315,7 +317,7 @@ function formatVerdicts(
   const verdicts = properties.map((property) => findResult(checked, property).verdict);
   if (verdicts.includes("violated")) {
     if (!properties.includes(liveness)) return { text: "FAIL", status: "fail" };
-    return { text: hasQuorum ? "FAIL (livelock)" : "FAIL (no quorum)", status: "fail" };
+    return { text: hasQuorum ? "FAIL (livelock)" : "no quorum", status: "fail" };
   }
   // An invariant is vacuous if the scenario never exercises it, such as one about writes.
   return verdicts.includes("holds") && !verdicts.includes("unknown")
@@ -366,7 +368,7 @@ const helpfulFraction = 0.8;
  *   outage.
  */
 function drawConclusion(
-  { scenario }: ImprovementRequest,
+  { scenario, hadOneRound }: ImprovementRequest,
   checked: readonly CheckResult[],
   prevention: CheckResult | null,
 ): Pick<IncidentImprovement, "preVote" | "conclusion"> {
@@ -403,6 +405,11 @@ function drawConclusion(
   if (after !== "holds" || prevention !== null) {
     const conclusion = "Unknown: a search was incomplete. Raise --max-seconds.";
     return { preVote: "unknown", conclusion };
+  }
+  if (before !== "holds" && hadOneRound) {
+    const conclusion =
+      "PreVote would not have helped: the cluster needed an election, and the first one succeeded.";
+    return { preVote: "doesNotHelp", conclusion };
   }
   if (before !== "holds") {
     const conclusion =

@@ -5,6 +5,7 @@
 
 import type { ScenarioFile } from "../../traces/format/documents.ts";
 import type { LogFindings } from "../../traces/format/incident.ts";
+import { listOutageEvents } from "../../traces/logs/causes.ts";
 import {
   collectLogFindings,
   findLongestOutage,
@@ -13,6 +14,8 @@ import {
 import { analyzeLogHistory } from "../../traces/logs/history/analysis.ts";
 import type { LogAnalysis } from "../../traces/logs/history/analysis.ts";
 import type { LogHistory } from "../../traces/logs/history/history.ts";
+import type { LeaderOutage } from "../../traces/logs/history/leadership.ts";
+import { filterElectionEventsByKind } from "../../traces/logs/history/observations.ts";
 import { formatCountWithNoun } from "../../traces/util/format.ts";
 import type { SearchContext } from "../explore/search-context.ts";
 import { UsageError } from "../usage-error.ts";
@@ -89,6 +92,7 @@ export async function analyzeIncident(
   const scenario = createOutageScenario(trace, outage, periods[analyzed]!, logs);
   const checked = await checkImprovement({
     outage,
+    hadOneRound: hadOneRound(periods[analyzed]!, logs),
     scenario,
     variant: trace.variant,
     release: findLoggedRelease(history) ?? trace.variant,
@@ -101,6 +105,13 @@ export async function analyzeIncident(
     ...result,
     model: { ...checked, improvement: { ...checked.improvement, bounds }, scenario },
   };
+}
+
+/** Comparing the terms rules out campaigns of members whose logs are missing. */
+function hadOneRound(outage: LeaderOutage, logs: LogAnalysis): boolean {
+  const { previous, next } = outage;
+  const campaigns = filterElectionEventsByKind("campaign", listOutageEvents(outage, logs));
+  return campaigns.length === 1 && previous?.term != null && next?.term === previous.term + 1;
 }
 
 function selectOutage(findings: LogFindings, number: number | undefined): number | null {

@@ -5,13 +5,13 @@
 
 import { basename } from "node:path";
 
-import { maxBy } from "es-toolkit";
+import { maxBy, uniq } from "es-toolkit";
 
 import type { Trace } from "../../traces/format/documents.ts";
 import { maxClusterSize } from "../../traces/format/model-schema.ts";
+import { listOutageEvents } from "../../traces/logs/causes.ts";
 import type { LogAnalysis } from "../../traces/logs/history/analysis.ts";
 import type { SourceLocation } from "../../traces/logs/history/history.ts";
-import { sliceByTime } from "../../traces/logs/history/intervals.ts";
 import type { LeaderOutage } from "../../traces/logs/history/leadership.ts";
 import { filterElectionEventsByKind } from "../../traces/logs/history/observations.ts";
 import { formatCountWithNoun, formatList } from "../../traces/util/format.ts";
@@ -47,12 +47,13 @@ export class OutageTraceFinder {
   }
 
   /** Reproduces the episode in which an outage ends or, if it is ongoing, its longest episode. */
-  find({ startMs, endMs, next }: LeaderOutage, isTimeUp: () => boolean): OutageReproduction {
+  find(outage: LeaderOutage, isTimeUp: () => boolean): OutageReproduction {
+    const { next } = outage;
     const missing = (reason: string) => ({ message: `Not reproduced: ${reason}.`, trace: null });
     if (!this.#hasSupportedSize())
       return missing(`the search needs the logs to mention 3 to ${maxClusterSize} members`);
     const linesByEpisode = new Map<LogEpisode, number>();
-    const events = sliceByTime(this.#analysis.electionEvents, startMs, endMs);
+    const events = listOutageEvents(outage, this.#analysis);
     for (const { event } of events) {
       const episode = this.#episodeByLine.get(event.line);
       if (episode !== undefined)
@@ -75,8 +76,14 @@ export class OutageTraceFinder {
         `It covers only the part of the outage that begins at ${formatLocation(match.firstLine)}.`,
       );
     const assumptions = listAssumedFaults(trace);
-    if (assumptions.length > 0) sentences.push(`It assumes that ${formatList(assumptions)}.`);
-    if (trace.kind === "counterexample") sentences.push(`It violates ${trace.property}.`);
+    if (assumptions.length > 0)
+      sentences.push(`It assumes that ${assumptions.join(", and that ")}.`);
+    const ownLines = new Set<object>(campaigns.map(({ event }) => event.line));
+    const isLonger = listEpisodeLines(episode).some(
+      ({ kind, line }) => kind === "becameCandidate" && !ownLines.has(line),
+    );
+    if (isLonger) sentences.push("It includes campaigns before or after the outage.");
+    else if (trace.kind === "counterexample") sentences.push(`It violates ${trace.property}.`);
     return { message: sentences.join(" "), trace };
   }
 
@@ -117,19 +124,23 @@ function describeFailure(match: EpisodeReproduction["match"]): string {
   return blockingLine === null ? prefix : `${prefix}, but not ${formatLocation(blockingLine)}`;
 }
 
-/** The actions after which a member takes no part in elections, with a predicate for each. */
-const faultPhrases: Readonly<Record<string, string>> = {
-  crash: "stops",
-  isolate: "is cut off",
-  pause: "is paused",
-};
+/** The faults that a trace may assume, with the predicates for one member and for several. */
+const faultPhrases = [
+  ["crash", "stops", "stop"],
+  ["isolate", "is cut off", "are cut off"],
+  ["pause", "is paused", "are paused"],
+] as const;
 
 function listAssumedFaults({ steps }: Trace): string[] {
-  const faults = steps.flatMap(({ member, action: { kind } }) =>
-    kind in faultPhrases ? `${member} ${faultPhrases[kind]}` : [],
-  );
+  const faults = faultPhrases.flatMap(([kind, singular, plural]) => {
+    const members = uniq(
+      steps.filter(({ action }) => action.kind === kind).map(({ member }) => member),
+    );
+    if (members.length === 0) return [];
+    return `${formatList(members.sort())} ${members.length === 1 ? singular : plural}`;
+  });
   const losses = steps.filter(({ action }) => action.kind === "lose").length;
   if (losses > 0)
     faults.push(`${formatCountWithNoun(losses, "message")} ${losses === 1 ? "is" : "are"} lost`);
-  return [...new Set(faults)];
+  return faults;
 }

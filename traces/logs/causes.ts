@@ -48,16 +48,12 @@ export function describeOutageCourse(
   analysis: LogAnalysis,
 ): { readonly cause: OutageCause; readonly events: readonly OutageEvent[] } {
   const { startMs, endMs } = outage;
-  const { electionEvents, electionMs, formatNames } = analysis;
-  // A transfer begins while the old leader still leads.
-  const transfer = sliceByTime(electionEvents, startMs - electionMs, startMs).find(
-    (event) => isTransferEvent(event) && event.timeMs > (outage.previous?.startMs ?? Infinity),
-  );
+  const { electionMs, formatNames } = analysis;
   const extended = { startMs: startMs - onsetTimeouts * electionMs, endMs };
   const context: OutageContext = {
     analysis,
     outage,
-    events: sliceByTime(electionEvents, transfer?.timeMs ?? startMs, endMs),
+    events: listOutageEvents(outage, analysis),
     downtimes: analysis.downtimes.filter((downtime) => intervalsOverlap(downtime, extended)),
     nameOf: (id) => formatNames([id]),
   };
@@ -78,6 +74,17 @@ export function describeOutageCourse(
         evidence: cite(lines),
       })),
   };
+}
+
+/** Returns the election events of an outage. A transfer begins while the old leader still leads. */
+export function listOutageEvents(
+  { startMs, endMs, previous }: LeaderOutage,
+  { electionEvents, electionMs }: LogAnalysis,
+): LoggedElectionEvent[] {
+  const transfer = sliceByTime(electionEvents, startMs - electionMs, startMs).find(
+    (event) => isTransferEvent(event) && event.timeMs > (previous?.startMs ?? Infinity),
+  );
+  return sliceByTime(electionEvents, transfer?.timeMs ?? startMs, endMs);
 }
 
 const isTransferEvent = (event: LoggedElectionEvent): boolean =>
@@ -369,7 +376,7 @@ function describeRejectedVotes({ events, analysis, nameOf }: OutageContext): Sta
     const terms = uniq(votes.map(({ term }) => term));
     const lines = linesOf(votes);
     if (hasStaleLog && !isPreVote && !terms.some((term) => won.has(`${candidate} ${term}`))) {
-      const elections = formatCountWithNoun(terms.length, "election");
+      const elections = terms.length === 1 ? "an election" : `${terms.length} elections`;
       let message = `${nameOf(candidate)} lost ${elections} because of its stale log`;
       if (lines.every((line) => followsNewTerm(line, analysis)))
         message += `, ${terms.length === 1 ? "" : "each of "}which reset the voters' timers`;

@@ -113,7 +113,8 @@ describe("HTML report layout", () => {
         assert.ok(Math.abs(pixelsPerSecond / log.pixelsPerSecond - 1) < 0.02);
       }
       for (const link of await page.locator("a").all()) {
-        assert.ok(decodeURIComponent(String(await link.getAttribute("href"))) in (await report()));
+        const [file = ""] = String(await link.getAttribute("href")).split("#");
+        assert.ok(decodeURIComponent(file) in (await report()));
       }
       await page.close();
     });

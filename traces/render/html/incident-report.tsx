@@ -14,7 +14,8 @@ import { TimeAxisView, IntervalBarView, MemberTermStrips, toCssPercent } from ".
 import { findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
 import type { LogPageData, PageLink } from "./page-data.ts";
 import { EventIcon, getEventIconLabel } from "./icons.tsx";
-import { roundUpToNiceNumber, formatStepTime } from "./time-scale.ts";
+import { formatStepUrlHash } from "./page-helpers.tsx";
+import { roundUpToNiceNumber } from "./time-scale.ts";
 import type { TimeAxisLabel } from "./time-scale.ts";
 
 export interface IncidentReportTrace {
@@ -36,7 +37,7 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
   const { end, outages, violations, improvement, notes } = report;
   const { outage } = logs;
   const linked = traces.filter(({ isDrawn }) => !isDrawn);
-  const cite = (statement: LogStatement) => <Cited {...{ statement, report }} />;
+  const cite = (statement: LogStatement) => <Cited {...{ statement, report, logs }} />;
   return (
     <main class="report">
       <h1>{escapeInvisibleCharacters(report.title)}</h1>
@@ -63,7 +64,9 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
         {improvement !== undefined && (
           <section>
             <h2>Could it be improved?</h2>
-            <p class="fix">{improvement.conclusion}</p>
+            <p class={improvement.preVote === "helps" ? "fix" : undefined}>
+              {improvement.conclusion}
+            </p>
             {improvement.rows.length > 0 && <ComparisonTable {...improvement} />}
             <p class="bounds">
               <b>Bounds:</b> {improvement.bounds}
@@ -113,13 +116,16 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
 function Cited({
   statement: { message, evidence },
   report,
-}: Pick<ReportProps, "report"> & { readonly statement: LogStatement }) {
+  logs,
+}: Pick<ReportProps, "report" | "logs"> & { readonly statement: LogStatement }) {
   const lines = evidence.map((cited) => escapeInvisibleCharacters(cited.message));
+  const [first] = evidence;
+  const step = first === undefined ? 0 : findStepForLogLine(logs.timeline, first.file, first.line);
   return (
     <>
       {escapeInvisibleCharacters(message)}{" "}
       {evidence.length > 0 && (
-        <a class="location" href="logs.html" title={lines.join("\n")}>
+        <a class="location" href={`logs.html${formatStepUrlHash(step)}`} title={lines.join("\n")}>
           {escapeInvisibleCharacters(formatCitations(evidence, report))}
         </a>
       )}
@@ -185,36 +191,38 @@ interface Track {
 const trailingMs = 1000;
 
 /**
- * Builds a track for the log and for each trace that is drawn. For the log, time 0 is the start of
- * the outage. For a trace, it is the initial state.
+ * Builds a track for the log and for each trace that is drawn. Time 0 is the start of the outage,
+ * or the initial state of a trace that does not begin before it.
  */
 function buildTracks({ logs, traces }: ReportProps): readonly Track[] {
-  const { began, durationMs } = logs.outage!;
+  const { began, durationMs, ongoing, time } = logs.outage!;
   const firstStep = findStepForLogLine(logs.timeline, began.file, began.line);
-  const originMs = logs.timeline.steps[firstStep]?.timeMs ?? 0;
+  const firstMs = logs.timeline.steps[firstStep]?.timeMs ?? 0;
   const steps = logs.timeline.steps.filter(
-    ({ index, timeMs }) =>
-      index <= firstStep || (timeMs ?? 0) <= originMs + durationMs + trailingMs,
+    ({ index, timeMs }) => index <= firstStep || (timeMs ?? 0) <= firstMs + durationMs + trailingMs,
   );
+  // No line may mark the start of an outage, so it is measured back from the last election.
+  const findStartMs = (timeline: ExecutionTimeline): number | null => {
+    const election = timeline.steps.findLast(({ events }) =>
+      events.some(({ kind }) => kind === "elected"),
+    );
+    return ongoing || election?.timeMs == null ? null : election.timeMs - durationMs;
+  };
   const log = { ...logs.timeline, steps };
-  const startTime = formatStepTime(log, firstStep);
   const tracks: Track[] = [
     {
-      title: startTime === "" ? "Incident log" : `Incident log, from ${startTime}`,
+      title: time === null ? "Incident log" : `Incident log, from ${time}`,
       timeline: log,
       firstStep,
-      originMs,
+      originMs: Math.min(firstMs, findStartMs(log) ?? firstMs),
       links: [{ text: "Step through", href: "logs.html" }],
     },
   ];
   for (const { name, title, trace } of traces.filter(({ isDrawn }) => isDrawn)) {
-    tracks.push({
-      title,
-      timeline: buildTraceTimeline(trace),
-      firstStep: 0,
-      originMs: 0,
-      links: linkToTrace(name),
-    });
+    const timeline = buildTraceTimeline(trace);
+    const originMs = trace.history === undefined ? 0 : Math.max(0, findStartMs(timeline) ?? 0);
+    const firstStep = timeline.steps.findIndex(({ timeMs }) => (timeMs ?? 0) >= originMs);
+    tracks.push({ title, timeline, firstStep, originMs, links: linkToTrace(name) });
   }
   return tracks;
 }
@@ -259,9 +267,7 @@ function TimelineComparison(props: ReportProps) {
           <li>Numbers and colors indicate terms.</li>
         </ul>
         <p>
-          {
-            "Time is measured from the first line of the outage in the log, and from the initial state in the traces. "
-          }
+          {"Time is measured from the start of the outage. "}
           {isRejoin &&
             props.traces.some(({ name }) => name === "prevote") &&
             "The PreVote trace starts from the same state, in which the returning member already has a higher term than the leader. It therefore shows how the cluster recovers, not how PreVote prevents the disruption."}
