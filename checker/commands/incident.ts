@@ -15,6 +15,7 @@ import type { LogSource } from "../../traces/logs/ingest/read-files.ts";
 import type { IncidentReportTrace } from "../../traces/render/html/incident-report.tsx";
 import { check } from "../check/check.ts";
 import { isRunningFromSource } from "../command-hint.ts";
+import type { SearchContext } from "../explore/search-context.ts";
 import type { CheckRunner } from "../histories/improvement.ts";
 import type { IncidentAnalysis, IncidentOptions } from "../histories/incident.ts";
 import { createCheckJob } from "../sweep/job.ts";
@@ -29,7 +30,7 @@ import {
   parseDurationSeconds,
 } from "./options.ts";
 import type { CommandContext } from "./options.ts";
-import { formatIncidentScreen } from "./output/incident-screen.ts";
+import { formatLogFindings, formatModelResults } from "./output/incident-screen.ts";
 import { runInterruptibleSearch } from "./output/progress.ts";
 
 export interface IncidentCommandOptions extends Partial<IncidentOptions> {
@@ -104,38 +105,43 @@ export async function runIncidentCommand(
   options: IncidentCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const analysis = await readAndAnalyze(paths, options);
-  const print = (report: IncidentReport): void =>
-    out(
-      options.format === "json"
-        ? serializeQuorateDocument(report).trimEnd()
-        : formatIncidentScreen(report),
-    );
+  // Other commands need no log parser, so these modules are loaded on demand.
+  const { parseMemberAlias } = await import("../../traces/logs/ingest/members.ts");
+  const { readHistoryFromFiles } = await import("../../traces/logs/ingest/read-files.ts");
+  const { checkIncident, describeIncident } = await import("../histories/incident.ts");
+  const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
+  const sources = paths.length > 0 ? paths : [readDefaultLog()];
+  const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
+  const { maxSeconds = paths.length > 0 ? defaultMaxSeconds : maxSecondsForDefaultLogs } = options;
+  const settings = { ...options, maxSeconds };
+
+  const described = describeIncident(history, settings);
+  if (options.format === "text") out(formatLogFindings(buildReport(described, null)));
+  const analysis = await runOnTwoThreads(options, (runners, context) =>
+    checkIncident(described, settings, runners, context),
+  );
   let directory: string | null = null;
   try {
     if (options.out !== false) directory = await writeReportFiles(analysis, options.out);
   } finally {
     // The analysis is printed even if a file cannot be written.
-    print(buildReport(analysis, directory));
+    const report = buildReport(analysis, directory);
+    const text =
+      options.format === "json"
+        ? serializeQuorateDocument(report).trimEnd()
+        : formatModelResults(report);
+    if (text !== "") out(text);
   }
   const { findings, analyzed, model } = analysis;
   if (findings.violations.length > 0) return 1;
   return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
 }
 
-async function readAndAnalyze(
-  paths: readonly string[],
+/** Gives `analyze` this thread to run checks on and, if there is a second core, a worker thread. */
+function runOnTwoThreads(
   options: IncidentCommandOptions,
+  analyze: (runners: readonly CheckRunner[], context: SearchContext) => Promise<IncidentAnalysis>,
 ): Promise<IncidentAnalysis> {
-  // Other commands need no log parser, so these modules are loaded on demand.
-  const { parseMemberAlias } = await import("../../traces/logs/ingest/members.ts");
-  const { readHistoryFromFiles } = await import("../../traces/logs/ingest/read-files.ts");
-  const { analyzeIncident } = await import("../histories/incident.ts");
-  const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
-  const sources = paths.length > 0 ? paths : [readDefaultLog()];
-  const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
-  const { maxSeconds = paths.length > 0 ? defaultMaxSeconds : maxSecondsForDefaultLogs } = options;
-
   return runInterruptibleSearch({ quiet: options.quiet }, async (context, signal) => {
     const pool = new WorkerPool(1, signal, context.progress);
     const runners: CheckRunner[] = [
@@ -145,7 +151,7 @@ async function readAndAnalyze(
     if (availableParallelism() > 1)
       runners.push((questions, maxSeconds) => pool.run(createCheckJob(questions, { maxSeconds })));
     try {
-      return await analyzeIncident(history, { ...options, maxSeconds }, runners, context);
+      return await analyze(runners, context);
     } finally {
       await pool.close();
     }
@@ -173,7 +179,7 @@ function buildReport(analysis: IncidentAnalysis, directory: string | null): Inci
       trace: locate(`${nameTrace(i, analysis)}.trace.json`, reproductions.get(i)?.trace != null),
     })),
     analyzed,
-    reproduction: analyzed === null ? null : reproductions.get(analyzed)!.message,
+    reproduction: analyzed === null ? null : (reproductions.get(analyzed)?.message ?? null),
     ...(model && { improvement: model.improvement }),
     scenario: locate(scenarioFileName, model !== null),
     html: locate("index.html", true),

@@ -53,21 +53,31 @@ const timeShares = { analyzed: 0.6, others: 0.15 };
 /** The maximum number of outages for which a trace is searched, starting with the longest. */
 const maxReproducedOutages = 20;
 
-/** @throws UsageError if the selected outage does not exist. */
-export async function analyzeIncident(
-  history: LogHistory,
+/**
+ * Derives the parts that need only the logs: what happened, and why.
+ *
+ * @throws UsageError if the selected outage does not exist.
+ */
+export function describeIncident(history: LogHistory, options: IncidentOptions): IncidentAnalysis {
+  const logs = analyzeLogHistory(history);
+  const findings = collectLogFindings(logs);
+  const analyzed = selectOutage(findings, options.outage);
+  const title = formatTitle(findings, analyzed);
+  return { title, logs, findings, analyzed, reproductions: new Map(), model: null };
+}
+
+/** Adds the parts that need the model: the traces, and the checks with and without PreVote. */
+export async function checkIncident(
+  described: IncidentAnalysis,
   options: IncidentOptions,
   runners: readonly CheckRunner[],
   { nowMs, isInterrupted, progress }: SearchContext,
 ): Promise<IncidentAnalysis> {
-  const logs = analyzeLogHistory(history);
-  const findings = collectLogFindings(logs);
-  const analyzed = selectOutage(findings, options.outage);
+  const { logs, findings, analyzed } = described;
+  if (analyzed === null) return described;
+  const { history } = logs;
   const reproductions = new Map<number, OutageReproduction>();
-  const title = formatTitle(findings, analyzed);
-  const result = { title, logs, findings, analyzed, reproductions, model: null };
-  if (analyzed === null) return result;
-
+  const result = { ...described, reproductions };
   const deadlineMs = nowMs() + 1000 * options.maxSeconds;
   const limitTo = (share: number): (() => boolean) => {
     const endMs = nowMs() + 1000 * share * options.maxSeconds;
@@ -98,7 +108,15 @@ export async function analyzeIncident(
     release: findLoggedRelease(history) ?? trace.variant,
     runners,
     getRemainingSeconds: () => (deadlineMs - nowMs()) / 1000,
+  }).catch((error: unknown) => {
+    // Logs can describe a cluster that `check` does not accept, such as one with extreme timers.
+    if (error instanceof UsageError) return error.message;
+    throw error;
   });
+  if (typeof checked === "string") {
+    const note = `The state at the start of the outage cannot be checked: ${checked}`;
+    return { ...result, findings: { ...findings, notes: [...findings.notes, note] } };
+  }
   const timerSource = timers.source.split(";")[0]!;
   const bounds = `${checked.improvement.bounds} (${timerSource}).`;
   return {

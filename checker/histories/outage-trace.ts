@@ -16,7 +16,7 @@ import type { LeaderOutage } from "../../traces/logs/history/leadership.ts";
 import { filterElectionEventsByKind } from "../../traces/logs/history/observations.ts";
 import { formatCountWithNoun, formatList } from "../../traces/util/format.ts";
 import { resolveVariant } from "../check/setup.ts";
-import { listEpisodeLines, splitIntoEpisodes } from "./episodes.ts";
+import { listEpisodeLines, minTraceMembers, splitIntoEpisodes } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { defaultMaxStatesPerEpisode, reproduceEpisode } from "./reproduce.ts";
 import type { EpisodeReproduction, TimerSettings } from "./reproduce.ts";
@@ -41,7 +41,6 @@ export class OutageTraceFinder {
   constructor(analysis: LogAnalysis, timers: TimerSettings) {
     this.#analysis = analysis;
     this.#timers = timers;
-    if (!this.#hasSupportedSize()) return;
     for (const episode of splitIntoEpisodes(analysis.history))
       for (const { line } of listEpisodeLines(episode)) this.#episodeByLine.set(line, episode);
   }
@@ -50,8 +49,6 @@ export class OutageTraceFinder {
   find(outage: LeaderOutage, isTimeUp: () => boolean): OutageReproduction {
     const { next } = outage;
     const missing = (reason: string) => ({ message: `Not reproduced: ${reason}.`, trace: null });
-    if (!this.#hasSupportedSize())
-      return missing(`the search needs the logs to mention 3 to ${maxClusterSize} members`);
     const linesByEpisode = new Map<LogEpisode, number>();
     const events = listOutageEvents(outage, this.#analysis);
     for (const { event } of events) {
@@ -64,6 +61,11 @@ export class OutageTraceFinder {
       (next && this.#episodeByLine.get(next.first.line)) ??
       maxBy(episodes, (candidate) => linesByEpisode.get(candidate)!);
     if (episode === undefined) return missing("the logs show no election in this outage");
+    const size = episode.members.length;
+    if (size < minTraceMembers || size > maxClusterSize)
+      return missing(
+        `the search needs ${minTraceMembers} to ${maxClusterSize} members, but the logs mention ${size}`,
+      );
 
     const { match, trace } = this.#results.get(episode) ?? this.#reproduce(episode, isTimeUp);
     if (match.stopReason !== null) return missing(describeFailure(match));
@@ -85,12 +87,6 @@ export class OutageTraceFinder {
     if (isLonger) sentences.push("It includes campaigns before or after the outage.");
     else if (trace.kind === "counterexample") sentences.push(`It violates ${trace.property}.`);
     return { message: sentences.join(" "), trace };
-  }
-
-  #hasSupportedSize(): boolean {
-    const { members, absent, clusterSize } = this.#analysis.history;
-    const size = Math.max(members.length + absent.length, clusterSize ?? 0);
-    return size >= 3 && size <= maxClusterSize;
   }
 
   #reproduce(episode: LogEpisode, isTimeUp: () => boolean): EpisodeReproduction {

@@ -355,7 +355,7 @@ function describeIgnoredVotes({ events, analysis, nameOf }: OutageContext): Stat
   const outdated = filterElectionEventsByKind("ignoredLowerTerm", events);
   if (outdated.length > 0) {
     statements.push({
-      message: `${listVoters(outdated)} ignored ${formatRequests(outdated)} of older terms.`,
+      message: `${listVoters(outdated)} ignored ${formatRequests(outdated)} as outdated.`,
       lines: linesOf(outdated),
     });
   }

@@ -10,19 +10,21 @@ const maxLinesPerFile = 3;
 
 const basenameOf = (file: string): string => file.split(/[/\\]/).at(-1)!;
 
-/**
- * Formats locations as "a.log:12,40 b.log:7". Directories are omitted, unless the logs include
- * several files with the same name.
- */
+/** Removes the directories of the log files from text, unless several files have the same name. */
+export function shortenPaths(text: string, { files }: Pick<LogFindings, "files">): string {
+  if (new Set(files.map(basenameOf)).size < files.length) return text;
+  return files.reduce((result, file) => result.replaceAll(file, () => basenameOf(file)), text);
+}
+
+/** Formats locations as "a.log:12,40 b.log:7". */
 export function formatCitations(
   evidence: readonly CitedLogLine[],
-  { files }: Pick<LogFindings, "files">,
+  findings: Pick<LogFindings, "files">,
 ): string {
-  const isAmbiguous = new Set(files.map(basenameOf)).size < files.length;
   const parts = [...groupToMap(evidence, ({ file }) => file)].map(([file, cited]) => {
     const lines = uniq(cited.map(({ line }) => line)).sort((a, b) => a - b);
     const text = lines.length > maxLinesPerFile ? `${lines[0]}…${lines.at(-1)}` : lines.join(",");
-    return `${isAmbiguous ? file : basenameOf(file)}:${text}`;
+    return `${file}:${text}`;
   });
-  return parts.join(" ");
+  return shortenPaths(parts.join(" "), findings);
 }

@@ -7,7 +7,7 @@ import type {
   LogStatement,
   OutageEvent,
 } from "../../../traces/format/incident.ts";
-import { formatCitations } from "../../../traces/render/citations.ts";
+import { formatCitations, shortenPaths } from "../../../traces/render/citations.ts";
 import { formatCountWithNoun, wrapText } from "../../../traces/util/format.ts";
 import { terminalColors, toUnicodeEscape } from "./terminal.ts";
 
@@ -20,55 +20,49 @@ const maxShown = { outages: 6, events: 10, others: 4 };
 const wrap = (text: string, prefix = "", indent = "  "): readonly string[] =>
   wrapText(text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, toUnicodeEscape), prefix, indent, screenWidth);
 
-export function formatIncidentScreen(report: IncidentReport): string {
-  const { title, end, outages, analyzed, improvement, violations, notes } = report;
+/** Formats what happened and why. It needs only the logs, and is printed before any search. */
+export function formatLogFindings(report: IncidentReport): string {
+  const { title, end, outages, analyzed, violations } = report;
   const outage = analyzed === null ? null : outages[analyzed]!;
   const cite = ({ message, evidence }: LogStatement): string =>
     evidence.length === 0 ? message : `${message} [${formatCitations(evidence, report)}]`;
+  // An error that ended a process is quoted even if it belongs to no outage, or to another one.
   const quoted = new Set(outage?.events.flatMap(({ evidence }) => evidence[0]?.message ?? []));
   const exits = report.downtimes.filter(
     ({ exit, evidence }) =>
       outage === null ||
       ((exit === "crashed" || exit === "reportedByHost") && !quoted.has(evidence[0]!.message)),
   );
-  const blocks: (readonly string[])[] = [
-    [
-      ...wrap(title).map((line) => terminalColors.bold(line)),
-      ...formatOutageList(report),
-      ...wrap(cite(end)),
-      ...shorten(exits.map(cite), "exit").flatMap((text) => wrap(text)),
-      ...shorten(violations.map(cite), "violation").flatMap((text) => wrap(text)),
-    ],
+  const lines = [
+    ...wrap(title).map((line) => terminalColors.bold(line)),
+    ...formatOutageList(report),
+    ...wrap(cite(end)),
+    ...shorten(exits.map(cite), "exit").flatMap((text) => wrap(text)),
+    ...shorten(violations.map(cite), "violation").flatMap((text) => wrap(text)),
   ];
-  if (outage !== null) {
-    blocks.push([
-      ...wrap(`Cause: ${cite(outage.cause)}`),
-      ...formatEvents(outage.events, cite),
-      ...wrap(report.reproduction!),
-    ]);
-  }
-  if (improvement !== undefined) {
-    blocks.push(
-      improvement.rows.length === 0
-        ? []
-        : [...formatTable(improvement), ...wrap(`Bounds: ${improvement.bounds}`)],
-      wrap(`Could it be improved? ${improvement.conclusion}`),
-    );
-  } else if (outage !== null) {
-    blocks.push(
-      wrap(
-        "Could it be improved? Not checked, because no trace confirms the state at the start of the outage.",
-      ),
-    );
+  if (outage !== null)
+    lines.push("", ...wrap(`Cause: ${cite(outage.cause)}`), ...formatEvents(outage.events, cite));
+  return lines.join("\n");
+}
+
+/** Formats the rest of the screen: the reproduction, the checks, the notes and the files. */
+export function formatModelResults(report: IncidentReport): string {
+  const { reproduction, improvement, notes } = report;
+  const blocks: (readonly string[])[] = [];
+  if (improvement !== undefined && improvement.rows.length > 0)
+    blocks.push([...formatTable(improvement), ...wrap(`Bounds: ${improvement.bounds}`)]);
+  if (reproduction !== null) {
+    const missing = "Not checked, because the state at the start of the outage is not known.";
+    blocks.push(wrap(`Could it be improved? ${improvement?.conclusion ?? missing}`));
   }
   blocks.push(
-    shorten(notes, "note").flatMap((note) => wrap(`Note: ${note}`)),
+    shorten(notes, "note").flatMap((note) => wrap(`Note: ${shortenPaths(note, report)}`)),
     listFiles(report),
   );
-  return blocks
-    .filter((lines) => lines.length > 0)
-    .map((lines) => lines.join("\n"))
-    .join("\n\n");
+  return [
+    ...(reproduction === null ? [] : wrap(reproduction)),
+    ...blocks.flatMap((lines) => (lines.length === 0 ? [] : ["", ...lines])),
+  ].join("\n");
 }
 
 /** Keeps the last few sentences of a list, and counts the others. */
