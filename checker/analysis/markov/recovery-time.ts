@@ -11,7 +11,7 @@ import {
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import type { RecoveryTimeOdds } from "../../../traces/format/documents.ts";
-import { computeLastElectionDistribution } from "./distribution.ts";
+import { computeLastElectionDistribution, probabilityTolerance } from "./distribution.ts";
 import {
   computeTailProbability,
   isCompleteDistribution,
@@ -77,6 +77,7 @@ export function computeRecoveryTimeOdds(
   const { atLeast: seconds = [] } = options;
   const { found, states, assumptions, approximations } = solveOrScale(setup, options);
   const isComplete = isCompleteDistribution(found);
+  const isUndetermined = !isComplete && found.neverStableProbability <= probabilityTolerance;
   return {
     tickMs,
     distribution: found.distribution.flatMap((probability, ticks) =>
@@ -90,7 +91,7 @@ export function computeRecoveryTimeOdds(
     expectedCampaigns: isComplete ? found.campaigns : null,
     expectedStepDowns: isComplete ? found.stepDowns : null,
     truncatedProbability: found.truncatedProbability,
-    neverStableProbability: found.neverStableProbability,
+    neverStableProbability: isUndetermined ? null : found.neverStableProbability,
     atLeast: seconds.map((duration) => {
       const ticks = secondsToTicks(duration, tickMs);
       return { seconds: duration, ticks, probability: computeTailProbability(found, ticks) };

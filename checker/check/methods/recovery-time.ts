@@ -47,7 +47,8 @@ export const markovChainAnalysis: Method<RecoveryTimeProperty> = {
 };
 
 function toFinding(property: RecoveryTimeProperty, odds: RecoveryTimeOdds): Finding {
-  const { approximations, truncatedProbability, neverStableProbability } = odds;
+  const { approximations, truncatedProbability } = odds;
+  const neverStableProbability = odds.neverStableProbability ?? 0;
   const gaps = [...approximations];
   const isTruncated = truncatedProbability > probabilityTolerance;
   if (isTruncated) {
@@ -60,13 +61,15 @@ function toFinding(property: RecoveryTimeProperty, odds: RecoveryTimeOdds): Find
   const isViolated = approximations.length === 0 && neverStableProbability > probabilityTolerance;
   const chance = `${isTruncated ? "at least " : ""}${formatProbability(neverStableProbability)}`;
   const atLeast = odds.atLeast.filter(({ seconds }) => seconds === property.atLeastSeconds);
-  return {
+  const finding = {
     property,
     violation: isViolated ? `the probability that no leader becomes stable is ${chance}` : null,
     gaps,
     vacuity: null,
-    recovery: { ...odds, atLeast: atLeast.slice(0, 1) },
   };
+  // If no execution was followed to its end, there is nothing to report.
+  if (odds.distribution.length === 0 && odds.neverStableProbability === null) return finding;
+  return { ...finding, recovery: { ...odds, atLeast: atLeast.slice(0, 1) } };
 }
 
 const giveUp = (

@@ -50,7 +50,7 @@ const histogramTailProbability = 0.004;
 
 /** Draws a histogram in which each row covers one tick or a range of ticks. */
 function formatHistogram(
-  { distribution, neverStableProbability, tickMs }: RecoveryTimeOdds,
+  { distribution, truncatedProbability, tickMs }: RecoveryTimeOdds,
   approximationMark: string,
 ): readonly string[] {
   const [first] = distribution[0]!;
@@ -61,7 +61,7 @@ function formatHistogram(
     );
   const last =
     distribution.find(
-      ([ticks]) => shareFrom(ticks + 1) <= histogramTailProbability * (1 - neverStableProbability),
+      ([ticks]) => shareFrom(ticks + 1) <= histogramTailProbability * shareFrom(0),
     )?.[0] ?? first;
   const ticksPerRow = Math.ceil((last - first + 1) / maxHistogramRows);
   const count = Math.ceil((last - first + 1) / ticksPerRow);
@@ -78,8 +78,9 @@ function formatHistogram(
   const shown = later.share > 0 ? [...rows, later] : rows;
   const width = Math.max("seconds".length, ...shown.map(({ label }) => label.length));
   const maxShare = Math.max(...shown.map(({ share }) => share));
+  const bound = truncatedProbability > probabilityTolerance ? " (lower bounds)" : "";
   return [
-    `${"seconds".padStart(width)}  probability of electing the stable leader`,
+    `${"seconds".padStart(width)}  probability of electing the stable leader${bound}`,
     ...shown.map(({ label, share }) => {
       const bar = "#".repeat(Math.round((share / maxShare) * barWidth));
       return `${label.padStart(width)}  ${(approximationMark + formatProbability(share)).padStart(8)} ${bar}`.trimEnd();

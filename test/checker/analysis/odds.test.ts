@@ -48,11 +48,11 @@ function computeOddsFor(
 const sumProbabilities = ({
   distribution,
   truncatedProbability,
-  neverStableProbability = 0,
+  neverStableProbability,
 }: RecoveryTimeOdds): number =>
   sumBy(distribution, ([, probability]) => probability) +
   truncatedProbability +
-  neverStableProbability;
+  (neverStableProbability ?? 0);
 
 function assertNear(actual: number | undefined, expected: number, label = "value"): void {
   assert.ok(Math.abs((actual ?? NaN) - expected) < 1e-9, `${label}: ${actual} is not ${expected}`);
@@ -123,10 +123,16 @@ fastTest(
   },
 );
 
+fastTest("reports no probability if no execution was analyzed to the end", async () => {
+  const { out } = await checkRejoin("--property RecoveryTime:3s --max-states 1 --format json");
+  assert.match(out, /"verdict": "unknown"/);
+  assert.doesNotMatch(out, /"recovery"/);
+});
+
 fastTest("reports no mean when the state limit truncates the chain", () => {
   const odds = computeOddsFor("etcd-3.4", "rejoin", 2, { maxStates: 2 });
   assert.ok(odds.truncatedProbability > 0.5);
-  assert.equal(odds.neverStableProbability, 0);
+  assert.equal(odds.neverStableProbability, null);
   assert.deepEqual([odds.meanTicks, odds.p99Ticks, odds.expectedCampaigns], [null, null, null]);
   assertNear(sumProbabilities(odds), 1, "total including the truncated probability");
 });

@@ -45,6 +45,14 @@ fastTest("check uses the proof to verify a cluster with PreVote and delayed mess
   }
 });
 
+fastTest("the result of the proof states its bound on appended writes", async () => {
+  const { results } = await check(
+    { variant: "etcd-3.5", scenario: "partition", electionTick: 3, proposals: 1 },
+    { properties: ["StepDowns:0"] },
+  );
+  assert.match(results[0]!.notes!.join(), /appends at most 1 write, counting each duplicate/);
+});
+
 fastTest("returns no proof if the absent member can raise its term", async () => {
   for (const variant of ["etcd-3.1.4", "etcd-3.4", "mutant:pre-vote-changes-term"]) {
     assert.equal(await verify(partition(variant)), null, variant);
