@@ -74,8 +74,11 @@ async function assertAccessible(page: Page, scheme: "light" | "dark" = "light"):
 describe("interactive HTML report", () => {
   after(closeBrowser);
 
-  test("the keyboard navigates between events and between steps", async () => {
+  test("opens at the violation, and the keyboard navigates between events and steps", async () => {
     await withPage(await tracePage, {}, async ({ page }) => {
+      await waitForText(page, ".row > a[aria-current]", /violates StepDowns:1/);
+      await page.keyboard.press("Home");
+      await waitForText(page, ".step-panel h2", /^Steps? 1\b/);
       await page.keyboard.press("j");
       await waitForText(page, ".step-panel", /sn-2 steps down as leader/);
       const event = await readSelectedStep(page);
