@@ -100,12 +100,13 @@ export async function checkIncident(
 
   const outage = findings.outages[analyzed]!;
   const scenario = createOutageScenario(trace, outage, periods[analyzed]!, logs);
+  const release = findLoggedRelease(history);
   const checked = await checkImprovement({
     outage,
     hadOneRound: hadOneRound(periods[analyzed]!, logs),
     scenario,
     variant: trace.variant,
-    release: findLoggedRelease(history) ?? trace.variant,
+    release: release ?? trace.variant,
     runners,
     getRemainingSeconds: () => (deadlineMs - nowMs()) / 1000,
   }).catch((error: unknown) => {
@@ -118,11 +119,15 @@ export async function checkIncident(
     return { ...result, findings: { ...findings, notes: [...findings.notes, note] } };
   }
   const timerSource = timers.source.split(";")[0]!;
-  const bounds = `${checked.improvement.bounds} (${timerSource}).`;
-  return {
-    ...result,
-    model: { ...checked, improvement: { ...checked.improvement, bounds }, scenario },
-  };
+  let bounds = `${checked.improvement.bounds} (${timerSource}).`;
+  if (release === undefined)
+    bounds += ` The logs do not state the version; ${trace.variant} is one that matches them.`;
+  const improvement = { ...checked.improvement, bounds };
+  if (improvement.preVote === "alreadyOn" && release === undefined && !showsPreVote(history)) {
+    improvement.preVote = "unknown";
+    improvement.conclusion = "Unknown: the logs do not show whether PreVote is on.";
+  }
+  return { ...result, model: { ...checked, improvement, scenario } };
 }
 
 /** Comparing the terms rules out campaigns of members whose logs are missing. */
@@ -131,6 +136,13 @@ function hadOneRound(outage: LeaderOutage, logs: LogAnalysis): boolean {
   const campaigns = filterElectionEventsByKind("campaign", listOutageEvents(outage, logs));
   return campaigns.length === 1 && previous?.term != null && next?.term === previous.term + 1;
 }
+
+const showsPreVote = ({ members }: LogHistory): boolean =>
+  members.some(
+    ({ settings, raft }) =>
+      settings.preVote === true ||
+      raft.some(({ parsed: { fields } }) => "type" in fields && fields.type === "MsgPreVote"),
+  );
 
 function selectOutage(findings: LogFindings, number: number | undefined): number | null {
   const { outages } = findings;
@@ -155,7 +167,7 @@ function formatTitle(findings: LogFindings, analyzed: number | null): string {
   if (analyzed === null) return `${release}: the logs show no outage`;
   const { length, cause, clusterWide } = findings.outages[analyzed]!;
   const words = [`${release}:`, clusterWide ? "no stable leader" : "a member had no stable leader"];
-  if (length !== null) words.push(`for ${length}`);
+  words.push(`for ${length ?? "an unknown time"}`);
   if (cause.clause !== null) words.push(`after ${cause.clause}`);
   return words.join(" ");
 }

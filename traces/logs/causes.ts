@@ -155,7 +155,15 @@ function findTransfer(leader: string, context: OutageContext): Cause | null {
   const transfer = events.filter(
     (event) => isTransferEvent(event) && event.timeMs <= outage.startMs,
   );
-  const target = filterElectionEventsByKind("campaign", transfer)[0]?.member;
+  // Without the target's log, the transfer is known to have worked if its vote request arrived.
+  const deposedBy = filterElectionEventsByKind("deposed", events).find(
+    ({ member }) => member === leader,
+  )?.by;
+  const target =
+    filterElectionEventsByKind("campaign", transfer)[0]?.member ??
+    filterElectionEventsByKind("transferRequested", transfer).find(
+      ({ to }) => deposedBy?.from === to && deposedBy.type === "MsgVote",
+    )?.to;
   if (target === undefined) return null;
   const stop = downtimes.find(
     ({ member, exit, startMs, exitMs }) =>

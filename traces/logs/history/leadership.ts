@@ -68,6 +68,9 @@ const meanStepDownTimeouts = 1.5;
 /** An outage is over once a new leader has lasted for this many election timeouts. */
 const stableLeaderTimeouts = 2;
 
+/** A new etcd cluster starts in term 1, so no leader precedes one of this term. */
+const firstLeaderTerm = 2;
+
 /** Returns the leader tenures in chronological order. They do not overlap. */
 export function findLeaderTenures(
   observations: LogObservations,
@@ -241,7 +244,13 @@ export function findLeaderOutages(
     if (isGap)
       outages.push(
         describeOutage(
-          { startMs, endMs, previous, next, isBootstrap: isBootstrap && previous === null },
+          {
+            startMs,
+            endMs,
+            previous,
+            next,
+            isBootstrap: previous === null && (isBootstrap || next?.term === firstLeaderTerm),
+          },
           observations,
           downtimes,
         ),
