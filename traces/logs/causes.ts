@@ -203,7 +203,12 @@ function findHigherTerm(leader: string, context: OutageContext): Cause | null {
     ({ candidate, hasStaleLog }) => candidate === sender && hasStaleLog,
   );
   const terms = `a higher term (${deposed.newTerm} > ${deposed.term})`;
-  const [name, hasRejoined] = [nameOf(sender), ownCampaign !== undefined || hasRestarted];
+  // Unless a third member took part, the leader may be the one that was away.
+  const hasThirdMember = events.some(
+    ({ event: { member } }) => member.id !== leader && member.id !== sender,
+  );
+  const hasRejoined = hasRestarted || (ownCampaign !== undefined && hasThirdMember);
+  const name = nameOf(sender);
   return {
     kind: "higherTerm",
     members: [sender],

@@ -87,7 +87,9 @@ export async function findFalseAnswerToExcerpt(
   const read = await readHistoryFromFiles(logs);
   if (!read.ok) return null;
   const explanation = collectLogFindings(analyzeLogHistory(read.value));
-  const [statement] = findFalseStatements(explanation, truth);
+  // Without the leader's own lines, a leader that was deposed has indeed only fallen silent.
+  const provable = explanation.outages.filter(({ cause }) => cause.kind !== "leaderSilent");
+  const [statement] = findFalseStatements({ ...explanation, outages: provable }, truth);
   if (statement !== undefined) return statement;
   const { end, outages } = explanation;
   const lines = logs.flatMap(splitIntoTimedLines);

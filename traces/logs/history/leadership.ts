@@ -189,6 +189,8 @@ function findTenureEnd(
   const timeout = losses.find((loss) => {
     if (loss.member === leader || loss.isStart || loss.startMs < lastSignMs - 2 * electionMs)
       return false;
+    // A member that is cut off, such as the previous leader, may never have followed this one.
+    if ((loss.lostLeader ?? leader) !== leader) return false;
     // Because of clock skew, the loss of the previous leader may be timestamped after this
     // election.
     if (loss.startMs < tenure.startMs + electionMs / 2 && loss.lostLeader !== leader) return false;
