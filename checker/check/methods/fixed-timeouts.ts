@@ -94,7 +94,9 @@ async function searchForLassos(
   }
   if (findings.length > 0) {
     const names = findings.map(({ property }) => property.name).join(", ");
-    context.progress.print(`${labelSearch(setup)}: found a counterexample for ${names}.`);
+    context.progress.print(
+      `${labelSearch(setup)}: found a counterexample for ${names}. If the search goes on, press Ctrl-C to stop and print the report.`,
+    );
   }
   return { findings, searches };
 }
