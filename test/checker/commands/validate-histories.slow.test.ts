@@ -3,19 +3,19 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import test from "node:test";
 import { gzipSync } from "node:zlib";
 
 import { check, exportTrace, parseTrace, validateHistories } from "../../../checker/api.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { repositoryRoot } from "../../support/repository.ts";
-import { fastTest, slowTest } from "../../support/suite.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
 const samples = join(repositoryRoot, "test/checker/histories/clients");
 const [good, stale] = [join(samples, "linearizable.edn"), join(samples, "stale-read.edn")];
 
-fastTest("exits with 0, 1, 2 or 3, and explains a violation", async () => {
+test("exits with 0, 1, 2 or 3, and explains a violation", async () => {
   assert.equal((await runQuorate("validate", good)).code, 0);
   assert.equal((await runQuorate("validate", good, "--max-states", "1")).code, 3);
   assert.match((await runQuorate("validate", good, "--variant", "auto")).err, /--variant applies/);
@@ -30,7 +30,7 @@ fastTest("exits with 0, 1, 2 or 3, and explains a violation", async () => {
   assert.deepEqual([mixed.code, /is linearizable/.test(mixed.out)], [2, true]);
 });
 
-fastTest("--json and the API report the same on a directory", async () => {
+test("--json and the API report the same on a directory", async () => {
   const { out } = await runQuorate("validate", samples, "--json");
   const report = parseQuorateDocument("quorate-linearizability", out);
   assert.ok(report.ok);
@@ -41,7 +41,7 @@ fastTest("--json and the API report the same on a directory", async () => {
   );
 });
 
-fastTest("checks each key on its own, and escapes a compressed history's text", async (context) => {
+test("checks each key on its own, and escapes a compressed history's text", async (context) => {
   const directory = createTempDirectory(context);
   const value = '"<script>\\u009b31m"';
   const rows = [
@@ -65,7 +65,7 @@ fastTest("checks each key on its own, and escapes a compressed history's text", 
   assert.doesNotMatch(html, /<script|<img/);
 });
 
-slowTest("validate rejects the exported history of etcd#20418, but not of its prefix", async () => {
+test("validate rejects the exported history of etcd#20418, but not of its prefix", async () => {
   const variant = "etcd-3.4.41";
   const { traces } = await check({ variant }, { properties: ["LinearizableReads"] });
   const trace = traces["LinearizableReads"]!;
@@ -80,7 +80,7 @@ slowTest("validate rejects the exported history of etcd#20418, but not of its pr
   );
 });
 
-slowTest("exports a lasso in ITF, but has no client history for it", async () => {
+test("exports a lasso in ITF, but has no client history for it", async () => {
   const file = join(repositoryRoot, "traces/examples/livelock.trace.json");
   const trace = parseTrace(readFileSync(file, "utf8"));
   const text = await exportTrace(trace, "itf");
