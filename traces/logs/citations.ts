@@ -33,7 +33,7 @@ export const exitPhrases: Readonly<Record<ProcessExitKind, string>> = {
 };
 
 /** Formats a time as " at 10:00:00", or as "" if the logs have no timestamps. */
-export function formatAtTime(timeMs: number, analysis: LogAnalysis): string {
+function formatAtTime(timeMs: number, analysis: LogAnalysis): string {
   const time = formatLogTimeOfDay(analysis, timeMs);
   return time === null ? "" : ` at ${time}`;
 }
