@@ -26,7 +26,7 @@ import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import type { LogLineToReproduce } from "../histories/expected-lines.ts";
 import type { LogEpisode } from "../histories/episodes.ts";
 import type { EpisodeReproduction } from "../histories/reproduce.ts";
-import { formatWithThousandsSeparators, wrapText } from "../../traces/util/format.ts";
+import { formatList, formatWithThousandsSeparators, wrapText } from "../../traces/util/format.ts";
 import { describeNetworkModel } from "../histories/describe-network.ts";
 import {
   collectRepeatedOption,
@@ -109,7 +109,7 @@ export function addValidateLogsCommand(
     });
 }
 
-const exitCodes = { conforming: 0, nonconforming: 1, unknown: 3 } as const;
+const exitCodes = { conforming: 0, nonconforming: 1, unknown: 3, unsupported: 3 } as const;
 
 /**
  * Checks logs against a variant and, with `--out`, writes the executions that produce them.
@@ -266,6 +266,8 @@ const formatQuantity = (count: number, noun: string): string =>
 const formatReportNote = (note: string): string =>
   wrapText(`Note: ${note}.`, "", "  ", 79).join("\n");
 
+const maxPrintedViolations = 5;
+
 /**
  * Formats the conformance verdict and, if the logs do not conform, the first log line that the
  * model cannot produce.
@@ -277,15 +279,30 @@ function formatValidationReport(validation: LogValidationReport): string {
     lines,
     firstImpossibleLine,
     nearMisses,
-    refutedBy,
+    violations,
     otherConformingVariants,
   } = validation;
+  const condition = `if ${lines.missing === 1 ? "a line is" : `${formatWithThousandsSeparators(lines.missing)} lines are`} missing`;
   const headlines = {
-    conforming: `The logs conform to ${variant}`,
+    conforming: `The logs conform to ${variant}${lines.missing === 0 ? "" : ` ${condition}`}`,
     nonconforming: `The logs do not conform to ${variant}`,
-    unknown: `Validation against ${variant} stopped at the --max-seconds limit`,
+    unknown: `It is unknown whether the logs conform to ${variant}`,
+    unsupported: `The logs use a feature that the model does not support`,
   };
-  const output = [`${headlines[verdict]}: ${lines.matched} of ${lines.raft} Raft lines match.`];
+  const violated = formatList([...new Set(violations.map(({ invariant }) => invariant))]);
+  const output = [
+    violations.length > 0
+      ? `The logs violate ${violated}.`
+      : `${headlines[verdict]}: ${lines.matched} of ${lines.raft} Raft lines match.`,
+  ];
+  for (const { invariant, message, lines: cited } of violations.slice(0, maxPrintedViolations)) {
+    output.push("", ...wrapText(`${invariant}: ${message}`, "", "  ", 79));
+    for (const { member, file, line, text } of cited)
+      output.push(`  ${member}, ${file}:${line}`, `    ${text}`);
+  }
+  if (violations.length > maxPrintedViolations)
+    output.push("", `Use --format json to see all ${violations.length} violations.`);
+  if (violations.length > 0 && firstImpossibleLine !== null) output.push("");
   if (firstImpossibleLine !== null) {
     const { member, file, line, text } = firstImpossibleLine;
     output.push(`First impossible line (${member}, ${file}:${line}):`, `  ${text}`);
@@ -293,13 +310,7 @@ function formatValidationReport(validation: LogValidationReport): string {
       output.push("Closest steps of the model, and why they do not match:");
     for (const { action, guard } of nearMisses)
       output.push(`  Step      ${action}`, `  Reason    ${guard}`);
-    output.push(
-      refutedBy === "otherLog"
-        ? `The log of ${member} conforms on its own, but another member's log contradicts this line.`
-        : `No sequence of messages causes ${member} to log this line.`,
-    );
-  }
-  if (verdict !== "conforming") {
+    output.push(`No sequence of messages causes ${member} to log this line.`);
     output.push("Longest conforming prefix:");
     for (const { member, matchedLines, totalLines, lastLine } of validation.longestPrefix) {
       const end = lastLine === null ? "" : `, up to line ${lastLine}`;
@@ -313,6 +324,9 @@ function formatValidationReport(validation: LogValidationReport): string {
   for (const note of validation.notes ?? []) output.push(formatReportNote(note));
   return output.join("\n");
 }
+
+/** A voter logs at least this many lines in an election. */
+const minLinesOfElection = 3;
 
 const stopReasons: Record<NonNullable<EpisodeMatchSummary["stopReason"]>, string> = {
   states: "reached the --max-states limit",
@@ -358,6 +372,11 @@ function formatEpisodeReproduction(
       `${end} after ${seconds} s and ${formatQuantity(match.electionRounds, "election round")}`,
     );
     if (trace.kind === "counterexample") add("Violates", trace.property);
+  } else if (match.lines < minLinesOfElection) {
+    add(
+      "Result",
+      `not reproduced: there is too little to go on (${formatQuantity(match.lines, "election line")})`,
+    );
   } else {
     add("Result", `not reproduced: the search ${stopReasons[stopReason]} (${states})`);
     add("Prefix", `the longest execution found matches ${matched}`);

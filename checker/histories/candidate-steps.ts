@@ -76,15 +76,20 @@ export interface LogLineMatchContext {
 const candidateRoles: readonly Role[] = ["candidate", "preCandidate"];
 export const nonLeaderRoles: readonly Role[] = ["follower", ...candidateRoles];
 
-/** Lists the steps whose first logged line could be `lines[lineIndex]`. */
+/**
+ * Lists the steps whose first logged line could be `lines[lineIndex]`.
+ *
+ * @param maxLines - The most lines that are taken to belong to the step.
+ */
 export function listCandidateStepsForLogLine(
   lines: readonly LogLineToReproduce[],
   lineIndex: number,
   context: LogLineMatchContext,
+  maxLines: number,
 ): readonly CandidateStep[] {
   const line = lines[lineIndex];
   if (line === undefined) return [];
-  const evidence = collectEvidence(takeStepLines(lines, lineIndex), context);
+  const evidence = collectEvidence(takeStepLines(lines, lineIndex).slice(0, maxLines), context);
   const term = inferTermAt(lines, lineIndex);
   const termOverride = term === undefined && !termlessKinds.has(line.kind) ? { term } : {};
   const candidates = listStepsForLine(line, term ?? 0, evidence, context);
@@ -136,7 +141,8 @@ const stepStartKinds = new Set([
   "changeNotApplied",
 ]);
 
-const leaderChangeKinds = new Set(["electedLeader", "changedLeader", "lostLeader"]);
+/** The kinds of line that node.go prints. */
+export const leaderChangeKinds = new Set(["electedLeader", "changedLeader", "lostLeader"]);
 
 /** Returns the lines from `lineIndex` on that a single step could have printed. */
 function takeStepLines(
@@ -152,6 +158,9 @@ function takeStepLines(
     if (line.kind === "switchedConfiguration") return previous.kind !== "restoringSnapshot";
     if (previous.kind === "switchedConfiguration" && !previous.beginsProcess)
       return line.kind !== "restoredSnapshot";
+    // A response to a vote request follows nothing but the change of term that the request causes.
+    if (line.kind === "castVote" || line.kind === "rejectedVote")
+      return previous.kind !== "higherTerm" && previous.kind !== "becameFollower";
     // node.go logs a change of leader only after the step, so that line comes last.
     return (
       line.beginsProcess ||
@@ -190,7 +199,7 @@ function collectEvidence(
     step.find(({ kind }) => kinds.includes(kind));
   const lead = find("electedLeader", "changedLeader", "lostLeader");
   const voteResponse = find("castVote", "rejectedVote", "leaseNotExpired");
-  const lineWithLogEnd = voteResponse ?? find("sentVoteRequest");
+  const lineWithLogEnd = find("sentVoteRequest") ?? voteResponse;
   const leadField = lead?.kind === "lostLeader" ? "lead" : "from";
   const configurationLine = find("switchedConfiguration");
   return {
@@ -428,9 +437,13 @@ function listVoteRequestSteps(
     }));
   }
   const inSameTerm = { precondition: { term, vote }, input: deliverRequest(term) };
-  return vote === noNode
-    ? [inSameTerm, { precondition: { termBelow: term }, input: deliverRequest(term) }]
-    : [inSameTerm];
+  if (vote !== noNode) return [inSameTerm];
+  return [
+    inSameTerm,
+    { precondition: { termBelow: term }, input: deliverRequest(term) },
+    // A member that knows the leader rejects the request even if it has not voted.
+    { ...inSameTerm, precondition: { term, vote, hasLead: true } },
+  ];
 }
 
 /** Lists the steps that switch the configuration: a restart, a snapshot or a membership change. */

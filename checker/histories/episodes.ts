@@ -41,6 +41,8 @@ export interface LoggedMemberState {
   readonly term?: number;
   readonly vote?: string;
   readonly lead?: string;
+  /** Whether `lead` is only the sender of a higher term, which etcd before 3.3 takes for a leader. */
+  readonly isLeadMistaken?: boolean;
 }
 
 export interface EpisodeLine extends LogLineToReproduce {
@@ -133,7 +135,8 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
       .filter((cursor) => classifyNextLine(cursor) === "lines")
       .map(({ state }) => state);
     return states.every(
-      ({ term, lead = "0" }) => lead !== "0" && lead === states[0]?.lead && term === latestTerm,
+      ({ term, lead = "0", isLeadMistaken }) =>
+        lead !== "0" && lead === states[0]?.lead && term === latestTerm && isLeadMistaken !== true,
     );
   };
   let latestLeader = { id: "", term: 0 };
@@ -256,14 +259,19 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
       }
       previousPrecededRequest = precedesRequest;
       current[i]!.lines.push({ ...expected, position });
-      cursor.state = applyLine(cursor.state, expected);
+      cursor.state = {
+        ...applyLine(cursor.state, expected),
+        ...("lead" in expected.fields && {
+          isLeadMistaken: isMistakenLeader(cursor.lines, cursor.next),
+        }),
+      };
       const [id, term] = [
         getStringLogField(expected, "lead"),
         getNumericLogField(expected, "term"),
       ];
       const isNewer =
         expected.kind === "lostLeader" ? latestLeader.id === "" : term >= latestLeader.term;
-      if (id !== "" && isNewer)
+      if (id !== "" && isNewer && cursor.state.isLeadMistaken !== true)
         latestLeader = { id, term: expected.kind === "lostLeader" ? 0 : term };
     }
     cursor.next += 1;
@@ -359,6 +367,17 @@ function isRestartLine(
   if (lines[i + 1]?.kind === "newRaft") return true;
   const member = history.members.find(({ id }) => id === getStringLogField(expected, "node"));
   return expected.beginsProcess && member?.processes[expected.line.process]?.begins === true;
+}
+
+/** Tests whether `lines[i]` names as the leader a member that only sent a response. */
+function isMistakenLeader(lines: readonly LogLineToReproduce[], i: number): boolean {
+  const cause = lines[i - 2];
+  return (
+    lines[i]!.kind !== "lostLeader" &&
+    cause?.kind === "higherTerm" &&
+    cause.fields["from"] === lines[i]!.fields["lead"] &&
+    getStringLogField(cause, "type").endsWith("Resp")
+  );
 }
 
 /** Returns a member's state after it has printed a line. */

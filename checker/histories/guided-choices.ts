@@ -91,7 +91,8 @@ function listTicks(execution: GuidedExecution): Choice[] {
         demand.campaigns > 0 &&
         timing.countTicksUntil(time, i, demand.line).fewest <= demand.ticks + demand.campaigns - 1;
       const campaignCost = isWanted ? 0 : costs.unseenCampaign;
-      if (mustTimeOut(execution, members[i]!)) return [tick(false, campaignCost)];
+      if (mustTimeOut(execution, members[i]!))
+        return [tick(false, (demand?.campaigns ?? 0) > 0 ? 0 : campaignCost)];
       return isWanted && demand.spareTicks <= demand.campaigns - 1
         ? [tick(true), tick(false)]
         : [tick(false), tick(true, campaignCost)];
@@ -157,8 +158,15 @@ function listRecoveries(execution: GuidedExecution, member: Member, i: number): 
       takes.push((next) => advanceTimer(next, i, false));
   }
   const contact = member.isolated ? lookAhead.findNextContact(time, i) : undefined;
-  if (contact !== undefined && timing.countTicksUntil(time, i, contact).fewest <= 1)
-    takes.push((next) => next.take(i, "heal"));
+  const ticksToContact =
+    contact === undefined ? Infinity : timing.countTicksUntil(time, i, contact).fewest;
+  const heal: Choice["take"] = (next) => next.take(i, "heal");
+  if (ticksToContact <= 1) takes.push(heal);
+  // The first contact may be with a member whose log is missing.
+  const mayHealEarly =
+    ticksToContact > 1 &&
+    ticksToContact <= 2 * context.cluster.rules.electionTick &&
+    context.episode.members.some(({ lines }) => lines === null);
   const mayTransfer = member.node.role === "leader" && member.node.leadTransferee === 0;
   const transfer = mayTransfer ? lookAhead.findTransfer(time, member) : null;
   if (transfer !== null && timing.waitFor(time, transfer.line, 0) !== null) {
@@ -168,7 +176,8 @@ function listRecoveries(execution: GuidedExecution, member: Member, i: number): 
       return next.take(i, "transfer", (action) => "to" in action && action.to === transfer.to + 1);
     });
   }
-  return takes.map((take) => ({ cost: 0, take }));
+  const choices = takes.map((take) => ({ cost: 0, take }));
+  return mayHealEarly ? [...choices, { cost: costs.otherTickOrder, take: heal }] : choices;
 }
 
 /** Runs the initial tick advance of a restarted member whose peers have connected. */
@@ -256,8 +265,13 @@ function listFaults(execution: GuidedExecution, member: Member, i: number): Choi
   if (unhappy.length > (followers.length > 2 ? 1 : 0)) return choices;
   const extraCost = unhappy.length * costs.unlikelyFault * 3;
   if (mayHaveExited) choices.push(crashAll([i, ...exited]));
-  else if (losesQuorum && mayIsolate) choices.push(fault("isolate", costs.fault + 1));
-  else if (!losesQuorum) {
+  else if (losesQuorum) {
+    if (mayIsolate) choices.push(fault("isolate", costs.fault + 1));
+  } else {
+    if (!hasLog(i) && mayIsolate) {
+      const hasToCampaign = lookAhead.hasToCampaign(time, member, members);
+      choices.push(fault("isolate", hasToCampaign ? costs.fault - 1 : costs.unlikelyFault));
+    }
     const silentTicks =
       demand === null ? Infinity : timing.countTicksUntil(time, i, demand.line).most;
     const cost = demand?.ticks === 0 ? costs.fault : costs.unlikelyFault;

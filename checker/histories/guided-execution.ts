@@ -245,7 +245,10 @@ export class GuidedExecution {
     const { lookAhead } = this.context;
     const { time, members } = this;
     const before = members[i]!;
-    const end = after.node.log === before.node.log ? undefined : lookAhead.findNextLogEnd(time, i);
+    const end =
+      after.node.log === before.node.log
+        ? undefined
+        : lookAhead.listLogEnds(time, i, this.members)[0];
     const { log } = after.node;
     if (end !== undefined && (lastTerm(log) - end.term || lastIndex(log) - end.last) > 0)
       return true;
@@ -280,7 +283,7 @@ export class GuidedExecution {
     const i = message.to - 1;
     // A leader sends a peer that it probes no further entries until the response arrives.
     const { node } = this.members[i]!;
-    const end = lookAhead.findNextLogEnd(this.time, message.from - 1);
+    const end = lookAhead.listLogEnds(this.time, message.from - 1, this.members)[0];
     const isProbed = node.progress.some(
       ({ id, state }) => id === message.from && state === "probe",
     );
@@ -314,7 +317,7 @@ export class GuidedExecution {
       if (role !== "leader" || !isRunning(leader) || leadTransferee !== 0) continue;
       const last = lastIndex(log);
       const isFull = (j: number): boolean => {
-        const end = lookAhead.findNextLogEnd(time, j);
+        const end = lookAhead.listLogEnds(time, j, this.members)[0];
         return end?.term === term && end.last <= last;
       };
       if (isFull(i)) continue;
@@ -324,7 +327,7 @@ export class GuidedExecution {
       const isWanted = members.some(
         (member, j) =>
           (isReached(member, j) || isHarmless) &&
-          lookAhead.listLogEnds(time, j).some((end) => {
+          lookAhead.listLogEnds(time, j, members).some((end) => {
             if (end.term !== term || end.last <= last || end.last > last + maxReplayedWrites)
               return false;
             if (isHarmless || needy.includes(j)) return true;

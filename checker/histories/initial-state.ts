@@ -8,6 +8,7 @@
 
 import type { InitialMemberSpec, Scenario } from "../../model/cluster/scenarios.ts";
 import { quorumSize } from "../../model/raft/node.ts";
+import { isLeaderMessageType } from "../../traces/format/election-events.ts";
 import { getNumericLogField, getStringLogField } from "./expected-lines.ts";
 import type { LogLineToReproduce } from "./expected-lines.ts";
 import { findMemberRestartedInEpisode, findVoterIds, listEpisodeLines } from "./episodes.ts";
@@ -30,7 +31,9 @@ export function deriveEpisodeInitialState(
     ...inferFromLaterLines(member),
     ...inferFromFirstReply(member, episode),
   }));
-  const following = states.filter(({ lead = "0" }) => lead !== "0");
+  const following = states.filter(
+    ({ lead = "0", isLeadMistaken }) => lead !== "0" && isLeadMistaken !== true,
+  );
   const latest = (following.length > 0 ? following : states).reduce((a, b) =>
     (b.term ?? 0) > (a.term ?? 0) ? b : a,
   );
@@ -231,15 +234,22 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
 }
 
 /**
- * Infers the state of a member whose server log is missing. If the first line of the episode
- * reports a higher-term MsgAppResp from that member, the member is assumed to have already
- * campaigned in the term of that message.
+ * Infers the state of a member whose server log is missing, if the first line of the episode shows a
+ * message from it that a follower of the known leader would not send.
  */
 function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode): LoggedMemberState {
-  const [first] = listEpisodeLines(episode);
-  if (lines !== null || first?.kind !== "higherTerm") return {};
-  const isReply = first.fields["from"] === id && first.fields["type"] === "MsgAppResp";
-  return isReply ? { term: getNumericLogField(first, "messageTerm"), vote: id, lead: "0" } : {};
+  const first = listEpisodeLines(episode).find(({ restart }) => restart === undefined);
+  if (lines !== null || first === undefined) return {};
+  const isRejoin = findMemberRestartedInEpisode(episode) !== undefined;
+  const leads = (term: number): LoggedMemberState => ({ term, vote: id, lead: id });
+  if (first.kind === "electedLeader" && first.fields["lead"] === id && isRejoin)
+    return leads(getNumericLogField(first, "term"));
+  if (first.kind !== "higherTerm" || first.fields["from"] !== id) return {};
+  const [type, term] = [getStringLogField(first, "type"), getNumericLogField(first, "messageTerm")];
+  if (isLeaderMessageType(type)) return isRejoin ? leads(term) : {};
+  if (type !== "MsgVote") return { term, vote: id, lead: "0" };
+  const hasCampaigned = term > getNumericLogField(first, "term") + 1;
+  return hasCampaigned || isRejoin ? { term: term - 1, vote: "0", lead: "0" } : {};
 }
 
 /**

@@ -28,6 +28,8 @@ interface LoggedArrival extends LineReference {
   readonly term: number | null;
 }
 
+type LoggedLogEnd = LoggedLastEntry & LineReference;
+
 /** A line that cannot be printed before a member has ticked `ticks` more times. */
 interface TimerDemand {
   readonly line: LineReference;
@@ -38,6 +40,12 @@ interface TimerDemand {
 
 const isPending = ({ member, index }: LineReference, { cursors }: ExecutionTime): boolean =>
   index >= cursors[member]!;
+
+/** A lease makes a member ignore only the requests of later terms. */
+const mayHaveTerm = ({ term, line }: LoggedArrival, message: Message): boolean =>
+  line.kind === "leaseNotExpired"
+    ? message.term > getNumericLogField(line, "term")
+    : (term ?? message.term) === message.term;
 
 const isVoteRequestType = (type: string | null): boolean =>
   type === "MsgVote" || type === "MsgPreVote";
@@ -57,7 +65,7 @@ export class LookAhead {
     LineReference & { arrival: LineReference }
   >();
   /** For each member, the lines that show the end of its Raft log, in causal order. */
-  private readonly logEnds: readonly (readonly (LoggedLastEntry & LineReference)[])[];
+  private readonly logEnds: readonly (readonly LoggedLogEnd[])[];
   /** The terms in which a leadership transfer started a campaign. */
   private readonly transferTerms = new Set<number>();
   /** The members that are known to have campaigned, by term. */
@@ -148,7 +156,7 @@ export class LookAhead {
         (arrival.type === null
           ? isLeaderMessageType(message.type)
           : arrival.type === message.type) &&
-        (arrival.term ?? message.term) === message.term,
+        mayHaveTerm(arrival, message),
     );
   }
 
@@ -162,12 +170,20 @@ export class LookAhead {
         isPending(arrival, time),
     );
 
-  /** Lists the remaining lines that show the end of a member's Raft log. */
-  listLogEnds = (time: ExecutionTime, i: number): (LoggedLastEntry & LineReference)[] =>
-    this.logEnds[i]!.filter((end) => isPending(end, time));
-
-  findNextLogEnd = (time: ExecutionTime, i: number): LoggedLastEntry | undefined =>
-    this.logEnds[i]!.find((end) => isPending(end, time));
+  /** Lists the remaining lines that show where a member's Raft log will end. */
+  listLogEnds(time: ExecutionTime, i: number, all: readonly Member[]): LoggedLogEnd[] {
+    const isSent = ({ member, term, last, line }: LoggedLogEnd): boolean =>
+      member !== i &&
+      all[member]!.inbox.some(
+        ({ message }) =>
+          message.from === i + 1 &&
+          message.type === line?.fields["type"] &&
+          message.logTerm === term &&
+          message.index === last,
+      );
+    const ends = this.logEnds[i]!.filter((end) => isPending(end, time));
+    return this.members[i]!.lines === null ? ends.filter((end) => !isSent(end)) : ends;
+  }
 
   /** Returns the member to which a leader must transfer its leadership next, and the line for it. */
   findTransfer(time: ExecutionTime, { node }: Member): { to: number; line: LineReference } | null {
@@ -205,6 +221,11 @@ export class LookAhead {
       if (urgent === null || spareTicks < urgent.spareTicks) urgent = { ...demand, spareTicks };
     }
     return urgent;
+  }
+
+  /** Tests whether the lines of its peers show a later campaign of a member without a log. */
+  hasToCampaign(time: ExecutionTime, member: Member, all: readonly Member[]): boolean {
+    return this.listDemandsOfPeers(time, member, all).some(({ campaigns }) => campaigns > 0);
   }
 
   /** Tests whether a follower can print its next line in time if its leader falls silent now. */
@@ -272,7 +293,7 @@ export class LookAhead {
   /** Derives the demands on a member without a log from the messages that its peers log. */
   private listDemandsOfPeers(
     time: ExecutionTime,
-    { node }: Member,
+    { node, isolated }: Member,
     all: readonly Member[],
   ): TimerDemand[] {
     const i = node.id - 1;
@@ -282,20 +303,23 @@ export class LookAhead {
     for (const line of this.arrivals) {
       if (line.from !== i || !isPending(line, time)) continue;
       const { type, term } = line;
+      const isRequest = term === null && isVoteRequestType(type);
+      const isOnItsWay = all[line.member]!.inbox.some(
+        ({ message }) =>
+          message.from === node.id && message.type === type && mayHaveTerm(line, message),
+      );
+      const lowestTerm =
+        isRequest && type === "MsgVote" ? getNumericLogField(line.line, "term") + 1 : term;
       let campaigns = 0;
-      if (term === null && isVoteRequestType(type)) {
-        const isOnItsWay = all[line.member]!.inbox.some(
-          ({ message }) => message.from === node.id && message.type === type,
-        );
-        campaigns = isOnItsWay ? 0 : 1;
-      } else if (term !== null && !this.transferTerms.has(term)) {
+      if (lowestTerm !== null && !this.transferTerms.has(lowestTerm)) {
         // The member need not campaign in a term that it can learn from another candidate.
-        for (let next = term; next > node.term; next -= 1) {
+        for (let next = lowestTerm; next > node.term && campaigns < maxCampaigns; next -= 1) {
           const candidates = this.candidates.get(next);
-          if (candidates !== undefined && !candidates.has(i)) break;
+          if (candidates !== undefined && !candidates.has(i) && !isolated) break;
           campaigns += 1;
         }
       }
+      if (isRequest) campaigns = isOnItsWay ? 0 : Math.max(campaigns, 1);
       const isNewVote = type === "MsgPreVoteResp" || (type === "MsgVoteResp" && term! > node.term);
       const needsExpiredLease = isNewVote && node.lead !== 0 && !this.transferTerms.has(term ?? 0);
       const untilLeaseEnds = needsExpiredLease ? electionTick - node.electionElapsed : 0;
@@ -357,3 +381,6 @@ export class LookAhead {
 
 /** How many of the next messages from a member without a log are considered. */
 const maxDemands = 12;
+
+/** More unlogged campaigns than this cannot fit into a trace. */
+const maxCampaigns = 1000;

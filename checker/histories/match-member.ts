@@ -19,14 +19,13 @@ import {
   withMembership,
 } from "./expected-lines.ts";
 import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
-import { listCandidateStepsForLogLine } from "./candidate-steps.ts";
+import { leaderChangeKinds, listCandidateStepsForLogLine } from "./candidate-steps.ts";
 import type { CandidateStepInput, LogLineMatchContext, CandidateStep } from "./candidate-steps.ts";
 
 /** A step that prints the lines from `from` (inclusive) to `to` (exclusive). */
 interface MatchedStep {
   readonly from: number;
   readonly to: number;
-  readonly input: CandidateStepInput;
   /** The member's state after the step. */
   readonly state: InferredMemberState;
   readonly previous: MatchedStep | null;
@@ -35,6 +34,8 @@ interface MatchedStep {
    * no line is missing.
    */
   readonly nearMiss: RejectedCandidateStep | null;
+  /** The kinds of the lines that the step prints but that are missing from the log. */
+  readonly missingKinds: readonly string[];
 }
 
 /** A candidate step that does not print the logged lines. */
@@ -65,6 +66,10 @@ export interface LogMatchContext {
   readonly rules: RaftRules;
   readonly members: readonly MemberSeenInLogs[];
   readonly isTimeUp: () => boolean;
+  /** Whether the program logs changes of leader. Users of RawNode do not, because node.go does. */
+  readonly logsLeaders: boolean;
+  /** Whether any number of lines may be missing, as in a filtered log. */
+  readonly allowsAnyGap: boolean;
 }
 
 const maxStatesPerLine = 8;
@@ -73,7 +78,7 @@ const maxStatesPerLine = 8;
  * Returns the number of lines that may be missing from a log: two, plus 4% of its length. This
  * leaves a margin for a log shipper that drops 2% of the lines.
  */
-const maxMissingLines = (lines: number): number => 2 + Math.floor(lines / 25);
+export const maxMissingLines = (lines: number): number => 2 + Math.floor(lines / 25);
 
 interface SearchNode {
   readonly state: InferredMemberState;
@@ -114,12 +119,19 @@ export function matchMemberLogAgainstModel(
         steps,
       };
     }
-    const candidates = listCandidateStepsForLogLine(lines, i, stepContext);
+    // With gaps, the lines that follow may belong to other steps although they seem to continue this.
+    const candidates = (context.allowsAnyGap ? [Infinity, 1, 2, 3] : [Infinity]).flatMap((length) =>
+      listCandidateStepsForLogLine(lines, i, stepContext, length),
+    );
     const voters = inferVotersFromCampaign(lines, i, member.node, stepContext.nodeOf);
     const alternatives = current.flatMap((node) => [
       ...undoLastStep(node),
       ...assumeMembershipChange(node, voters),
     ]);
+    if (context.allowsAnyGap) {
+      for (const step of bridgeGap(current[0]!, candidates, i, lines, context))
+        addToFrontier(frontier, step);
+    }
     for (const searchNode of [...current, ...alternatives]) {
       const bootstrap = matchBootstrapStep(searchNode, lines, i);
       if (bootstrap !== null) {
@@ -134,7 +146,8 @@ export function matchMemberLogAgainstModel(
           continue;
         }
         if (result.nearMiss !== null) closest = keepClosest(closest, result.nearMiss);
-        if (result.state.missing <= maxMissingLines(lines.length)) addToFrontier(frontier, result);
+        if (context.allowsAnyGap || result.state.missing <= maxMissingLines(lines.length))
+          addToFrontier(frontier, result);
       }
     }
     if (frontier.size === 0) {
@@ -156,6 +169,44 @@ export function matchMemberLogAgainstModel(
     closestRejections: [],
     steps,
   };
+}
+
+/**
+ * Lists the steps that may follow a gap of any length. If the gap spans a change of term, nothing is
+ * known afterwards except that the Raft log has not gone back. A line without a term cannot be
+ * placed, so it may be skipped, unless it is the tally of the preceding vote.
+ */
+function bridgeGap(
+  { state, lastStep }: SearchNode,
+  candidates: readonly CandidateStep[],
+  lineIndex: number,
+  lines: readonly LogLineToReproduce[],
+  context: LogMatchContext,
+): MatchedStep[] {
+  const { id, term, log, commit } = state.node;
+  const blank = createUnknownMemberState(id, context.rules, undefined);
+  const rest = { base: { term: log.base.term, last: log.base.last }, runs: log.runs };
+  const unknown = {
+    ...blank,
+    node: { ...blank.node, log: rest, commit },
+    missing: state.missing + 2,
+  };
+  const steps = candidates
+    .map((candidate) => tryStep({ state: unknown, lastStep }, candidate, lineIndex, lines, context))
+    .filter((step): step is MatchedStep => !("reason" in step) && step.state.node.term > term);
+  const { kind, fields } = lines[lineIndex]!;
+  const followsVote =
+    kind === "tally" && lines[lineIndex - 1]?.kind.startsWith("receivedVote") === true;
+  if ("term" in fields || followsVote) return steps;
+  const skipped: MatchedStep = {
+    from: lineIndex,
+    to: lineIndex + 1,
+    state: { ...state, knowledge: "sinceLogStart", missing: unknown.missing },
+    previous: lastStep,
+    nearMiss: null,
+    missingKinds: [],
+  };
+  return [...steps, skipped];
 }
 
 /** Adds a rejected step to the list, keeping only the steps that match the most lines. */
@@ -233,15 +284,14 @@ function matchBootstrapStep(
   if (!isStartup || getNumericLogField(previousLine, "term") !== 0) return null;
   if (line?.kind !== "becameFollower" || getNumericLogField(line, "term") !== 1) return null;
   const after = { ...state.node, term: 1 as Term };
-  const input: CandidateStepInput = { kind: "restart", advance: 0, draws: "open" };
   const next = { ...state, node: after };
   return {
     from: lineIndex,
     to: lineIndex + 1,
-    input,
     state: next,
     previous: lastStep,
     nearMiss: null,
+    missingKinds: [],
   };
 }
 
@@ -260,8 +310,9 @@ function tryStep(
   { precondition, input }: CandidateStep,
   lineIndex: number,
   lines: readonly LogLineToReproduce[],
-  { rules, members }: LogMatchContext,
+  context: LogMatchContext,
 ): MatchedStep | RejectedCandidateStep {
+  const { rules, logsLeaders, allowsAnyGap } = context;
   const isRestart = input.kind === "restart";
   const rejection = {
     input,
@@ -274,13 +325,13 @@ function tryStep(
     return { ...rejection, reason: "only a restart can undo an unpersisted step" };
   const isNewProcess = lines[lineIndex]?.beginsProcess === true && !isRestart;
   const from = isNewProcess ? resetVolatileState(state) : state;
-  const prepared = advanceToSatisfyPrecondition(from, precondition, isRestart, rules);
+  const prepared = advanceToSatisfyPrecondition(from, precondition, isRestart, rules, logsLeaders);
   if (typeof prepared === "string") return { ...rejection, reason: prepared };
   const { node } = prepared;
   const fullInput = completeInput(input, node);
   const result = stepNode(node, fullInput, rules, precondition.hasUnappliedChange);
   if (result.panic !== null) return { ...rejection, reason: `the library panics: ${result.panic}` };
-  const match = matchEventsToLines(result.events, lines, lineIndex, members);
+  const match = matchEventsToLines(result.events, lines, lineIndex, context);
   const mismatch = {
     input: fullInput,
     node,
@@ -289,7 +340,9 @@ function tryStep(
     reason: null,
     mismatchedEvent: match.mismatchedEvent,
   };
-  if (match.missing > maxMissingLinesPerStep || match.to === lineIndex) return mismatch;
+  const { missingKinds } = match;
+  const hasLongGap = missingKinds.length > maxMissingLinesPerStep && !allowsAnyGap;
+  if (hasLongGap || match.to === lineIndex) return mismatch;
   const isKnown = result.node.term !== node.term || isRestart;
   const membership = precondition.pendingMembership ?? result.node.log.base.membership;
   // A crash can lose a recent commit index, so keep the old value as the lower bound. Only a
@@ -298,16 +351,16 @@ function tryStep(
   const after: InferredMemberState = {
     node: withMembership(nextNode, membership),
     knowledge: isKnown ? "complete" : prepared.knowledge,
-    missing: prepared.missing + match.missing,
+    missing: prepared.missing + missingKinds.length,
   };
   const nearMiss = match.mismatchedEvent === null ? null : mismatch;
   return {
     from: lineIndex,
     to: match.to,
-    input: fullInput,
     state: after,
     previous: lastStep,
     nearMiss,
+    missingKinds,
   };
 }
 
@@ -339,7 +392,7 @@ function completeInput(input: CandidateStepInput, node: NodeState): CandidateSte
 
 interface LineMatch {
   readonly to: number;
-  readonly missing: number;
+  readonly missingKinds: readonly string[];
   /** The first event that is missing from the log, or null if there is none. */
   readonly mismatchedEvent: RaftEvent | null;
   /** The index of the first line at which the log and the step disagree, or `to` if they agree. */
@@ -357,12 +410,15 @@ export function matchEventsToLines(
   events: readonly RaftEvent[],
   lines: readonly LogLineToReproduce[],
   lineIndex: number,
-  members: readonly MemberSeenInLogs[],
+  { members, logsLeaders }: LogMatchContext,
 ): LineMatch {
-  const printed = events.filter(({ kind }) => validatedLineKinds.has(kind));
+  const printed = events.filter(
+    ({ kind }) => validatedLineKinds.has(kind) && (logsLeaders || !leaderChangeKinds.has(kind)),
+  );
   const mayStartMidStep = lineIndex === 0 || lines[lineIndex]?.beginsProcess === true;
   const voteRequests = printed.filter(({ kind }) => kind === "sentVoteRequest");
-  let [to, missing]: [number, number] = [lineIndex, 0];
+  let to = lineIndex;
+  const missingKinds: string[] = [];
   let [mismatchedEvent, agreementEnd]: [RaftEvent | null, number] = [null, lineIndex];
   let firstSkipped: RaftEvent | null = null;
   for (const event of printed) {
@@ -379,19 +435,19 @@ export function matchEventsToLines(
       firstSkipped ??= event;
     } else {
       if (mismatchedEvent === null) [mismatchedEvent, agreementEnd] = [event, to];
-      missing += 1;
+      missingKinds.push(event.kind);
     }
   }
   if (to === lineIndex)
     return {
       to,
-      missing,
+      missingKinds,
       mismatchedEvent: mismatchedEvent ?? firstSkipped,
       agreementEnd: lineIndex,
     };
   return {
     to,
-    missing,
+    missingKinds,
     mismatchedEvent,
     agreementEnd: mismatchedEvent === null ? to : agreementEnd,
   };

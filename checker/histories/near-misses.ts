@@ -1,6 +1,6 @@
 /**
  * Explains why the model cannot print a log line, by finding the steps that come closest to
- * printing it and the lines of other members that contradict it.
+ * printing it.
  */
 
 import { stepNode } from "../../model/raft/step.ts";
@@ -16,8 +16,6 @@ import {
 import type { RejectedCandidateStep, LogMatchContext } from "./match-member.ts";
 import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
 import type { CandidateStepInput } from "./candidate-steps.ts";
-import { isLeaderMessageType } from "../../traces/format/election-events.ts";
-import { getNumericLogField, getStringLogField } from "./expected-lines.ts";
 
 /** A step of the model that almost prints a log line. */
 export interface NearMissModelStep {
@@ -81,14 +79,15 @@ const ruleAlternatives: Readonly<
 function findBlockingRule(
   { input, node, from, to }: RejectedCandidateStep,
   lines: readonly LogLineToReproduce[],
-  { rules, members }: LogMatchContext,
+  context: LogMatchContext,
 ): string | null {
+  const { rules } = context;
   for (const [rule, values] of Object.entries(ruleAlternatives)) {
     const current = rules[rule as keyof VersionRules];
     for (const value of values) {
       if (value === current) continue;
       const { events } = stepNode(node, input, { ...rules, [rule]: value });
-      if (matchEventsToLines(events, lines, from, members).agreementEnd <= to) continue;
+      if (matchEventsToLines(events, lines, from, context).agreementEnd <= to) continue;
       return `the line requires the rule ${rule} to be ${JSON.stringify(value)}, but the variant has ${JSON.stringify(current)}`;
     }
   }
@@ -124,96 +123,3 @@ function describeInput(members: readonly MemberSeenInLogs[], input: CandidateSte
       return "the member restarts";
   }
 }
-
-/** A log line that is contradicted by a line in another member's log. */
-interface Contradiction {
-  readonly member: MemberSeenInLogs;
-  readonly line: number;
-  readonly reason: string;
-}
-
-/**
- * Finds lines that contradict another member's log. When a log is matched in isolation, its peers
- * may send any message. This check compares those messages with the peers' own logs, which show the
- * votes that they requested and cast, and the terms in which they were leader.
- */
-export function findCrossLogContradictions(
-  members: readonly MemberSeenInLogs[],
-): readonly Contradiction[] {
-  const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
-  const votes = new Map<string, Map<string, LogLineToReproduce>>();
-  const requests = new Map<string, Map<string, LogLineToReproduce>>();
-  const leaders = new Map<number, Map<string, LogLineToReproduce>>();
-  for (const { id, lines } of members) {
-    for (const line of lines ?? []) {
-      const term = getNumericLogField(line, "term");
-      const isVote = line.kind === "castVote" && line.fields["type"] === "MsgVote";
-      if (isVote) recordFirstLine(votes, `${id} ${term}`, getStringLogField(line, "from"), line);
-      // A candidate votes for itself without printing a "cast vote" line.
-      if (line.kind === "becameCandidate") recordFirstLine(votes, `${id} ${term}`, id, line);
-      if (line.kind === "sentVoteRequest" && line.fields["type"] === "MsgVote")
-        recordFirstLine(requests, `${id} ${term}`, formatLogEnd(line, "logTerm", "index"), line);
-      if (line.kind === "becameLeader") recordFirstLine(leaders, term, id, line);
-    }
-  }
-  const findContradiction = (id: string, line: LogLineToReproduce): string | null => {
-    const [from, type, term] = [
-      getStringLogField(line, "from"),
-      getStringLogField(line, "type"),
-      getNumericLogField(line, "term"),
-    ];
-    if (line.kind === "receivedVote" && type === "MsgVoteResp" && from !== id) {
-      const votesCast = votes.get(`${from} ${term}`) ?? new Map<string, LogLineToReproduce>();
-      const [conflicting] = votesCast;
-      if (conflicting === undefined || votesCast.has(id)) return null;
-      return `${nameOf(from)} voted for ${nameOf(conflicting[0])} in term ${term} (${formatLocation(conflicting[1])})`;
-    }
-    if ((line.kind === "castVote" || line.kind === "rejectedVote") && type === "MsgVote") {
-      const sent = requests.get(`${from} ${term}`) ?? new Map<string, LogLineToReproduce>();
-      const [conflicting] = sent;
-      if (
-        conflicting === undefined ||
-        sent.has(formatLogEnd(line, "messageLogTerm", "messageIndex"))
-      )
-        return null;
-      return `${nameOf(from)} requested votes with ${conflicting[0]} in term ${term} (${formatLocation(conflicting[1])})`;
-    }
-    const isMessage = line.kind === "higherTerm" && isLeaderMessageType(type);
-    if (!isMessage && line.kind !== "becameLeader") return null;
-    const leaderTerm = isMessage ? getNumericLogField(line, "messageTerm") : term;
-    const conflicting = [...(leaders.get(leaderTerm) ?? [])].find(
-      ([leader]) => leader !== (isMessage ? from : id),
-    );
-    // If two members became leader in the same term, report the later of the two lines.
-    if (
-      conflicting === undefined ||
-      (!isMessage && timestampMsOf(conflicting[1]) > timestampMsOf(line))
-    )
-      return null;
-    return `${nameOf(conflicting[0])} was the leader in term ${leaderTerm} (${formatLocation(conflicting[1])})`;
-  };
-  return members.flatMap((member) =>
-    (member.lines ?? []).flatMap((line, i) => {
-      const reason = findContradiction(member.id, line);
-      return reason === null ? [] : [{ member, line: i, reason }];
-    }),
-  );
-}
-
-const formatLogEnd = (line: LogLineToReproduce, termField: string, indexField: string): string =>
-  `[logterm: ${getNumericLogField(line, termField)}, index: ${getNumericLogField(line, indexField)}]`;
-
-function recordFirstLine<Key>(
-  index: Map<Key, Map<string, LogLineToReproduce>>,
-  key: Key,
-  value: string,
-  line: LogLineToReproduce,
-): void {
-  const linesByValue = index.get(key) ?? new Map<string, LogLineToReproduce>();
-  index.set(key, linesByValue.set(value, linesByValue.get(value) ?? line));
-}
-
-const timestampMsOf = ({ line }: LogLineToReproduce): number => line.timestamp?.ms ?? 0;
-
-const formatLocation = ({ line }: LogLineToReproduce): string =>
-  `${line.location.file}:${line.location.line}`;

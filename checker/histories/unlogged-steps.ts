@@ -79,6 +79,7 @@ export function advanceToSatisfyPrecondition(
   precondition: CandidateStepPrecondition,
   isRestart: boolean,
   rules: RaftRules,
+  logsLeaders: boolean,
 ): InferredMemberState | string {
   const term = inferTerm(state, precondition);
   if (typeof term === "string") return term;
@@ -89,7 +90,12 @@ export function advanceToSatisfyPrecondition(
   const membership = precondition.membership ?? atTerm.node.log.base.membership;
   const withLog = withMembership({ ...atTerm.node, ...end }, membership);
   if (isRestart) return { ...atTerm, node: withLog };
-  const inferred = inferLoggedFields({ ...atTerm, node: withLog }, precondition, rules);
+  const inferred = inferLoggedFields(
+    { ...atTerm, node: withLog },
+    precondition,
+    rules,
+    logsLeaders,
+  );
   if (typeof inferred === "string") return inferred;
   const currentMembership = inferred.node.log.base.membership ?? {
     voters: rules.members,
@@ -197,6 +203,7 @@ function inferLoggedFields(
   { node, knowledge }: InferredMemberState,
   precondition: CandidateStepPrecondition,
   rules: RaftRules,
+  logsLeaders: boolean,
 ): InferredLoggedFields | string {
   const role = inferRole(node, knowledge, precondition);
   if (role === null)
@@ -212,8 +219,11 @@ function inferLoggedFields(
   if (lead === null) return `the member follows another leader in term ${node.term}`;
   const votes = inferVotes({ ...node, role }, precondition, rules);
   const changed =
-    role !== node.role || vote !== node.vote || lead !== node.lead || votes !== node.votes;
-  return { node: changed ? { ...node, role, vote, lead, votes } : node, changed };
+    role !== node.role ||
+    vote !== node.vote ||
+    (logsLeaders && lead !== node.lead) ||
+    votes !== node.votes;
+  return { node: { ...node, role, vote, lead, votes }, changed };
 }
 
 const leaderRoles: readonly Role[] = ["leader"];

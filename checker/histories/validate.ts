@@ -1,6 +1,6 @@
 /**
  * Checks whether the logs of a cluster conform to a variant of the model. They conform if the model
- * can produce each member's log and the logs agree on votes and leaders.
+ * can produce each member's log and the logs together violate no invariant of Raft.
  */
 
 import { minBy, sumBy } from "es-toolkit";
@@ -10,12 +10,13 @@ import type { LogValidationReport } from "../../traces/format/documents.ts";
 import { estimateClockSkew } from "../../traces/logs/history/clock-skew.ts";
 import type { ClockSkewEstimate } from "../../traces/logs/history/clock-skew.ts";
 import type { LogHistory, MemberHistory } from "../../traces/logs/history/history.ts";
-import { findCrossLogContradictions, describeRejectedCandidateSteps } from "./near-misses.ts";
-import { listMembersSeenInLogs } from "./expected-lines.ts";
-import type { MemberSeenInLogs } from "./expected-lines.ts";
-import { matchMemberLogAgainstModel } from "./match-member.ts";
-import type { MemberLogMatchResult, LogMatchContext } from "./match-member.ts";
-import type { NearMissModelStep } from "./near-misses.ts";
+import { formatCountWithNoun } from "../../traces/util/format.ts";
+import { describeRejectedCandidateSteps } from "./near-misses.ts";
+import { getNumericLogField, getStringLogField, listMembersSeenInLogs } from "./expected-lines.ts";
+import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
+import { leaderChangeKinds } from "./candidate-steps.ts";
+import { matchMemberLogAgainstModel, maxMissingLines } from "./match-member.ts";
+import type { MemberLogMatchResult } from "./match-member.ts";
 import {
   listLoggedRemainingLeaseTicks,
   selectVariantForEtcdVersion,
@@ -25,34 +26,28 @@ interface ValidationTarget {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
   /** The election timeout, in ticks. */
   readonly electionTick: number;
+  /** Whether any number of lines may be missing. By default only a few may be. */
+  readonly allowsAnyGap?: boolean;
 }
 
 /** The result for one member's log. */
 interface MemberResult {
   readonly member: MemberSeenInLogs;
   readonly match: MemberLogMatchResult;
-  /**
-   * The first line that the model cannot produce, or null if there is none or the time limit was
-   * reached first.
-   */
-  readonly mismatch: Mismatch | null;
 }
 
-interface Mismatch {
-  readonly lineIndex: number;
-  readonly nearMisses: readonly NearMissModelStep[];
-  readonly refutedBy: "ownLog" | "otherLog";
-}
+export type VariantValidation = Omit<LogValidationReport, "otherConformingVariants" | "violations">;
 
 /**
- * Checks a history against one variant. The verdict is "unknown" if `isTimeUp` stops the check
- * before it finds a line that the model cannot produce.
+ * Checks each member's log against one variant. The verdict is "unknown" if `isTimeUp` stops the
+ * check before it finds a line that the model cannot produce, or if many lines must be missing and
+ * no filter explains it.
  */
 export function validateHistory(
   history: LogHistory,
-  { variant, electionTick }: ValidationTarget,
+  { variant, electionTick, allowsAnyGap = false }: ValidationTarget,
   isTimeUp: () => boolean,
-): Omit<LogValidationReport, "otherConformingVariants"> {
+): VariantValidation {
   const members = listMembersSeenInLogs(history);
   const rules: RaftRules = {
     ...variant.rules,
@@ -62,11 +57,33 @@ export function validateHistory(
     maxInflight: 256,
     oneEntryPerAppend: false,
   };
-  const results = matchMemberLogs(members, { rules, members, isTimeUp });
+  const loggedKinds = new Set(members.flatMap(({ lines }) => lines ?? []).map(({ kind }) => kind));
+  const isServerLog = history.members.some(({ server }) => server.length > 0);
+  const logsLeaders = isServerLog || [...leaderChangeKinds].some((kind) => loggedKinds.has(kind));
+  const context = { rules, members, isTimeUp, logsLeaders, allowsAnyGap };
+  const results = members
+    .filter(({ lines }) => lines !== null)
+    .map((member) => ({ member, match: matchMemberLogAgainstModel(member, context) }));
   const clocks = estimateClockSkew(history);
   const first = findFirstMismatch(results, clocks);
+  const gaps = classifyGaps(results, loggedKinds);
   const isIncomplete = results.some(({ match }) => match.outcome === "unknown");
-  const verdictWithoutMismatch = isIncomplete ? "unknown" : "conforming";
+  const verdictWithoutMismatch =
+    isIncomplete || (allowsAnyGap && !gaps.isExplained) ? "unknown" : "conforming";
+  const notes = first === null ? describeMissingLines(results) : [];
+  const unmatchedVotes = listUnmatchedVotes(members);
+  const place = unmatchedVotes[0]?.line.location;
+  if (first === null && place !== undefined) {
+    const votes = `${formatCountWithNoun(unmatchedVotes.length, "received vote")} ${unmatchedVotes.length === 1 ? "was" : "were"}`;
+    notes.push(`no line shows that ${votes} sent, such as ${place.file}:${place.line}`);
+  }
+  const missing = sumBy(results, ({ match }) => match.lastStep?.state.missing ?? 0);
+  if (first === null && gaps.example !== null && allowsAnyGap)
+    notes.unshift(`the logs seem to be filtered: no line is like "${gaps.example}"`);
+  if (!logsLeaders && first === null)
+    notes.push(
+      'there are no "raft.node:" lines, as is usual for users of RawNode, so changes of leader were not checked',
+    );
   return {
     format: "quorate-validation",
     version: 2,
@@ -75,58 +92,88 @@ export function validateHistory(
     electionTick,
     lines: {
       raft: sumBy(results, ({ member }) => member.lines?.length ?? 0),
-      matched: sumBy(results, matchedLinesOf),
-      missing: sumBy(results, ({ match }) => match.lastStep?.state.missing ?? 0),
+      matched: sumBy(results, ({ match }) => match.matchedLines),
+      missing: Math.max(missing, unmatchedVotes.length),
       ignored: sumBy(results, ({ member }) => member.ignored),
     },
     longestPrefix: results.map(summarizePrefix),
-    firstImpossibleLine: first === null ? null : citeLine(first.member, first.mismatch.lineIndex),
-    nearMisses: first?.mismatch.nearMisses ?? [],
-    refutedBy: first?.mismatch.refutedBy ?? null,
+    firstImpossibleLine: first === null ? null : citeLine(first.member, first.match.matchedLines),
+    nearMisses:
+      first === null
+        ? []
+        : describeRejectedCandidateSteps(
+            first.match.closestRejections,
+            first.member.lines!,
+            context,
+          ),
     steps: sumBy(results, ({ match }) => match.steps),
-    notes: [
-      ...(first === null ? describeMissingLines(results) : []),
-      ...describeClockErrors(clocks, history),
-    ],
+    notes: [...notes, ...describeClockErrors(clocks, history)],
   };
 }
 
-function matchMemberLogs(
-  members: readonly MemberSeenInLogs[],
-  context: LogMatchContext,
-): readonly MemberResult[] {
-  const contradictions = findCrossLogContradictions(members);
-  return members
-    .filter(({ lines }) => lines !== null)
-    .map((member) => {
-      const match = matchMemberLogAgainstModel(member, context);
-      const firstContradiction = contradictions.find(
-        (contradiction) => contradiction.member === member,
-      );
-      const matchedLines = match.matchedLines;
-      if (firstContradiction !== undefined && firstContradiction.line < matchedLines) {
-        const nearMisses = [{ action: "the logged step", guard: firstContradiction.reason }];
-        return {
-          member,
-          match,
-          mismatch: { lineIndex: firstContradiction.line, nearMisses, refutedBy: "otherLog" },
-        };
-      }
-      if (match.outcome !== "nonconforming") return { member, match, mismatch: null };
-      const nearMisses = describeRejectedCandidateSteps(
-        match.closestRejections,
-        member.lines ?? [],
-        context,
-      );
-      return {
-        member,
-        match,
-        mismatch: { lineIndex: matchedLines, nearMisses, refutedBy: "ownLog" },
-      };
-    });
+/**
+ * Lists the received votes and pre-votes that lack a "cast" line, although the voter's log spans
+ * their term. That line may only be missing; invariants.ts reports the votes that are ruled out.
+ */
+function listUnmatchedVotes(members: readonly MemberSeenInLogs[]): LogLineToReproduce[] {
+  // The voter does not log the term of a pre-vote.
+  const describeVote = (line: LogLineToReproduce, voter: string, candidate: string): string => {
+    const isPreVote = getStringLogField(line, "type").startsWith("MsgPreVote");
+    const ids = `${getStringLogField(line, voter)} ${getStringLogField(line, candidate)}`;
+    return `${ids} ${isPreVote ? "pre" : getNumericLogField(line, "term")}`;
+  };
+  const all = members.flatMap(({ lines }) => lines ?? []);
+  const cast = new Set(
+    all.filter(({ kind }) => kind === "castVote").map((line) => describeVote(line, "node", "from")),
+  );
+  return all.filter((line) => {
+    if (line.kind !== "receivedVote" || line.fields["from"] === line.fields["node"]) return false;
+    if (cast.has(describeVote(line, "from", "node"))) return false;
+    const voter = members.find(({ id }) => id === line.fields["from"])?.lines ?? [];
+    const hasTerm = ({ fields }: LogLineToReproduce): boolean => "term" in fields;
+    const [first, last] = [voter.find(hasTerm), voter.findLast(hasTerm)];
+    const term = getNumericLogField(line, "term");
+    if (first === undefined || getNumericLogField(first, "term") >= term) return false;
+    return (
+      getNumericLogField(last!, "term") > term ||
+      (last!.kind === "electedLeader" && getNumericLogField(last!, "term") === term)
+    );
+  });
 }
 
-type FailedResult = MemberResult & { readonly mismatch: Mismatch };
+/**
+ * Tests whether a filter explains the missing lines. It does if all but a few of them are of kinds
+ * that never occur in the logs. `example` describes one such kind.
+ */
+function classifyGaps(
+  results: readonly MemberResult[],
+  loggedKinds: ReadonlySet<string>,
+): { isExplained: boolean; example: string | null } {
+  const kinds: string[] = [];
+  for (const { match } of results)
+    for (let step = match.lastStep; step !== null; step = step.previous)
+      kinds.push(...step.missingKinds);
+  const filtered = kinds.findLast((kind) => !loggedKinds.has(kind));
+  const lines = sumBy(results, ({ member }) => member.lines!.length);
+  const others = kinds.filter((kind) => loggedKinds.has(kind)).length;
+  return {
+    isExplained: filtered !== undefined && others <= maxMissingLines(lines),
+    example: filtered === undefined ? null : (lineExamples[filtered] ?? null),
+  };
+}
+
+const lineExamples: Readonly<Record<string, string>> = {
+  startingElection: "is starting a new election",
+  becameFollower: "became follower",
+  becameCandidate: "became candidate",
+  sentVoteRequest: "sent MsgVote request",
+  receivedVote: "received MsgVoteResp",
+  tally: "has received 2 MsgVoteResp votes",
+  higherTerm: "received a message with higher term",
+  castVote: "cast MsgVote",
+  electedLeader: "elected leader",
+  lostLeader: "lost leader",
+};
 
 /**
  * Returns the result of the member whose mismatch is earliest after correcting for clock skew, or
@@ -135,20 +182,18 @@ type FailedResult = MemberResult & { readonly mismatch: Mismatch };
 function findFirstMismatch(
   results: readonly MemberResult[],
   clocks: ClockSkewEstimate,
-): FailedResult | null {
-  const msOf = ({ member, mismatch }: FailedResult): number =>
-    clocks.toReferenceMs(member.id, member.lines?.[mismatch.lineIndex]?.line.timestamp ?? null) ??
+): MemberResult | null {
+  const msOf = ({ member, match }: MemberResult): number =>
+    clocks.toReferenceMs(member.id, member.lines?.[match.matchedLines]?.line.timestamp ?? null) ??
     0;
-  const failed = results.filter((result): result is FailedResult => result.mismatch !== null);
+  const failed = results.filter(({ match }) => match.outcome === "nonconforming");
   return minBy(failed, msOf) ?? null;
 }
 
-const matchedLinesOf = ({ match, mismatch }: MemberResult): number =>
-  mismatch?.lineIndex ?? match.matchedLines;
-
-function summarizePrefix(result: MemberResult): LogValidationReport["longestPrefix"][number] {
-  const { name, lines } = result.member;
-  const matchedLines = matchedLinesOf(result);
+function summarizePrefix({
+  member: { name, lines },
+  match: { matchedLines },
+}: MemberResult): LogValidationReport["longestPrefix"][number] {
   const lastLine = lines?.[matchedLines - 1]?.line.location.line ?? null;
   return { member: name, matchedLines, totalLines: lines?.length ?? 0, lastLine };
 }
@@ -162,7 +207,7 @@ function citeLine(
 }
 
 /** Returns a note for each log from which lines are missing, with the location of the first gap. */
-function describeMissingLines(results: readonly MemberResult[]): readonly string[] {
+function describeMissingLines(results: readonly MemberResult[]): string[] {
   return results.flatMap(({ member, match }) => {
     const count = match.lastStep?.state.missing ?? 0;
     let first = match.lastStep;
@@ -214,9 +259,12 @@ export function inferElectionTick({ members }: Pick<LogHistory, "members">): num
  * only its variant is listed. Otherwise the variant of the version inferred from the wording of the
  * log lines comes first.
  */
-export function rankLikelyVariants({ members }: Pick<LogHistory, "members">): readonly string[] {
+export function rankLikelyVariants(
+  { members }: Pick<LogHistory, "members">,
+  preVote = inferPreVote(members),
+): readonly string[] {
   const settings = {
-    preVote: inferPreVote(members),
+    preVote,
     tickAdvance: members.some((member) => member.settings.tickAdvance === false) ? false : null,
   };
   const hasExplicitVersion = ({ versionFrom }: MemberHistory): boolean =>
@@ -242,7 +290,11 @@ const fallbackVersions = ["3.5", "3.4", "3.6", "3.3", "3.1"];
 function inferPreVote(members: readonly MemberHistory[]): boolean | null {
   const configured = members.flatMap(({ settings }) => settings.preVote ?? []);
   const hasPreVotes = members.some(({ raft }) =>
-    raft.some(({ parsed }) => parsed.kind === "castVote" && parsed.fields.type === "MsgPreVote"),
+    raft.some(
+      ({ parsed }) =>
+        parsed.kind === "becamePreCandidate" ||
+        ("type" in parsed.fields && parsed.fields.type.startsWith("MsgPreVote")),
+    ),
   );
   if (hasPreVotes || configured.includes(true)) return true;
   const hasCampaigns = members.some(({ raft }) =>

@@ -52,7 +52,9 @@ test("reports unknown and exits 3 at the time limit", async () => {
   const result = await run([incident], { maxSeconds: -1, format: "json" });
   assert.equal(result.code, 3);
   const parsed = parseQuorateDocument("quorate-validation", result.out);
-  assert.ok(parsed.ok && parsed.value.verdict === "unknown" && parsed.value.refutedBy === null);
+  assert.ok(
+    parsed.ok && parsed.value.verdict === "unknown" && parsed.value.firstImpossibleLine === null,
+  );
 });
 
 test("throws UsageError for unreadable logs and invalid options", async (context) => {

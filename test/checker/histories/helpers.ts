@@ -2,7 +2,7 @@
 
 import { variantsAndMutants } from "../../../checker/check/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
-import type { LogValidationReport } from "../../../traces/format/documents.ts";
+import type { VariantValidation } from "../../../checker/histories/validate.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { validateHistory } from "../../../checker/histories/validate.ts";
@@ -24,5 +24,5 @@ export const validateAgainstVariant = (
   history: LogHistory,
   variant: string,
   electionTick: number,
-): Omit<LogValidationReport, "otherConformingVariants"> =>
+): VariantValidation =>
   validateHistory(history, { variant: getVariantByName(variant), electionTick }, () => false);

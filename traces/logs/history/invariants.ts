@@ -1,7 +1,16 @@
-/** Checks Raft's invariants directly on log lines, without running the model. */
+/**
+ * Checks Raft's invariants directly on log lines, without running the model. A violation is proved
+ * by lines that are present, never by the absence of one, so the logs may be filtered or truncated.
+ */
 
+import { uniqBy } from "es-toolkit";
+
+import { isLeaderMessageType } from "../../format/election-events.ts";
 import { isCandidateLogStale } from "../../format/raft-lines.ts";
+import { groupToMap } from "../../util/group.ts";
 import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
+import { collectLoggedFacts } from "./logged-facts.ts";
+import type { LogEndFact, LoggedFacts, LoggedLine, TermFact, VoteFact } from "./logged-facts.ts";
 
 /** A log line that proves a violation. */
 export interface ViolationEvidence {
@@ -18,36 +27,32 @@ export interface InvariantViolationInLogs {
   readonly evidence: readonly ViolationEvidence[];
 }
 
-export type ServerLogInvariantName =
-  | "ElectionSafety"
-  | "VoteOncePerTerm"
-  | "TermMonotonic"
-  | "CommitMonotonic"
-  | "VoteForStaleLog"
-  | "LogLost";
+export type ServerLogInvariantName = keyof typeof serverLogInvariantDescriptions;
 
 /** A one-sentence description of each invariant, for use in reports. */
-export const serverLogInvariantDescriptions: Readonly<Record<ServerLogInvariantName, string>> = {
+export const serverLogInvariantDescriptions = {
   ElectionSafety: "At most one leader is elected in a given term (Raft §5.2).",
   VoteOncePerTerm: "A member votes for at most one candidate in a term (Raft §5.2).",
   TermMonotonic: "A member's term never decreases, even across a restart (Raft §5.1).",
   CommitMonotonic: "A member's commit index never decreases (Raft §5.3).",
   VoteForStaleLog:
     "A member never votes for a candidate whose log is less up to date than its own (Raft §5.4.1).",
+  LeaderCompleteness:
+    "A leader's log contains every entry that was committed in an earlier term (Raft §5.4).",
+  LogMatching: "Only the leader of a term creates entries of that term (Raft §5.3).",
+  ReceivedWasSent: "Every vote and every vote request that a member receives was sent.",
   LogLost: "A member's log contains every entry that it has acknowledged (Raft §5.3).",
 };
 
 /** A value, such as a term or a vote, together with the log line that it was extracted from. */
-interface LineValue<Value> {
-  readonly member: MemberHistory;
-  readonly line: RaftLogLine;
+interface LineValue<Value> extends LoggedLine {
   readonly value: Value;
 }
 
 const createViolation = (
   check: ServerLogInvariantName,
   message: string,
-  ...lines: readonly Pick<LineValue<unknown>, "member" | "line">[]
+  ...lines: readonly LoggedLine[]
 ): InvariantViolationInLogs => ({
   check,
   message,
@@ -66,39 +71,38 @@ export function findInvariantViolationsInLogs(
   history: LogHistory,
 ): readonly InvariantViolationInLogs[] {
   const { members } = history;
-  const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
-  const leaders = members.flatMap((member) => collectValues(member, member.raft, extractLeader));
-  return [
-    ...findConflicts(leaders).map(([first, second]) => {
-      const names = `${first.member.name} and ${second.member.name}`;
-      return createViolation(
-        "ElectionSafety",
-        `${names} both became leader at term ${second.value.term}`,
-        first,
-        second,
-      );
-    }),
-    ...members.flatMap((member) => {
+  const names = new Map([...history.absent, ...members].map(({ id, name }) => [id, name]));
+  const nameOf = (id: string): string => names.get(id) ?? id;
+  const persisted = new Map(
+    members.map((member) => {
       const unpersisted = findUnpersistedLines(member, history);
-      const persisted = member.raft.filter((line) => !unpersisted.has(line));
-      return [
-        ...findDoubleVotes(member, persisted, nameOf),
-        ...findDecreases(collectValues(member, persisted, extractOwnTerm)).map(
-          ([first, second]) => {
-            const message = `the term of ${member.name} decreased from ${first.value} to ${second.value}`;
-            return createViolation("TermMonotonic", message, first, second);
-          },
-        ),
-        ...findDecreases(collectValues(member, member.raft, extractCommitIndex)).map(
-          ([first, second]) => {
-            const message = `the commit index of ${member.name} decreased from ${first.value} to ${second.value} across a restart`;
-            return createViolation("CommitMonotonic", message, first, second);
-          },
-        ),
-        ...member.raft.flatMap((line) => checkLine(member, line, nameOf)),
-      ];
+      return [member, member.raft.filter((line) => !unpersisted.has(line))];
     }),
+  );
+  const lines = [...persisted].flatMap(([member, own]) => own.map((line) => ({ member, line })));
+  const facts = collectLoggedFacts(lines);
+  const violations = [
+    ...findTwoLeaders(facts, nameOf),
+    ...findDoubleVotes(facts, nameOf),
+    ...findLostCommits(facts, nameOf),
+    ...findForeignEntries(facts, nameOf),
+    ...findAlteredRequests(facts, nameOf),
+    ...findUnsentVotes(lines, facts, nameOf),
+    ...[...persisted].flatMap(([member, own]) => [
+      ...findDecreases(collectValues(member, own, extractOwnTerm)).map(([first, second]) => {
+        const message = `the term of ${member.name} decreased from ${first.value} to ${second.value}`;
+        return createViolation("TermMonotonic", message, first, second);
+      }),
+      ...findDecreases(collectValues(member, member.raft, extractCommitIndex)).map(
+        ([first, second]) => {
+          const message = `the commit index of ${member.name} decreased from ${first.value} to ${second.value} across a restart`;
+          return createViolation("CommitMonotonic", message, first, second);
+        },
+      ),
+      ...member.raft.flatMap((line) => checkLine(member, line, nameOf)),
+    ]),
   ];
+  return uniqBy(violations, ({ message }) => message);
 }
 
 const collectValues = <Value>(
@@ -111,28 +115,195 @@ const collectValues = <Value>(
     return value === null ? [] : [{ member, line, value }];
   });
 
-/** A term and the member chosen in it, either as the leader or as the recipient of a vote. */
-interface Choice {
-  readonly term: number;
-  readonly member: string;
+/**
+ * Pairs the first fact of each group with each later one that differs from it. A member's own lines
+ * about itself count as earlier than those of its peers.
+ */
+function findConflicts<Fact extends TermFact>(
+  facts: readonly Fact[],
+  groupOf: (fact: Fact) => string | number,
+  valueOf: (fact: Fact) => string,
+): (readonly [Fact, Fact])[] {
+  const sorted = facts.toSorted((a, b) => Number(isFirstHand(b)) - Number(isFirstHand(a)));
+  return [...groupToMap(sorted, groupOf).values()].flatMap(([first, ...others]) =>
+    others
+      .filter((fact) => valueOf(fact) !== valueOf(first!))
+      .map((fact) => [first!, fact] as const),
+  );
+}
+
+const isFirstHand = ({ member, subject }: TermFact): boolean => member.id === subject;
+const keyOf = ({ subject, term }: Pick<TermFact, "subject" | "term">): string =>
+  `${subject} ${term}`;
+const formatEntry = ({ logTerm, index }: LogEndFact): string =>
+  `[logterm: ${logTerm}, index: ${index}]`;
+
+const findTwoLeaders = ({ leaders }: LoggedFacts, nameOf: NameOf): InvariantViolationInLogs[] =>
+  findConflicts(
+    leaders,
+    ({ term }) => term,
+    ({ subject }) => subject,
+  ).map(([first, second]) => {
+    const message = `${nameOf(first.subject)} and ${nameOf(second.subject)} both became leader at term ${first.term}`;
+    return createViolation("ElectionSafety", message, first, second);
+  });
+
+const findDoubleVotes = ({ votes }: LoggedFacts, nameOf: NameOf): InvariantViolationInLogs[] =>
+  findConflicts(votes, keyOf, ({ candidate }) => candidate).map(([first, second]) => {
+    const candidates = `${nameOf(first.candidate)} and for ${nameOf(second.candidate)}`;
+    const message = `${nameOf(first.subject)} voted for ${candidates} at term ${first.term}`;
+    return createViolation("VoteOncePerTerm", message, first, second);
+  });
+
+const findAlteredRequests = (
+  { requests }: LoggedFacts,
+  nameOf: NameOf,
+): InvariantViolationInLogs[] =>
+  findConflicts(requests, keyOf, formatEntry).map(([first, second]) => {
+    const message = `${nameOf(first.subject)} requested votes with ${formatEntry(first)} in term ${first.term}, but ${second.member.name} logs ${formatEntry(second)}`;
+    return createViolation("ReceivedWasSent", message, first, second);
+  });
+
+/** Returns the vote request of each term's leader, which shows its log when it was elected. */
+function mapElectedLogs({ leaders, requests }: LoggedFacts): Map<number, [LogEndFact, TermFact]> {
+  const requestsByKey = groupToMap(requests, keyOf);
+  const elected = new Map<number, [LogEndFact, TermFact]>();
+  for (const leader of leaders) {
+    const request = requestsByKey.get(keyOf(leader))?.[0];
+    const isBetter = !elected.has(leader.term) || leader.line.parsed.kind === "becameLeader";
+    if (request !== undefined && isBetter) elected.set(leader.term, [request, leader]);
+  }
+  return elected;
 }
 
 /**
- * Finds the lines that name a different member than the first line of the same term. Returns pairs
- * of the first line and the conflicting line.
+ * Finds leaders that lack a committed entry. A member in term T knows only of commits up to term T,
+ * and the leader of T commits an older entry only if it was elected with it.
  */
-function findConflicts(
-  choices: readonly LineValue<Choice>[],
-): readonly (readonly [LineValue<Choice>, LineValue<Choice>])[] {
-  const firstByTerm = new Map<number, LineValue<Choice>>();
-  return choices.flatMap((choice) => {
-    const first = firstByTerm.get(choice.value.term);
-    if (first === undefined) firstByTerm.set(choice.value.term, choice);
-    return first === undefined || first.value.member === choice.value.member
-      ? []
-      : [[first, choice]];
+function findLostCommits(facts: LoggedFacts, nameOf: NameOf): InvariantViolationInLogs[] {
+  const elected = [...mapElectedLogs(facts).values()].sort(([a], [b]) => a.term - b.term);
+  return uniqBy(facts.commits, ({ term, index }) => `${term} ${index}`).flatMap((commit) => {
+    const committed = `${commit.member.name} has committed index ${commit.index}`;
+    const firstTerm = commit.logTerm < commit.term ? commit.term : commit.term + 1;
+    const lacking = elected.find(
+      ([{ term, index, logTerm }]) =>
+        term >= firstTerm && (index < commit.index || (commit.isLast && logTerm < commit.logTerm)),
+    );
+    if (lacking !== undefined) {
+      const [request] = lacking;
+      const message = `${committed}, but ${nameOf(request.subject)} was elected in term ${request.term} with a log that ends at ${formatEntry(request)}`;
+      return createViolation("LeaderCompleteness", message, commit, ...lacking);
+    }
+    const replaced = facts.logEnds.find(
+      ({ logTerm, index }) => logTerm >= firstTerm && index <= commit.index,
+    );
+    if (replaced === undefined) return [];
+    const message = `${committed}, but the leader of term ${replaced.logTerm} later created an entry at index ${replaced.index}`;
+    return createViolation("LeaderCompleteness", message, commit, replaced);
   });
 }
+
+/** Finds entries that lie before the first or after the last entry that their leader created. */
+function findForeignEntries(facts: LoggedFacts, nameOf: NameOf): InvariantViolationInLogs[] {
+  const elected = mapElectedLogs(facts);
+  // A leader sends entries before it persists them, so its last one is known only if it has not
+  // restarted since.
+  const lastCreated = new Map<number, LogEndFact>();
+  for (const end of facts.logEnds) {
+    const leader = elected.get(end.logTerm)?.[1];
+    const isSameProcess = leader?.member === end.member && leader.line.process === end.line.process;
+    const hasSteppedDown =
+      isSameProcess && isFirstHand(leader) && isFirstHand(end) && end.term > end.logTerm;
+    if (hasSteppedDown && !lastCreated.has(end.logTerm)) lastCreated.set(end.logTerm, end);
+  }
+  return facts.logEnds.flatMap((end) => {
+    const entry = `${nameOf(end.subject)} has the entry ${formatEntry(end)}`;
+    if (end.logTerm > end.term && end.term > 0)
+      return createViolation("LogMatching", `${entry} in term ${end.term}`, end);
+    const [request] = elected.get(end.logTerm) ?? [];
+    if (request !== undefined && end.index <= request.index) {
+      const message = `${entry}, but the entries of that term begin after index ${request.index}`;
+      return createViolation("LogMatching", message, request, end);
+    }
+    const last = lastCreated.get(end.logTerm);
+    if (last === undefined || end.index <= last.index) return [];
+    const message = `${entry}, but the leader of that term wrote only up to index ${last.index}`;
+    return createViolation("LogMatching", message, last, end);
+  });
+}
+
+/** Finds the votes and campaigns that a peer logs, but that the sender's own log rules out. */
+function findUnsentVotes(
+  lines: readonly LoggedLine[],
+  { votes, leaders }: LoggedFacts,
+  nameOf: NameOf,
+): InvariantViolationInLogs[] {
+  const byMember = groupToMap(lines, ({ member }) => member.id);
+  const leadersByTerm = groupToMap(leaders, ({ term }) => term);
+  const confirmed = new Set(votes.filter(isFirstHand).map(keyOf));
+  const doubtful = votes.filter((vote) => !confirmed.has(keyOf(vote)));
+  const violations = uniqBy(doubtful, keyOf).flatMap((vote) => {
+    const { subject, candidate, term } = vote;
+    const refuting = byMember.get(subject)?.find(({ line }) => rulesOutVote(line, vote));
+    if (refuting === undefined || hasRestartedSince(refuting, term)) return [];
+    const claim =
+      subject === candidate
+        ? `${vote.member.name} logs a campaign of ${nameOf(subject)}`
+        : `${nameOf(candidate)} counts a vote of ${nameOf(subject)}`;
+    const denial =
+      refuting.line.parsed.kind === "rejectedVote" ? "logs as rejected" : "cannot have sent";
+    const message = `${claim} in term ${term}, which ${nameOf(subject)} ${denial}`;
+    return createViolation("ReceivedWasSent", message, refuting, vote);
+  });
+
+  // A voter that has granted a request rejects a copy of it only after it follows another leader.
+  const responses = groupToMap(lines, ({ line: { parsed } }) =>
+    (parsed.kind === "castVote" || parsed.kind === "rejectedVote") &&
+    parsed.fields.type === "MsgVote"
+      ? `${parsed.fields.node} ${parsed.fields.from} ${parsed.fields.term}`
+      : "",
+  );
+  for (const received of lines) {
+    const { parsed } = received.line;
+    if (parsed.kind !== "receivedVoteRejection" || parsed.fields.type !== "MsgVoteResp") continue;
+    const { node, from, term } = parsed.fields;
+    const sent = responses.get(`${from} ${node} ${term}`) ?? [];
+    const hasRival = leadersByTerm.get(term)?.some(({ subject }) => subject !== node) === true;
+    if (sent.length === 0 || hasRival || sent.some(({ line }) => line.parsed.kind !== "castVote"))
+      continue;
+    const message = `${nameOf(node)} counts a rejection by ${nameOf(from)} in term ${term}, which ${nameOf(from)} logs as a vote`;
+    violations.push(createViolation("ReceivedWasSent", message, sent[0]!, received));
+  }
+  return violations;
+}
+
+/** Tests whether a line of the voter shows that it did not cast a vote. */
+function rulesOutVote({ parsed }: RaftLogLine, { subject, candidate, term }: VoteFact): boolean {
+  if (parsed.kind === "rejectedVote") {
+    const { type, from } = parsed.fields;
+    return (
+      type === "MsgVote" &&
+      parsed.fields.term === term &&
+      (from === candidate || subject === candidate)
+    );
+  }
+  if (parsed.kind !== "higherTerm") return false;
+  const { type, from, messageTerm } = parsed.fields;
+  if (parsed.fields.term >= term || messageTerm < term) return false;
+  // The voter skipped the term, or entered it as a follower or after the candidate had won.
+  return (
+    messageTerm > term || subject === candidate || (isLeaderMessageType(type) && from === candidate)
+  );
+}
+
+/** Tests whether a member restarted after a line without having left `term` for good. */
+const hasRestartedSince = ({ member, line }: LoggedLine, term: number): boolean =>
+  member.raft.some(
+    (later) =>
+      later.process > line.process &&
+      (extractOwnTerm(later) ?? Infinity) <= term &&
+      (line.parsed.kind === "rejectedVote" || extractOwnTerm(later)! < term),
+  );
 
 /** Returns each pair of consecutive lines in which the value decreases. */
 const findDecreases = (
@@ -142,11 +313,6 @@ const findDecreases = (
     const before = counts[i - 1];
     return before === undefined || current.value >= before.value ? [] : [[before, current]];
   });
-
-const extractLeader = ({ parsed }: RaftLogLine): Choice | null =>
-  parsed.kind === "becameLeader" && parsed.fields.term > 0
-    ? { term: parsed.fields.term, member: parsed.fields.node }
-    : null;
 
 const extractCommitIndex = ({ parsed }: RaftLogLine): number | null =>
   parsed.kind === "newRaft" ? parsed.fields.commit : null;
@@ -166,29 +332,6 @@ function extractOwnTerm({ parsed }: RaftLogLine): number | null {
 
 type NameOf = (id: string) => string;
 
-const findDoubleVotes = (
-  member: MemberHistory,
-  lines: readonly RaftLogLine[],
-  nameOf: NameOf,
-): readonly InvariantViolationInLogs[] =>
-  findConflicts(collectValues(member, lines, extractVote)).map(([first, second]) => {
-    const candidates = `${nameOf(first.value.member)} and for ${nameOf(second.value.member)}`;
-    return createViolation(
-      "VoteOncePerTerm",
-      `${member.name} voted for ${candidates} at term ${first.value.term}`,
-      first,
-      second,
-    );
-  });
-
-/** Returns the vote that a line records. A candidate votes for itself. */
-function extractVote({ parsed }: RaftLogLine): Choice | null {
-  if (parsed.kind === "becameCandidate")
-    return { term: parsed.fields.term, member: parsed.fields.node };
-  if (parsed.kind !== "castVote" || parsed.fields.type !== "MsgVote") return null;
-  return { term: parsed.fields.term, member: parsed.fields.from };
-}
-
 /** Returns the violations that a single line proves. */
 function checkLine(
   member: MemberHistory,
@@ -199,6 +342,10 @@ function checkLine(
   const { name } = member;
   if (parsed.kind === "commitOutOfRange") {
     const message = `${name} received a commit index beyond the end of its log, so it has lost acknowledged entries`;
+    return [createViolation("LogLost", message, { member, line })];
+  }
+  if (parsed.kind === "newRaft" && parsed.fields.commit > parsed.fields.lastIndex) {
+    const message = `${name} restarted with a commit index beyond the end of its log`;
     return [createViolation("LogLost", message, { member, line })];
   }
   if (parsed.kind !== "castVote") return [];
