@@ -195,7 +195,7 @@ function findLostCommits(facts: LoggedFacts, nameOf: NameOf): InvariantViolation
       return createViolation("LeaderCompleteness", message, commit, ...lacking);
     }
     const replaced = facts.logEnds.find(
-      ({ logTerm, index }) => logTerm >= firstTerm && index <= commit.index,
+      ({ logTerm, index }) => logTerm >= firstTerm && index < commit.index,
     );
     if (replaced === undefined) return [];
     const message = `${committed}, but the leader of term ${replaced.logTerm} later created an entry at index ${replaced.index}`;
