@@ -10,7 +10,7 @@ import { SearchLimitMonitor } from "../explore/limit-monitor.ts";
 import type { SearchContext } from "../explore/search-context.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { termByTermInvariants } from "../properties/properties.ts";
-import { createRandomChooser, generatePlans } from "../schedules/random.ts";
+import { createRandomChooser, generatePlans, listNotableTerms } from "../schedules/random.ts";
 import type { SamplingOptions } from "../schedules/random.ts";
 import { resolveSetupRules, ScheduleRunner } from "../schedules/runner.ts";
 import { shrinkCounterexample } from "../schedules/shrink.ts";
@@ -89,7 +89,8 @@ export async function checkAsyncSafety(
   const scale = maxEntries * effort;
   const monitor = new SearchLimitMonitor(context, `${setup.variant.name}, any network`);
   const protocol = new AbstractProtocol(resolveSetupRules(setup), step);
-  const audit = new SimulationAudit(protocol, maxEntries, await createRandomChooser(seed));
+  const choose = await createRandomChooser(seed);
+  const audit = new SimulationAudit(protocol, maxEntries, listNotableTerms(setup), choose);
   // The executions go first, because they find most refinements before any search is wasted.
   for (const plan of await generatePlans(request)) {
     if (audit.steps >= auditSize.realSteps * scale || audit.brokenAssumption !== null) break;

@@ -57,6 +57,7 @@ export class SimulationAudit {
   constructor(
     readonly protocol: AbstractProtocol,
     readonly maxEntries: number,
+    readonly notableTerms: readonly number[],
     readonly choose: Chooser,
   ) {}
 
@@ -130,7 +131,7 @@ export class SimulationAudit {
     const { protocol } = this;
     const calls = this.#callsByRole.get(abstractNode.role) ?? this.#callsByRole.get("follower")!;
     const real = this.#pick(calls);
-    const relabeling = this.#chooseRelabeling(abstractNode, abstractInput, real.node.term);
+    const relabeling = this.#chooseRelabeling(abstractNode, abstractInput);
     const node = { ...relabelNode(copyTimers(real.node, abstractNode), relabeling) };
     node.progress = node.progress.map((peer) =>
       peer.id === node.id ? peer : this.#chooseFlowControl(peer, node),
@@ -146,16 +147,21 @@ export class SimulationAudit {
     this.#test({ node, input, rules: real.rules, result }, relabeling.ids);
   }
 
-  /** Chooses member IDs, and terms above `lowest` that are in the same order as those of a step. */
-  #chooseRelabeling(node: NodeState, input: InputWithoutTimeoutDraws, lowest: Term): Relabeling {
+  /**
+   * Chooses member IDs, and terms that are in the same order as those of a step. One of the terms is
+   * a notable or a small one, so that the others lie on both sides of it.
+   */
+  #chooseRelabeling(node: NodeState, input: InputWithoutTimeoutDraws): Relabeling {
     const received = input.kind === "deliver" ? [input.message] : [];
-    const terms = [...listLogTerms([node], received), node.term, received[0]?.term ?? 0];
-    const chosen = new Map<number, Term>();
-    let last = lowest;
+    const terms = [...listLogTerms([node], received), node.term, received[0]?.term || node.term];
+    const spaced = new Map<Term, number>();
+    let last = 0;
     for (const term of terms.sort((a, b) => a - b)) {
-      if (!chosen.has(term)) chosen.set(term, (last = asTerm(last + this.#pick(termGaps))));
+      if (!spaced.has(term)) spaced.set(term, (last += this.#pick(termGaps)));
     }
-    const map = (term: Term): Term => chosen.get(term)!;
+    const anchor = this.choose(2) === 0 ? this.#pick(this.notableTerms) : this.choose(200);
+    const shift = Math.max(0, anchor - spaced.get(this.#pick(terms))!);
+    const map = (term: Term): Term => asTerm(spaced.get(term)! + shift);
     return { ids: this.#pick(this.protocol.renamings), term: map, logTerm: map };
   }
 

@@ -19,6 +19,7 @@ import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { noNode } from "../../model/raft/ids.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
+import { listTermConstants } from "../variants/load.ts";
 import type { Execution, ScheduleAction, ScheduleRunner, ScheduleStart } from "./runner.ts";
 
 /** The executions to sample, and the seed that selects the sample. */
@@ -68,6 +69,17 @@ export interface RandomPlan {
 /** Returns an integer from 0 to `count - 1`. */
 export type Chooser = (count: number) => number;
 
+const roundTerms = [10, 100, 1000, 2 ** 7, 2 ** 8, 2 ** 16, 2 ** 31, 2 ** 32];
+
+/**
+ * Lists the terms at which a step function is most likely to change its behavior: round numbers,
+ * and the constants in a module's source.
+ */
+export const listNotableTerms = ({ variant }: ModelSetup): number[] => [
+  ...roundTerms,
+  ...listTermConstants(variant).filter((term) => term >= roundTerms[0]!),
+];
+
 const batchSize = 20;
 
 /** Yields an endless sequence of values, which depends only on the seed. */
@@ -105,12 +117,12 @@ export async function generatePlans({
   seed,
 }: SamplingOptions): Promise<Generator<RandomPlan, never>> {
   const fc = await import("fast-check");
-  // Start just below round numbers too, so that the execution crosses them.
-  const roundTerm = fc
-    .tuple(fc.constantFrom(10, 100, 1000, 2 ** 7, 2 ** 8, 2 ** 16, 2 ** 31, 2 ** 32), fc.nat(4))
-    .map(([round, distance]) => round - distance);
+  // Start just below notable terms too, so that the execution crosses them.
+  const notableTerm = fc
+    .tuple(fc.constantFrom(...listNotableTerms(setup)), fc.nat(4))
+    .map(([term, distance]) => term - distance);
   const settings = fc.record({
-    term: fc.oneof(fc.constant(0), fc.nat(200), roundTerm),
+    term: fc.oneof(fc.constant(0), fc.nat(200), notableTerm),
     electionTick: fc.constantFrom(...electionTicks),
     oneEntryPerAppend: fc.boolean(),
   });

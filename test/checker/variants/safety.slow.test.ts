@@ -50,6 +50,8 @@ const unsafeModules = {
     "gap-three",
     "median-unsorted",
     "own-desperate",
+    "short-log-term",
+    "unsynced-entry",
     "uptodate-index-only",
     "uptodate-term-only",
   ],
