@@ -1,5 +1,6 @@
 /** Describes a finished search of a scenario, for invariants and for progress properties. */
 
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
@@ -8,6 +9,7 @@ import { withZeroCounts } from "../../explore/counters.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import { splitRemainingSearchTime } from "../../explore/search-context.ts";
 import type { SearchContext } from "../../explore/search-context.ts";
+import { canonicalizeState } from "../../explore/successors.ts";
 import type { MethodSearch } from "./method.ts";
 import { listAppliedReductions } from "./reductions.ts";
 
@@ -29,7 +31,10 @@ export function exploreStateGraph(
     readonly initial: readonly ModelClusterState[];
   },
   context: SearchContext,
-  isDecided: (states: number, snapshot: () => ClusterSearchResult) => boolean = () => false,
+  isDecided: (
+    states: number,
+    snapshot: () => ClusterSearchResult,
+  ) => boolean | Promise<boolean> = () => false,
 ): Promise<ClusterSearchResult> {
   return exploreStateSpace(cluster, {
     properties: [],
@@ -41,6 +46,17 @@ export function exploreStateGraph(
     onProgress: (progress) => context.progress.show(labelSearch(setup), progress),
     isDecided,
   });
+}
+
+/** Returns the position in `initial` of a state from which a search reached `state`. */
+export function findInitialStateIndex(
+  cluster: ClusterTransitionSystem,
+  initial: readonly ModelClusterState[],
+  explored: ClusterSearchResult,
+  state: number,
+): number {
+  const key = clusterStateKey(explored.pathTo(state)[0]!);
+  return initial.findIndex((start) => clusterStateKey(canonicalizeState(cluster, start)) === key);
 }
 
 export function toMethodSearch({ setup, cluster, explored }: FinishedSearch): MethodSearch {

@@ -5,6 +5,7 @@
 
 import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import { listTimeoutAssignments, withFixedTimeouts } from "../../analysis/fixed-timeouts.ts";
 import { analyzeProgressProperties } from "../../analysis/progress.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
@@ -35,6 +36,9 @@ const refutableAnalyses: readonly ProgressProperty["analysis"][] = [
   "TimeToStableLeader",
 ];
 
+export const isRefutableByLasso = ({ analysis }: ProgressProperty): boolean =>
+  refutableAnalyses.includes(analysis);
+
 /** The state limit for one assignment of timeouts, which takes about a second to reach. */
 const maxStatesPerAssignment = 20_000;
 
@@ -47,9 +51,7 @@ function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> 
       const hasBudget = Object.values({ ...setup.scenario.budgets }).some((count) => count > 0);
       // The exact search of a small model finds a shorter lasso.
       if (estimateExactSearch(setup) === "instant" || !hasDefaultReductions(setup)) return [];
-      const properties = selectScenarioProperties(question, "progress").filter(({ analysis }) =>
-        refutableAnalyses.includes(analysis),
-      );
+      const properties = selectScenarioProperties(question, "progress").filter(isRefutableByLasso);
       return properties.length === 0 || (hasFaults && !hasBudget) ? [] : [properties];
     },
 
@@ -101,7 +103,12 @@ async function searchForLassos(
   return { findings, searches };
 }
 
-function findLassos(search: FinishedSearch, properties: readonly ProgressProperty[]): Finding[] {
+/** Returns a finding for each property that has a lasso. `prefix` is as in `recordProgressTrace`. */
+export function findLassos(
+  search: FinishedSearch,
+  properties: readonly ProgressProperty[],
+  prefix?: readonly ClusterStepWithOutputs[],
+): Finding[] {
   const analyzed = analyzeProgressProperties(
     search.explored,
     properties.map(({ analysis }) => analysis),
@@ -112,7 +119,7 @@ function findLassos(search: FinishedSearch, properties: readonly ProgressPropert
       ({ name }) => name === property.analysis,
     )!;
     if (violation === null || execution?.kind !== "lasso") return [];
-    const trace = recordProgressTrace(search, property.name, violation, execution);
+    const trace = recordProgressTrace(search, property.name, violation, execution, prefix);
     if (trace === null) return [];
     return [{ property, ...completeEvidence, violation, trace, ...(largest && { largest }) }];
   });

@@ -10,6 +10,7 @@ import type {
 } from "../../../traces/format/record.ts";
 import { concretizeGraphPath, createUnreducedStateMachine } from "../../analysis/concretize.ts";
 import type { StatePathEdge } from "../../analysis/concretize.ts";
+import { findShortestPath } from "../../analysis/paths.ts";
 import type { GraphPath } from "../../analysis/paths.ts";
 import type { WorstCasePathOrLasso } from "../../analysis/progress.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
@@ -20,7 +21,7 @@ const noConcretePath = "cannot concretize the path";
 const maxWarmUpIterations = 8;
 
 /** Returns the concrete steps along consecutive paths of a search's graph, or null if there are none. */
-export function concretizeSearchPath(
+function concretizeSearchPath(
   { cluster, explored }: FinishedSearch,
   paths: readonly GraphPath[],
 ): readonly ClusterStepWithOutputs[] | null {
@@ -31,6 +32,15 @@ export function concretizeSearchPath(
     }));
   return concretizeGraphPath(cluster, paths.flatMap(edgesOf));
 }
+
+/** Returns the concrete steps of a shortest path to a state, or null if there are none. */
+export const concretizePathTo = (
+  search: FinishedSearch,
+  target: number,
+): readonly ClusterStepWithOutputs[] | null =>
+  concretizeSearchPath(search, [
+    findShortestPath(search.explored.graph!, (state) => state === target)!,
+  ]);
 
 /**
  * Records the trace of a finding. The trace of a lasso ends with two iterations of its cycle.

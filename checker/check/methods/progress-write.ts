@@ -3,7 +3,6 @@
  * finished search (see analysis/client-write.ts).
  */
 
-import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -16,18 +15,18 @@ import {
   withClientWrite,
 } from "../../analysis/client-write.ts";
 import { checkAlwaysEventually } from "../../analysis/liveness.ts";
-import { findShortestPath } from "../../analysis/paths.ts";
-import { flagStatesWhere, livenessViolationTexts } from "../../analysis/progress.ts";
-import { findSccs, unionOfLabelsByComponent } from "../../analysis/scc.ts";
+import {
+  findStateOnFairCycle,
+  flagStatesWhere,
+  livenessViolationTexts,
+} from "../../analysis/progress.ts";
 import { listSearchGaps } from "../../analysis/search-gaps.ts";
-import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
 import type { SearchContext } from "../../explore/search-context.ts";
-import { canonicalizeState } from "../../explore/successors.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
-import { exploreStateGraph, toMethodSearch } from "./finished-search.ts";
+import { exploreStateGraph, findInitialStateIndex, toMethodSearch } from "./finished-search.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import type { Finding, MethodOutcome } from "./method.ts";
-import { concretizeSearchPath, recordProgressTrace } from "./progress-trace.ts";
+import { concretizePathTo, recordProgressTrace } from "./progress-trace.ts";
 
 /**
  * @param finding - What the graph of `search` shows about the entries that it already contains.
@@ -56,29 +55,18 @@ export async function searchClientWrite(
     { ...size, reductions: ordersDeliveries ? [...reductions, "stable leader"] : reductions },
   ];
   const gaps = [...finding.gaps, ...listSearchGaps(explored)];
-  const pending = findStateWithWritePendingForever(explored);
+  const pending = findStateOnFairCycle(
+    explored.graph!,
+    flagStatesWhere(explored, isNoWritePending),
+  );
   if (pending === null) return { findings: [{ ...finding, gaps }], searches };
 
-  const startKey = clusterStateKey(explored.pathTo(pending)[0]!);
-  const start = initial.findIndex(
-    (state) => clusterStateKey(canonicalizeState(cluster, state)) === startKey,
-  );
+  const start = findInitialStateIndex(cluster, initial, explored, pending);
   const trace = await recordWrite(search, settled[start]!, { setup, cluster }, context);
   if (trace !== null)
     return { findings: [{ ...finding, violation: trace.reason, trace }], searches };
   gaps.push("a write may never be committed, but no concrete execution was found");
   return { findings: [{ ...finding, gaps }], searches };
-}
-
-/** Returns a state on a fair cycle on which the write is always pending, or null. */
-function findStateWithWritePendingForever(explored: ClusterSearchResult): number | null {
-  const graph = explored.graph!;
-  const excludedStates = flagStatesWhere(explored, isNoWritePending);
-  const components = findSccs(graph, { excludedLabels: 0, excludedStates });
-  const labelsWithin = unionOfLabelsByComponent(graph, components, 0);
-  const isOnFairCycle = (state: number): boolean =>
-    (labelsWithin[components.componentOf[state]!]! & edgeLabelFlags.time) !== 0;
-  return components.order.find(isOnFairCycle) ?? null;
 }
 
 /**
@@ -91,8 +79,7 @@ async function recordWrite(
   { setup, cluster: base }: { setup: ModelSetup; cluster: ClusterTransitionSystem },
   context: SearchContext,
 ): Promise<Trace | null> {
-  const path = findShortestPath(search.explored.graph!, (state) => state === settledState)!;
-  const prefix = concretizeSearchPath(search, [path]);
+  const prefix = concretizePathTo(search, settledState);
   if (prefix === null) return null;
   const start: ModelClusterState = prefix.at(-1)?.after ?? search.cluster.initial[0];
   const cluster = { ...base, initial: [prepareForWrite(start)] as const };

@@ -26,6 +26,7 @@ import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import { selectScenarioProperties } from "./method.ts";
 import type { Finding, Method, MethodOutcome, MethodSearch } from "./method.ts";
+import { continueWithFixedTimeouts } from "./progress-continuation.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { searchClientWrite } from "./progress-write.ts";
 import { withProgressReductions } from "./reductions.ts";
@@ -70,8 +71,12 @@ export const stricterNetworkSearch: Method<ProgressProperty> = {
     const findings: Finding[] = [];
     const searches: MethodSearch[] = [];
     for (const searchConfig of listStricterNetworks(question.setup.searchConfig)) {
-      const properties = question.properties.filter((property) =>
-        findings.every((finding) => finding.property !== property),
+      // EventuallyCommitted rarely has a lasso, and would keep a large search from stopping early.
+      const isSmall = searchConfig.network.delay === "sync";
+      const properties = question.properties.filter(
+        (property) =>
+          (isSmall || !submitsWrite(property)) &&
+          findings.every((finding) => finding.property !== property),
       );
       if (properties.length === 0) break;
       const setup = { ...question.setup, searchConfig };
@@ -114,7 +119,10 @@ const firstCheckpointStates = 50_000;
  * Returns the number of states at which to analyze the graph next. These checkpoints are spaced
  * geometrically, so together they cost about as much as the final analysis.
  */
-const nextCheckpoint = (states: number): number => states * (states < 1_000_000 ? 2 : 4);
+const nextCheckpoint = (states: number): number => states * (states < 500_000 ? 2 : 4);
+
+/** The number of new states after which their executions are followed beyond the frontier. */
+const continuationStates = 1_000_000;
 
 /**
  * Explores the graph and analyzes it at each checkpoint, stopping early once every property has a
@@ -130,6 +138,12 @@ export async function searchProgress(
   const label = labelSearch(setup);
   let latest: readonly Finding[] | undefined;
   let checkpoint = firstCheckpointStates;
+  let continuedStates = 0;
+  const lassos: Finding[] = [];
+  const withLassos = (findings: readonly Finding[]): readonly Finding[] =>
+    findings.map(
+      (finding) => lassos.find(({ property }) => property === finding.property) ?? finding,
+    );
 
   /** Returns the analysis of the graph, or `latest` if it was aborted. */
   const analyze = (explored: ClusterSearchResult): readonly Finding[] => {
@@ -139,18 +153,28 @@ export async function searchProgress(
       throwIfAborted();
       context.progress.note(`${label}: analyzing ${explored.states.toLocaleString("en")} states`);
       const graph = explored.graph && { ...explored.graph, throwIfAborted };
-      return analyzeGraph({ setup, cluster, explored: { ...explored, graph } }, properties);
+      return withLassos(
+        analyzeGraph({ setup, cluster, explored: { ...explored, graph } }, properties),
+      );
     } catch (error) {
       if (error instanceof AnalysisAborted && latest !== undefined) return latest;
       throw error;
     }
   };
 
-  let explored = await exploreStateGraph(setup, cluster, context, (states, snapshot) => {
-    if (states < checkpoint) return false;
-    checkpoint = nextCheckpoint(states);
+  let explored = await exploreStateGraph(setup, cluster, context, async (states, snapshot) => {
     const known = listRefuted(latest);
-    latest = analyze(snapshot());
+    if (states >= checkpoint) {
+      checkpoint = nextCheckpoint(states);
+      latest = analyze(snapshot());
+    }
+    if (latest !== undefined && states >= continuedStates + continuationStates) {
+      const open = properties.filter(({ name }) => !listRefuted(latest).includes(name));
+      const search = { setup, cluster, explored: snapshot() };
+      lassos.push(...(await continueWithFixedTimeouts(search, continuedStates, open, context)));
+      continuedStates = states;
+      latest = withLassos(latest);
+    }
     const refuted = listRefuted(latest);
     if (refuted.length === properties.length) return true;
     const names = refuted.filter((name) => !known.includes(name)).join(", ");

@@ -1,0 +1,51 @@
+/**
+ * Looks for lassos beyond the frontier of a large search. A breadth-first search sees a livelock
+ * only after it has covered the whole cycle, dozens of levels below the state in which the cluster
+ * became trapped. This follows one execution from each state that has no leader and no message in
+ * flight, with the shortest timeouts (see analysis/fixed-timeouts.ts). Most of them soon merge.
+ */
+
+import { withFixedTimeouts } from "../../analysis/fixed-timeouts.ts";
+import { findStateOnFairCycle, flagStatesWithLeader } from "../../analysis/progress.ts";
+import type { SearchContext } from "../../explore/search-context.ts";
+import type { ProgressProperty } from "../../properties/properties.ts";
+import { exploreStateGraph, findInitialStateIndex } from "./finished-search.ts";
+import type { FinishedSearch } from "./finished-search.ts";
+import { findLassos, isRefutableByLasso } from "./fixed-timeouts.ts";
+import type { Finding } from "./method.ts";
+import { concretizePathTo } from "./progress-trace.ts";
+
+/**
+ * @param firstState - The lowest number of a state to continue from.
+ * @returns The violations that were found.
+ */
+export async function continueWithFixedTimeouts(
+  search: FinishedSearch,
+  firstState: number,
+  properties: readonly ProgressProperty[],
+  context: SearchContext,
+): Promise<Finding[]> {
+  const { setup } = search;
+  const refutable = properties.filter(isRefutableByLasso);
+  if (refutable.length === 0 || setup.searchConfig.reductions.timeouts !== "lazy") return [];
+  const isBusy = search.explored.flagStates(
+    (_processIndex, { node, inbox }) => node.role === "leader" || inbox.length > 0,
+  );
+  const starts: number[] = [];
+  for (let state = firstState; state < isBusy.length; state += 1)
+    if (isBusy[state] === 0) starts.push(state);
+
+  const timeouts = search.cluster.memberRules.map(({ electionTick }) => electionTick);
+  const fixed = withFixedTimeouts(search.cluster, timeouts, false);
+  const initial = starts.map((state) => search.explored.stateAt(state));
+  const all = await exploreStateGraph(setup, { ...fixed, initial }, context);
+  const trapped = findStateOnFairCycle(all.graph!, flagStatesWithLeader(all));
+  if (trapped === null) return [];
+
+  const start = starts[findInitialStateIndex(fixed, initial, all, trapped)]!;
+  const prefix = concretizePathTo(search, start);
+  if (prefix === null) return [];
+  const cluster = { ...fixed, initial: [prefix.at(-1)?.after ?? fixed.initial[0]] as const };
+  const explored = await exploreStateGraph(setup, cluster, context);
+  return findLassos({ setup, cluster, explored }, refutable, prefix);
+}
