@@ -54,7 +54,7 @@ export interface EpisodeLine extends LogLineToReproduce {
 
 /** A member's log lines and known state during one episode. */
 export interface EpisodeMember extends MemberSeenInLogs {
-  /** The election lines of this episode, or null if the member's log was not provided. */
+  /** The election lines of this episode, or null if the member's log is missing or begins later. */
   readonly lines: readonly EpisodeLine[] | null;
   /** The state shown by the member's earlier lines. */
   readonly stateBefore: LoggedMemberState;
@@ -108,7 +108,7 @@ const maxLinesAhead = 6;
  * campaigns. The bootstrap of a new cluster is not an episode.
  */
 export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
-  const { all, clocks, senderByLine } = computeCausalOrder(history);
+  const { all, byMember, clocks, senderByLine } = computeCausalOrder(history);
   const unknownState: LoggedMemberState = {};
   const cursors = listMembersSeenInLogs(history)
     .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
@@ -191,8 +191,11 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
       }),
     );
   const finishEpisode = (endsWithLeader: boolean): void => {
+    const lastPosition = Math.max(...current.map(({ lines }) => lines.at(-1)?.position ?? -1));
     const members = cursors.map((cursor, i): EpisodeMember => {
       const { member } = cursor;
+      const beginsLater =
+        cursor.next === 0 && (byMember.get(member.id)?.[0]?.position ?? 0) > lastPosition;
       const clock = clocks.offsets.find((difference) => difference.member === member.id);
       const isReference = clock === undefined && member.lines !== null;
       const errorMs = isReference
@@ -204,7 +207,7 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
         // The trace needs an ID and a name even for a member that never appears in the logs.
         ...(member.id === "" && { id: String(i + 1), name: `unknown-${i + 1}` }),
         node: asNodeId(i + 1),
-        lines: member.lines === null ? null : current[i]!.lines,
+        lines: member.lines === null || beginsLater ? null : current[i]!.lines,
         followedBy: classifyNextLine(cursor),
         clockOffset: {
           estimateMs: Math.round(clock?.offsetMs ?? 0),

@@ -18,12 +18,15 @@ export interface Choice {
 
 const costs = {
   otherTickOrder: 3,
+  earlyHeal: 3,
   fault: 4,
+  partition: 5,
   unlikelyFault: 8,
   unseenCampaign: 10,
-  tickOutOfTurn: 20,
+  lastResort: 20,
 };
 
+/** A pause can explain any late timeout, so it must remain the exception. */
 const maxFollowerPauses = 2;
 
 /** Lists the choices after an execution. Among those of equal cost, the likeliest comes first. */
@@ -37,9 +40,17 @@ export function listChoices(execution: GuidedExecution): Choice[] {
   );
   if (isTooLate) return [];
   return [
-    ...members.flatMap((member, i) => listRecoveries(execution, member, i)),
+    ...members.flatMap((member, i) => [
+      ...listRecoveries(execution, member, i),
+      ...listHeals(execution, i),
+    ]),
     ...listTicks(execution),
-    ...members.flatMap((member, i) => (isRunning(member) ? listFaults(execution, member, i) : [])),
+    ...members.flatMap((member, i) => {
+      if (!isRunning(member)) return [];
+      return member.node.role === "leader"
+        ? listLeaderFaults(execution, i)
+        : listFollowerFaults(execution, i);
+    }),
   ];
 }
 
@@ -54,7 +65,7 @@ const isExpiring =
  */
 function listTicks(execution: GuidedExecution): Choice[] {
   const { members, time, tickOrder, context } = execution;
-  const { timing, lookAhead, episode } = context;
+  const { timing } = context;
   const running = [...members.keys()]
     .filter((i) => isRunning(members[i]!))
     .sort((a, b) => timing.getNextTickMs(time, a) - timing.getNextTickMs(time, b));
@@ -67,36 +78,49 @@ function listTicks(execution: GuidedExecution): Choice[] {
     .filter((i) => timing.step(time, i, true, 0) !== null)
     .flatMap((i, rank) => {
       const isInTurn = time.ticks[i] === 0 || (i === inTurn && !isFirstRound);
-      const nextLine = { member: i, index: time.cursors[i]! };
-      const isLineDue =
-        lookAhead.getNextLine(time, i) !== undefined &&
-        timing.countTicksUntil(time, i, nextLine).fewest <= 0;
-      const outOfTurnCost = isLineDue ? costs.unlikelyFault : costs.tickOutOfTurn;
+      const outOfTurnCost = isLineDue(execution, i) ? costs.unlikelyFault : costs.lastResort;
       const orderCost = isFirstRound && rank > 0 ? costs.otherTickOrder : 0;
-      const cost = isInTurn ? orderCost : outOfTurnCost;
-      const tick = (fires: boolean, extraCost = 0): Choice => ({
-        cost: cost + extraCost,
-        take: (next) => next.take(i, "tick", isExpiring(fires)),
-      });
-      const { role, electionElapsed, timeout, timeoutOpen } = members[i]!.node;
-      const isDue = role !== "leader" && electionElapsed + 1 >= timeout;
-      if (!isDue) return [tick(false)];
-      if (episode.members[i]!.lines !== null) {
-        const mayExpire = isLineDue && electionElapsed + 1 >= timing.boundTimeout(nextLine).min;
-        return timeoutOpen && mayExpire ? [tick(true), tick(false)] : [tick(false)];
-      }
-      const demand = lookAhead.findTimerDemand(time, members[i]!, members);
-      const isWanted =
-        demand !== null &&
-        demand.campaigns > 0 &&
-        timing.countTicksUntil(time, i, demand.line).fewest <= demand.ticks + demand.campaigns - 1;
-      const campaignCost = isWanted ? 0 : costs.unseenCampaign;
-      if (mustTimeOut(execution, members[i]!))
-        return [tick(false, (demand?.campaigns ?? 0) > 0 ? 0 : campaignCost)];
-      return isWanted && demand.spareTicks <= demand.campaigns - 1
-        ? [tick(true), tick(false)]
-        : [tick(false), tick(true, campaignCost)];
+      return listExpiries(execution, i).map(({ fires, cost }) => ({
+        cost: cost + (isInTurn ? orderCost : outOfTurnCost),
+        take: (next: GuidedExecution) => next.take(i, "tick", isExpiring(fires)),
+      }));
     });
+}
+
+const hasLog = ({ context }: GuidedExecution, i: number): boolean =>
+  context.episode.members[i]!.lines !== null;
+
+const isLineDue = ({ context: { lookAhead, timing }, time }: GuidedExecution, i: number): boolean =>
+  lookAhead.getNextLine(time, i) !== undefined &&
+  timing.countTicksUntil(time, i, { member: i, index: time.cursors[i]! }).fewest <= 0;
+
+/**
+ * Lists whether a member's random timeout may be chosen to expire in its next tick. A member without
+ * a log campaigns as late as the lines of its peers allow.
+ */
+function listExpiries(execution: GuidedExecution, i: number): { fires: boolean; cost: number }[] {
+  const { members, time, context } = execution;
+  const { timing, lookAhead } = context;
+  const [wait, fire] = [
+    { fires: false, cost: 0 },
+    { fires: true, cost: 0 },
+  ];
+  const { role, electionElapsed, timeout, timeoutOpen } = members[i]!.node;
+  if (role === "leader" || electionElapsed + 1 < timeout) return [wait];
+  if (hasLog(execution, i)) {
+    const { min } = timing.boundTimeout({ member: i, index: time.cursors[i]! });
+    const mayExpire = timeoutOpen && electionElapsed + 1 >= min && isLineDue(execution, i);
+    return mayExpire ? [fire, wait] : [wait];
+  }
+  const demand = lookAhead.findTimerDemand(time, members[i]!, members);
+  const hasToCampaign = demand !== null && demand.campaigns > 0;
+  if (mustTimeOut(execution, members[i]!))
+    return [{ fires: false, cost: hasToCampaign ? 0 : costs.unseenCampaign }];
+  const isWanted =
+    hasToCampaign &&
+    timing.countTicksUntil(time, i, demand.line).fewest < demand.ticks + demand.campaigns;
+  if (!isWanted) return [wait, { fires: true, cost: costs.unseenCampaign }];
+  return demand.spareTicks < demand.campaigns ? [fire, wait] : [wait, fire];
 }
 
 /**
@@ -127,7 +151,7 @@ function mustTimeOut({ context }: GuidedExecution, { node }: Member): boolean {
   return node.role !== "leader" && node.electionElapsed + 1 >= longest;
 }
 
-/** Lists the restarts, resumptions, reconnections and leadership transfers that lines call for. */
+/** Lists the restarts, resumptions, tick advances and leadership transfers that lines call for. */
 function listRecoveries(execution: GuidedExecution, member: Member, i: number): Choice[] {
   const { members, time, context } = execution;
   const { lookAhead, timing } = context;
@@ -157,16 +181,6 @@ function listRecoveries(execution: GuidedExecution, member: Member, i: number): 
     if (lookAhead.getNextLine(time, i)?.kind === "startingElection")
       takes.push((next) => advanceTimer(next, i, false));
   }
-  const contact = member.isolated ? lookAhead.findNextContact(time, i) : undefined;
-  const ticksToContact =
-    contact === undefined ? Infinity : timing.countTicksUntil(time, i, contact).fewest;
-  const heal: Choice["take"] = (next) => next.take(i, "heal");
-  if (ticksToContact <= 1) takes.push(heal);
-  // The first contact may be with a member whose log is missing.
-  const mayHealEarly =
-    ticksToContact > 1 &&
-    ticksToContact <= 2 * context.cluster.rules.electionTick &&
-    context.episode.members.some(({ lines }) => lines === null);
   const mayTransfer = member.node.role === "leader" && member.node.leadTransferee === 0;
   const transfer = mayTransfer ? lookAhead.findTransfer(time, member) : null;
   if (transfer !== null && timing.waitFor(time, transfer.line, 0) !== null) {
@@ -176,108 +190,136 @@ function listRecoveries(execution: GuidedExecution, member: Member, i: number): 
       return next.take(i, "transfer", (action) => "to" in action && action.to === transfer.to + 1);
     });
   }
-  const choices = takes.map((take) => ({ cost: 0, take }));
-  return mayHealEarly ? [...choices, { cost: costs.otherTickOrder, take: heal }] : choices;
+  return takes.map((take) => ({ cost: 0, take }));
+}
+
+/** Ends a partition just before a line shows contact, or earlier if some log is missing. */
+function listHeals({ members, time, context }: GuidedExecution, i: number): Choice[] {
+  const { lookAhead, timing, episode, scenario } = context;
+  const contact = members[i]!.isolated ? lookAhead.findNextContact(time, i) : undefined;
+  if (contact === undefined) return [];
+  const take: Choice["take"] = (next) => next.take(i, "heal");
+  const { fewest } = timing.countTicksUntil(time, i, contact);
+  if (fewest <= 1) return [{ cost: 0, take }];
+  const isLogMissing = episode.members.some(({ lines }) => lines === null);
+  return isLogMissing && fewest <= 2 * scenario.electionTick
+    ? [{ cost: costs.earlyHeal, take }]
+    : [];
 }
 
 /** Runs the initial tick advance of a restarted member whose peers have connected. */
 function advanceTimer(execution: GuidedExecution, i: number, mayExpire: boolean): boolean {
   if (!execution.take(i, "peersConnect")) return false;
-  const hasLog = execution.context.episode.members[i]!.lines !== null;
   while (execution.members[i]!.advancing) {
-    if (mayExpire && hasLog && execution.take(i, "advance", isExpiring(true))) continue;
+    if (mayExpire && hasLog(execution, i) && execution.take(i, "advance", isExpiring(true)))
+      continue;
     if (!execution.take(i, "advance", isExpiring(false))) return false;
   }
   return true;
 }
 
-function listFaults(execution: GuidedExecution, member: Member, i: number): Choice[] {
+/**
+ * Returns a fault of the `struck` members. It is preceded by the client writes that the `needy`
+ * members would otherwise miss.
+ */
+const createFault = (
+  kind: "crash" | "isolate" | "pause",
+  cost: number,
+  struck: readonly number[],
+  needy = struck,
+): Choice => ({
+  cost,
+  take: (next) => {
+    next.writeFor(needy);
+    return struck.every((i) => next.take(i, kind));
+  },
+});
+
+/** Tests whether no line shows a message from or to a member within the next few ticks. */
+function mayIsolate({ members, time, context }: GuidedExecution, i: number): boolean {
+  const contact = context.lookAhead.findNextContact(time, i);
+  const minTicks = members[i]!.node.lead === 0 ? 3 : 4;
+  const ticks =
+    contact === undefined ? Infinity : context.timing.countTicksUntil(time, i, contact).most;
+  return !members[i]!.isolated && ticks >= minTicks;
+}
+
+function listFollowerFaults(execution: GuidedExecution, i: number): Choice[] {
   const { members, time, context } = execution;
-  const { lookAhead, timing, episode, cluster } = context;
-  const { id, role, lead } = member.node;
-  const hasLog = (j: number): boolean => episode.members[j]!.lines !== null;
-  const mayHaveExited = lookAhead.mayHaveExited(time, i);
-  const nextKind = lookAhead.getNextLine(time, i)?.kind;
-  const contact = lookAhead.findNextContact(time, i);
-  const mayIsolate =
-    !member.isolated &&
-    (contact === undefined || timing.countTicksUntil(time, i, contact).most > (lead === 0 ? 2 : 3));
-  const fault = (kind: "crash" | "isolate" | "pause", cost = costs.fault): Choice => ({
-    cost,
-    take: (next) => {
-      next.writeFor(
-        role === "leader" ? [...members.keys()].filter((j) => j !== i || kind === "crash") : [i],
-      );
-      return next.take(i, kind);
-    },
-  });
-
-  if (role !== "leader") {
-    const choices: Choice[] = [];
-    // A pause can explain any late timeout, so it must remain the exception. A slow start is one.
-    const isStarting = lookAhead.isStarting(time, i);
-    const mayPause = !hasLog(i) || isStarting || execution.followerPauses < maxFollowerPauses;
-    if (mustTimeOut(execution, member) && (mayHaveExited || mayPause))
-      choices.push(mayHaveExited ? fault("crash") : fault("pause", costs.unlikelyFault));
-    const demand = lookAhead.findTimerDemand(time, member, members);
-    const campaigns = hasLog(i)
-      ? nextKind === "startingElection"
-      : (demand?.campaigns ?? 0) > 0 && demand!.spareTicks <= 1;
-    const isStalled = execution.stalledLinks.length > 0;
-    const leader = members.find(
-      (peer) => peer.node.role === "leader" && isRunning(peer) && !peer.isolated,
-    );
-    const isUnheard =
-      contact === undefined ||
-      demand === null ||
-      !hasLog(i) ||
-      timing.countTicksUntil(time, i, contact).fewest >
-        timing.countTicksUntil(time, i, demand.line).fewest + 1;
-    if (
-      mayIsolate &&
-      (leader !== undefined || isStalled) &&
-      (lead === 0
-        ? (!mayHaveExited && hasLog(i)) || campaigns
-        : campaigns && isUnheard && lookAhead.canLoseLeader(time, member))
-    )
-      choices.push(fault("isolate", costs.fault + 1));
-    return choices;
+  const { lookAhead } = context;
+  const choices: Choice[] = [];
+  if (mustTimeOut(execution, members[i]!)) {
+    // A server that starts slowly does not tick yet, which looks like a pause.
+    const mayPause =
+      !hasLog(execution, i) ||
+      lookAhead.isStarting(time, i) ||
+      execution.followerPauses < maxFollowerPauses;
+    if (lookAhead.mayHaveExited(time, i)) choices.push(createFault("crash", costs.fault, [i]));
+    else if (mayPause) choices.push(createFault("pause", costs.unlikelyFault, [i]));
   }
+  const hasPeersToLose =
+    execution.stalledLinks.length > 0 ||
+    members.some((peer) => peer.node.role === "leader" && isRunning(peer) && !peer.isolated);
+  if (hasPeersToLose && mayIsolate(execution, i) && seemsPartitioned(execution, i))
+    choices.push(createFault("isolate", costs.partition, [i]));
+  return choices;
+}
 
-  const followers = [...members.keys()].filter(
-    (j) =>
-      j !== i && isRunning(members[j]!) && !members[j]!.isolated && members[j]!.node.lead === id,
-  );
-  const exited = followers.filter((j) => hasLog(j) && lookAhead.mayHaveExited(time, j));
-  const crashAll = (crashed: readonly number[]): Choice => ({
-    cost: costs.fault,
-    take: (next) => {
-      next.writeFor([...members.keys()].filter((j) => crashed.includes(i) || crashed.includes(j)));
-      return crashed.every((j) => next.take(j, "crash"));
-    },
-  });
+/** Tests whether a follower stays without a leader, or is about to campaign without being heard. */
+function seemsPartitioned(execution: GuidedExecution, i: number): boolean {
+  const { members, time, context } = execution;
+  const { lookAhead, timing } = context;
+  const member = members[i]!;
   const demand = lookAhead.findTimerDemand(time, member, members);
+  if (!hasLog(execution, i))
+    return demand !== null && demand.campaigns > 0 && demand.spareTicks <= 1;
+  if (member.node.lead === 0) return !lookAhead.mayHaveExited(time, i);
+  if (demand === null || lookAhead.getNextLine(time, i)?.kind !== "startingElection") return false;
+  const contact = lookAhead.findNextContact(time, i);
+  const isUnheard =
+    contact === undefined ||
+    timing.countTicksUntil(time, i, contact).fewest >
+      timing.countTicksUntil(time, i, demand.line).fewest + 1;
+  return isUnheard && lookAhead.canLoseLeader(time, member);
+}
+
+/** Lists the faults that silence a leader or take its quorum. Members that exit do so together. */
+function listLeaderFaults(execution: GuidedExecution, i: number): Choice[] {
+  const { members, time, context } = execution;
+  const { lookAhead, timing, scenario } = context;
+  const everyone = [...members.keys()];
+  const peers = everyone.filter((j) => j !== i);
+  const followers = peers.filter(
+    (j) => isRunning(members[j]!) && !members[j]!.isolated && members[j]!.node.lead === i + 1,
+  );
+  const exited = followers.filter((j) => hasLog(execution, j) && lookAhead.mayHaveExited(time, j));
+  const demand = lookAhead.findTimerDemand(time, members[i]!, members);
+  const silence = demand === null ? null : timing.countTicksUntil(time, i, demand.line);
   const losesQuorum =
-    nextKind === "quorumNotActive" &&
-    timing.countTicksUntil(time, i, demand!.line).fewest <= 2 * cluster.rules.electionTick;
-  const choices = losesQuorum && exited.length > 0 ? [crashAll(exited)] : [];
-  const unhappy = followers.filter((j) => !lookAhead.canLoseLeader(time, members[j]!));
-  if (unhappy.length > (followers.length > 2 ? 1 : 0)) return choices;
-  const extraCost = unhappy.length * costs.unlikelyFault * 3;
-  if (mayHaveExited) choices.push(crashAll([i, ...exited]));
-  else if (losesQuorum) {
-    if (mayIsolate) choices.push(fault("isolate", costs.fault + 1));
+    lookAhead.getNextLine(time, i)?.kind === "quorumNotActive" &&
+    silence!.fewest <= 2 * scenario.electionTick;
+  const choices =
+    losesQuorum && exited.length > 0 ? [createFault("crash", costs.fault, exited)] : [];
+
+  // A follower that outlasts the leader's silence must be paused itself.
+  const lasting = followers.filter((j) => !lookAhead.canLoseLeader(time, members[j]!)).length;
+  if (lasting > (followers.length > 2 ? 1 : 0)) return choices;
+  const add = (kind: "crash" | "isolate" | "pause", cost: number): void => {
+    const [struck, needy] = kind === "crash" ? [[i, ...exited], everyone] : [[i], peers];
+    choices.push(createFault(kind, cost + lasting * costs.lastResort, struck, needy));
+  };
+  if (lookAhead.mayHaveExited(time, i)) {
+    add("crash", costs.fault);
+  } else if (losesQuorum) {
+    if (mayIsolate(execution, i)) add("isolate", costs.partition);
   } else {
-    if (!hasLog(i) && mayIsolate) {
-      const hasToCampaign = lookAhead.hasToCampaign(time, member, members);
-      choices.push(fault("isolate", hasToCampaign ? costs.fault - 1 : costs.unlikelyFault));
+    if (!hasLog(execution, i) && mayIsolate(execution, i)) {
+      const hasToCampaign = lookAhead.hasToCampaign(time, members[i]!, members);
+      add("isolate", hasToCampaign ? costs.fault : costs.unlikelyFault);
     }
-    const silentTicks =
-      demand === null ? Infinity : timing.countTicksUntil(time, i, demand.line).most;
+    const isLong = silence === null || silence.most > scenario.electionTick;
     const cost = demand?.ticks === 0 ? costs.fault : costs.unlikelyFault;
-    choices.push(
-      fault("pause", silentTicks > cluster.rules.electionTick ? cost : costs.tickOutOfTurn),
-    );
+    add("pause", isLong ? cost : costs.lastResort);
   }
-  return choices.map(({ cost, take }) => ({ cost: cost + extraCost, take }));
+  return choices;
 }

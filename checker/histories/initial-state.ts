@@ -20,7 +20,12 @@ interface LogEnd {
   readonly last: number;
 }
 
-/** Returns the initial state of each member, in the order of `episode.members`. */
+/**
+ * Returns the initial state of each member, in the order of `episode.members`. A member is down if
+ * it logs nothing where a running one would.
+ *
+ * @param electionMs - The election timeout.
+ */
 export function deriveEpisodeInitialState(
   episode: LogEpisode,
   electionMs = 1000,
@@ -38,7 +43,7 @@ export function deriveEpisodeInitialState(
     (b.term ?? 0) > (a.term ?? 0) ? b : a,
   );
   const leaderTerm = latest.term ?? 1;
-  const leaderId = latest.lead ?? "0";
+  const leaderId = following.length > 0 ? latest.lead! : "0";
   const terms = states.map(({ term }) => term ?? leaderTerm);
 
   // If the leader of a term is elected during the episode, no entries of that term exist yet.
@@ -76,31 +81,22 @@ export function deriveEpisodeInitialState(
     const wasRemoved = voters?.has(member.id) === false && (member.lines ?? []).length === 0;
     const isBehind = terms[i]! < leaderTerm || states[i]!.lead === "0";
     const hasStopped = isSilent(member) && (isLeaderless || isBehind);
-    const isUnborn =
-      member.lines?.length === 0 &&
-      member.followedBy === "restart" &&
-      member.stateBefore.term === undefined &&
-      states.some(
-        ({ term }, j) =>
-          term !== undefined &&
-          members[j]!.stateBefore.lead !== undefined &&
-          members[j]!.restartLines.length === 0,
-      );
-    return wasRemoved || hasStopped || isUnborn ? "down" : "up";
+    return wasRemoved || hasStopped ? "down" : "up";
   };
 
   return members.map((member, i) => {
     const condition = findCondition(member, i);
-    const term = terms[i]!;
+    const term = Math.max(terms[i]!, logs[i]!.at(-1)?.term ?? 0);
     const defaultLeader = term === leaderTerm ? leaderId : "0";
     const { lead = defaultLeader, vote = defaultLeader } = states[i]!;
+    const isLeader = lead === member.id && condition === "up";
     return {
       name: member.name,
       id: member.id,
       condition,
-      role: lead === member.id && condition === "up" ? "leader" : "follower",
+      role: isLeader ? "leader" : "follower",
       term,
-      vote: numberOf(vote),
+      vote: numberOf(isLeader ? member.id : vote),
       lead: condition === "down" ? 0 : numberOf(lead),
       commit: Math.min(committed, replicated[i]!),
       log: logs[i]!,

@@ -12,7 +12,7 @@ import {
 import { toComparableVersion } from "../../traces/logs/history/versions.ts";
 import { inferElectionTick, validateHistory, rankLikelyVariants } from "./validate.ts";
 import type { VariantValidation } from "./validate.ts";
-import { resolveVariant } from "../check/setup.ts";
+import { noCheckQuorumSuffix, resolveVariant } from "../check/setup.ts";
 import { UsageError } from "../usage-error.ts";
 import { assertNotVariantModule } from "../variants/load.ts";
 
@@ -35,7 +35,7 @@ export function validateLogsAgainstVariants(
       isTimeUp,
     );
   };
-  const likely = variant === "auto" ? rankLikelyVariants(history) : [variant];
+  let likely = variant === "auto" ? rankLikelyVariants(history) : [variant];
   let found = maxBy(
     likely.map((name) => validateAs(name)),
     scoreValidation,
@@ -55,8 +55,16 @@ export function validateLogsAgainstVariants(
     others.filter(({ verdict }) => verdict === "conforming"),
     scoreValidation,
   );
-  // Several variants are likely only if the logs state no version.
-  if (found.verdict === "nonconforming" && likely.length > 1) found = fitting ?? found;
+  // Several variants are likely only if the logs state no version. They may then come from another
+  // program that embeds the library.
+  if (found.verdict === "nonconforming" && likely.length > 1) {
+    const withoutLease = likely
+      .filter((name) => resolveVariant(name).rules.checkQuorum)
+      .map((name) => name + noCheckQuorumSuffix);
+    found =
+      fitting ?? maxBy([found, ...withoutLease.map((name) => validateAs(name))], scoreValidation)!;
+    likely = [...likely, ...withoutLease];
+  }
   if (found.verdict === "nonconforming" && (variant === "auto" || fitting === undefined)) {
     // A filter may have removed every sign of PreVote.
     const names = variant === "auto" ? [...likely, ...rankLikelyVariants(history, true)] : likely;

@@ -145,6 +145,15 @@ test("notes a counted vote for which the voter has no line", async () => {
   );
 });
 
+test("accepts a user of the library that has PreVote but not CheckQuorum", async () => {
+  const history = await readLog(`
+a1 became leader at term 3
+a1 [logterm: 3, index: 6, vote: a1] cast MsgPreVote for b2 [logterm: 3, index: 6] at term 3`);
+  const report = validateLogsAgainstVariants(history, { variant: "auto" }, () => false);
+  assert.equal(report.verdict, "conforming");
+  assert.match(report.variant, /\+no-check-quorum$/);
+});
+
 test("calls a mismatch unsupported if the logs use joint consensus", async () => {
   const joint = `${legal}
 b2 switched to configuration voters=(161 178)&&(161 178 195)
