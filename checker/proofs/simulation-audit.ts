@@ -8,7 +8,7 @@
 
 import { groupBy } from "es-toolkit";
 
-import { asLogIndex, asTerm, incrementIndex } from "../../model/raft/ids.ts";
+import { asLogIndex, asTerm, incrementIndex, noNode } from "../../model/raft/ids.ts";
 import type { Term } from "../../model/raft/ids.ts";
 import type { InputWithoutTimeoutDraws } from "../../model/raft/inputs.ts";
 import { lastIndex, lastIndexOfEntries } from "../../model/raft/log.ts";
@@ -64,6 +64,8 @@ export class SimulationAudit {
   /** Tests every step of a random execution. */
   testExecution(plan: RandomPlan): void {
     const { protocol } = this;
+    const { members } = protocol.rules;
+    const rotations = members.map((_, i) => [noNode, ...members.slice(i), ...members.slice(0, i)]);
     const step: ConcreteTimeoutStepFunction = (node, input, rules) => {
       const call = { node, input, rules, result: protocol.step(node, input, rules) };
       protocol.recordOwnValue(call.result.node);
@@ -73,7 +75,10 @@ export class SimulationAudit {
         if (lastIndexOfEntries(message.entries, message.index) <= this.maxEntries + 1)
           append(this.#messagesByKind, `${message.type} ${message.reject}`, message);
       }
-      this.#test(call, this.#pick(protocol.renamings));
+      // The counterpart of a later pre-vote includes this tick, under any name of the member.
+      const startsPreVote = input.kind === "tick" && call.result.node.role !== node.role;
+      for (const ids of startsPreVote ? rotations : [this.#pick(protocol.renamings)])
+        this.#test(call, ids);
       return call.result;
     };
     const runner = new ScheduleRunner(plan.start, step, []);

@@ -50,6 +50,8 @@ interface FaultRates {
   /** The loss of all remaining messages of a round. */
   readonly outage: number;
   readonly reorder: number;
+  /** A second delivery of a message, right after the first. */
+  readonly duplicate: number;
   /** A tick of the receiver before a delivery. */
   readonly delay: number;
   /** A proposal, restart, timeout or a few ticks between two deliveries. */
@@ -142,6 +144,7 @@ export async function generatePlans({
       appendLoss: fc.constantFrom(0, 0, 50),
       outage: fc.constantFrom(0, 0, 4, 10),
       reorder: fc.constantFrom(0, 20, 100),
+      duplicate: fc.constantFrom(0, 0, 0, 50),
       delay: fc.constantFrom(0, 0, 0, 25),
       interruption: fc.constantFrom(0, 3, 15),
       redeliver: fc.constantFrom(0, 10, 50),
@@ -228,12 +231,13 @@ class Nemesis {
   }
 
   #deliverNext(): void {
-    const { reorder, delay, loss, appendLoss, outage } = this.plan.rates;
+    const { reorder, duplicate, delay, loss, appendLoss, outage } = this.plan.rates;
     const position = this.#happens(reorder) ? this.#choose(this.#pending.length) : 0;
     const [message] = this.#pending.splice(position, 1);
     const isLost = this.#happens(loss) || (message!.type === "MsgApp" && this.#happens(appendLoss));
     if (this.#happens(delay)) this.#act("tick", message!.to);
     if (!isLost) this.#deliver(message!);
+    if (!isLost && this.#happens(duplicate)) this.#deliver(message!);
     if (this.#happens(outage)) this.#pending.length = 0;
   }
 

@@ -5,7 +5,7 @@ import { readdirSync } from "node:fs";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { check, replay } from "../../../checker/api.ts";
+import { replay } from "../../../checker/api.ts";
 import type { Method } from "../../../checker/check/methods/method.ts";
 import { longRandomSearch } from "../../../checker/check/methods/random-schedules.ts";
 import { termByTermProof } from "../../../checker/check/methods/term-by-term.ts";
@@ -92,8 +92,8 @@ test("random schedules find a short trace for every unsafe module, and it replay
 
 test("a duplicated vote that is counted twice is unsafe with five members", async () => {
   const variant = resolveModule("safe/duplicate-vote");
-  const { traces } = await check({ variant, members: 5 }, { properties: ["ElectionSafety"] });
-  assert.ok(replay(traces["ElectionSafety"]!).ok);
+  const { findings } = await runMethod(longRandomSearch, variant, "ElectionSafety", { members: 5 });
+  assert.equal(replay(findings[0]!.trace!).ok, true);
 });
 
 for (const name of ["gap-three", "long-timeout", "member-three-revotes", "own-desperate"]) {
@@ -122,7 +122,7 @@ for (const [dependency, variant] of Object.entries(safeModules)) {
       await runMethod(termByTermProof, variant, "safety", {}, 0.2),
       await runMethod(termByTermProof, "etcd-3.4", "safety", {}, 0.1),
     ];
-    assert.ok(actual.findings.every((finding) => deriveVerdict(finding) === "holds"));
+    assert.deepEqual(new Set(actual.findings.map(deriveVerdict)), new Set(["holds"]));
     assert.equal(actual.searches[0]!.states, plain.searches[0]!.states);
   });
 }
