@@ -93,7 +93,9 @@ export async function checkAsyncSafety(
   const audit = new SimulationAudit(protocol, maxEntries, listNotableTerms(setup), choose);
   // The executions go first, because they find most refinements before any search is wasted.
   for (const plan of await generatePlans(request)) {
-    if (audit.steps >= auditSize.realSteps * scale || audit.brokenAssumption !== null) break;
+    // Try for longer to exercise every invariant, in case elections rarely succeed.
+    const maxSteps = auditSize.realSteps * scale * (audit.unexercised.length > 0 ? 3 : 1);
+    if (audit.steps >= maxSteps || audit.brokenAssumption !== null) break;
     if ((await monitor.poll(0)) !== null) break;
     audit.testExecution(plan);
   }

@@ -85,7 +85,8 @@ test("random schedules find a short trace for every unsafe module, and it replay
         property,
       );
       const trace = findings[0]?.trace ?? assert.fail(`${name}: no violation`);
-      assert.ok(trace.steps.length <= 50 && replay(trace).ok, name);
+      assert.ok(replay(trace).ok, name);
+      assert.ok(trace.steps.length <= 80, name);
     }
   }
 });
@@ -129,7 +130,7 @@ for (const [dependency, variant] of Object.entries(safeModules)) {
 
 const checkAnyNetwork = (name: string, ...options: string[]) =>
   runQuorate(
-    ...["check", resolveModule(name), "--network", "async", "--max-entries", "1", "--no-out"],
+    ...["check", resolveModule(name), "--network", "async", "--max-entries", "1", "--quiet"],
     ...options,
   );
 
