@@ -54,7 +54,9 @@ export function formatClientHistory(trace: Trace, states: readonly ModelClusterS
   const commits = states.map(({ localStates }) =>
     Math.max(...localStates.map(({ node }) => node.commit)),
   );
-  const written = [...new Set(commits)].sort((a, b) => a - b);
+  // A read may be served at the commit index of any member, so each of those is a value.
+  const values = states.flatMap(({ localStates }) => localStates.map(({ node }) => node.commit));
+  const written = [...new Set(values)].sort((a, b) => a - b);
   const emitWrite = (type: string, i: number): void =>
     emit(members.length + i, type, "cas", [written[i - 1] ?? null, written[i]!]);
   let [invoked, acknowledged] = [0, 0];
