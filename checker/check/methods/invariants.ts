@@ -217,7 +217,8 @@ function recordCounterexample(
   });
   if (path === null) {
     const mayBeSpurious =
-      cluster.abstraction === "safety" || (explored.boundHits["largeGap"] ?? 0) > 0;
+      setup.searchConfig.reductions.abstraction === "safety" ||
+      (explored.boundHits["largeGap"] ?? 0) > 0;
     if (mayBeSpurious) return null;
     throw new Error(`${cluster.name}: cannot concretize the path that violates ${property.name}`);
   }

@@ -242,6 +242,20 @@ test("when an index gap of unknown length shrinks by one, a safety search explor
   assert.equal(createCanonicalize(safety)({}, {}, {}).relabeling!.alternative, undefined);
 });
 
+test("a safety search without symmetry also explores both lengths of a term gap that shrinks by one", () => {
+  const options = { termsMayDiverge: true, abstracted: "nothing" } as const;
+  const members = [{ term: 7 }, { term: 7 }, { term: 7 + largeGap - 1 }];
+  const { relabeling } = createCanonicalize({ abstraction: "safety" }, options)(...members);
+  const measureGap = ({ apply }: NonNullable<typeof relabeling>): number =>
+    apply(2, buildMember(members[2])).node.term - apply(0, buildMember(members[0])).node.term;
+  assert.equal(relabeling!.boundHit, null);
+  assert.deepEqual([relabeling!, relabeling!.alternative!].map(measureGap), [largeGap, 2]);
+  assertFieldsEqual(createCanonicalize(progress, options)(...members).relabeling, {
+    boundHit: "largeGap",
+    alternative: undefined,
+  });
+});
+
 test("reports the largeGap bound even when other reductions also apply", () => {
   const last = largeGap - 5;
   const short = { commit: last, log: { base: { term: 4, last }, runs: [] } };

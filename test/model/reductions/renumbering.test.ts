@@ -146,7 +146,7 @@ test("sets isWithinLargeGap if an index falls just inside an abstracted gap", ()
     assertFieldsEqual(renumber({ positions }), { isWithinLargeGap: true, mayBeSmall: false });
   for (const positions of [[largeGap + 2], [largeGap - 1024]])
     assertFieldsEqual(renumber({ positions }), { isWithinLargeGap: false, mayBeSmall: false });
-  assert.equal(renumber({ positions: [largeGap] }, { termsMayDiverge: true }).mayBeSmall, false);
+  assert.equal(renumber({ positions: [largeGap] }, { termsMayDiverge: true }).mayBeSmall, true);
   assert.equal(
     computeTermIndexRenumbering([serialize({ positions: [largeGap] })])!.indexOf(largeGap),
     largeGap + 1,
