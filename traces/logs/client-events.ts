@@ -29,6 +29,8 @@ const textEvent = /^\s*(\d+|:[\w-]+)\s+:(\S+)\s+:?(\S+)\s*(.*)$/s;
  */
 export function selectEventParser(head: string): EventParser | null {
   const first = /^[ \t]*([^\s;])/m.exec(head)?.[1];
+  // Jepsen's results.edn is one map with a verdict, and quotes some events.
+  if (first === "{" && /[{\s]:valid\?\s/.test(head) && !/\}\s*\n[{#]/.test(head)) return null;
   if (first !== undefined && "[({#".includes(first)) {
     if (/[{,\s]:(?:process\s+[\d:]|type\s+:(?:invoke|ok|fail|info)\b)/.test(head)) return parseEdn;
     if (/"type"\s*:\s*":?(?:invoke|ok)"/.test(head) && /"(?:process|f)"\s*:/.test(head))
@@ -52,11 +54,23 @@ const maxTokenLength = 10_000;
 /** The code of the mode in which edn-data's parser reads neither a string nor a comment. */
 const outsideStrings = 0;
 
+/** Matches a string, a regular expression such as `#"\d"`, or a character such as `\(`. */
+const quotedToken = /#?"[^"\\]*(?:\\.[^"\\]*)*"?|\\[^\w\s]/g;
+
+/** Replaces with strings the literals that Clojure prints, as in exceptions, but edn-data rejects. */
+function replaceClojureLiterals(text: string): string {
+  if (!text.includes("\\")) return text;
+  return text.replaceAll(quotedToken, (token) =>
+    token.startsWith('"') ? token : JSON.stringify(token),
+  );
+}
+
 /** Passes a line to an EDN parser, and returns the top-level values that it completes. */
 function feedEdnParser(parser: EDNListParser, text: string, line: number): unknown[] {
   try {
     // The parser needs quadratic time for a token, so a huge one is rejected while it is being read.
-    const input = `${text} \n `;
+    const startsInString = Number(parser.mode) !== outsideStrings;
+    const input = `${startsInString ? text : replaceClojureLiterals(text)} \n `;
     let values: unknown[] = [];
     for (let from = 0; from < input.length; from += maxTokenLength) {
       values = values.concat(parser.next(input.slice(from, from + maxTokenLength)));
@@ -159,17 +173,20 @@ function parseJsonText(text: string, line: number): unknown {
 
 /**
  * Parses jepsen.log or history.txt, in which an event has the columns process, type, function,
- * value and error. The other lines of jepsen.log are skipped.
+ * value and error. The other lines of jepsen.log are skipped, as are the further lines of an error.
  */
 function* parseTextLog(lines: readonly string[]): Iterable<RawClientEvent> {
   const hasLogger = lines.some((text) => eventLogger.test(text));
+  let isInError = false;
   for (const [i, text] of lines.entries()) {
     const columns = hasLogger ? text.split(eventLogger)[1] : text;
     if (columns === undefined || columns.trim() === "") continue;
+    if (isInError && !/^\s*(?:\d+|:[\w-]+)\s+:/.test(columns)) continue;
     const [, process, type, f, rest = ""] = textEvent.exec(columns) ?? [];
     if (process === undefined)
       throw new ClientHistoryError(i + 1, 'expected an event such as "0 :invoke :write 3"');
-    const [valueText = ""] = rest.split("\t");
+    const [valueText = "", error] = rest.split("\t");
+    isInError = error !== undefined;
     const isClient = !process.startsWith(":");
     // The value of any other event is only displayed, and need not be valid EDN.
     const isChecked = isClient && (type === "invoke" || type === "ok");
@@ -201,6 +218,19 @@ const isKeyword = (value: unknown): value is { key: string } =>
 
 /** Returns the name of an EDN keyword. Any other value is returned as it is. */
 export const unwrapKeyword = (value: unknown): unknown => (isKeyword(value) ? value.key : value);
+
+/** Returns the text of an EDN value as a history would hold it, or null if it is not one value. */
+export function normalizeEdnValue(text: string): string | null {
+  try {
+    const parser = createEdnParser();
+    const values = feedEdnParser(parser, text, 1);
+    const isComplete = parser.stack.length === 0 && parser.state === "";
+    return isComplete && values.length === 1 ? formatEdnValue(values[0], 1) : null;
+  } catch (error) {
+    if (error instanceof ClientHistoryError) return null;
+    throw error;
+  }
+}
 
 const maxValueDepth = 100;
 

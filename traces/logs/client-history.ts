@@ -135,8 +135,14 @@ function usesKeyTuples(events: readonly ClientEvent[]): boolean {
   const invocations = events.filter((event) => event.type === "invoke" && !isNemesis(event));
   if (invocations.some(({ key }) => key !== undefined)) return false;
   const read = invocations.find(({ f }) => f === "read");
-  if (read !== undefined) return isPair(read.value);
-  return invocations.every(({ f, value }) => isPair(value) && (f !== "cas" || isPair(value[1])));
+  if (isPair(read?.value)) return true;
+  const updates = invocations.filter(({ f }) => f !== "read");
+  if (!updates.every(({ f, value }) => isPair(value) && (f !== "cas" || isPair(value[1]))))
+    return false;
+  // In a register of pairs, the first argument of a compare-and-set would be a pair or nil.
+  const startsWithKey = ({ f, value }: ClientEvent): boolean =>
+    f === "cas" && isPair(value) && value[0] !== null && !isPair(value[0]);
+  return read === undefined || updates.some(startsWithKey);
 }
 
 function readArguments(

@@ -47,6 +47,13 @@ test("reads the same operations from every notation", () => {
     "pretty-printed": `[${maps.join("\n").replaceAll(", ", "\n ")}\n]`,
     records: maps.map((map) => `#jepsen.history.Op${map}`).join("\n"),
     "other fields": maps.join("\n").replaceAll("}", ', :error {:via #{"a } ;"}}} ; note'),
+    "Clojure's literals": maps
+      .join("\n")
+      .replaceAll(
+        "}",
+        String.raw`, :data [#"\d\"" \" \( "\\" #object[A 0x1f "a"] 1/2 ##NaN #:a{:b 1}]}`,
+      ),
+    "errors of several lines": rows.join("\tERROR: restart\n  Hint: retry\n"),
     "ordered by index": maps.toReversed().join("\n"),
     "JSON lines": objects.map((object) => JSON.stringify(object)).join("\n"),
     "a JSON array": JSON.stringify(objects, null, 1),
@@ -99,4 +106,18 @@ test("reports the line of a malformed or unsupported event", () => {
     /^h:2: invalid JSON/,
   );
   assert.match(String(summarize(`${rows[0]}\n0\t:ok`)), /^h:2: expected an event/);
+});
+
+test("asks for the key of a read if the other operations have one", () => {
+  const history = (cas: string) =>
+    `0 :invoke :write [0 1]\n1 :invoke :cas ${cas}\n2 :invoke :read nil`;
+  assert.match(String(summarize(history("[0 [1 2]]"))), /^h:3: value: expected \[key value\]/);
+  assert.equal(summarize(history("[[0 1] [1 2]]"))[1], "1 cas [0 1] [1 2] info");
+});
+
+test("does not take Jepsen's results.edn for a history", () => {
+  const results = `{:linear\n {:op ${maps[0]},\n  :valid? false},\n :valid? false}\n`;
+  assert.equal(summarize(results), "h: expected a Jepsen history in EDN, JSON or text.");
+  const quoting = maps.join("\n").replace("}", ", :error {:valid? false}}");
+  assert.deepEqual(summarize(quoting), summarize(maps.join("\n")));
 });
