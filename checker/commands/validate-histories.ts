@@ -11,6 +11,7 @@ import {
   serializeQuorateDocument,
   writeFileAtomic,
 } from "../../traces/format/write.ts";
+import { normalizeEdnValue } from "../../traces/logs/client-events.ts";
 import { isSkippedFile, readClientHistory } from "../../traces/logs/client-files.ts";
 import type { ClassifiedFile } from "../../traces/logs/client-files.ts";
 import type { ClientHistory } from "../../traces/logs/client-history.ts";
@@ -36,9 +37,18 @@ interface HistoryOptions {
   readonly maxSeconds: number;
   readonly maxStates?: number;
   readonly out?: string;
+  readonly initialValue?: string;
 }
 
-const supportedOptions = ["format", "json", "quiet", "maxSeconds", "maxStates", "out"];
+const supportedOptions = [
+  "format",
+  "json",
+  "quiet",
+  "maxSeconds",
+  "maxStates",
+  "out",
+  "initialValue",
+];
 
 /**
  * Checks each history within its own limits, and with `--out` draws its timeline.
@@ -58,6 +68,9 @@ export async function validateClientHistories(
       throw new UsageError(`${option.long} applies to etcd's logs, not to a client history.`);
   }
   const options = command.opts<HistoryOptions>();
+  const initialValue = normalizeEdnValue(options.initialValue ?? "nil");
+  if (initialValue === null)
+    throw new UsageError(`--initial-value: expected one EDN value, such as 0, nil or '"a"'.`);
   const skipped = files.filter(isSkippedFile).map(({ name }) => name);
   const startMs = Date.now();
   const histories: LinearizabilityResult[] = [];
@@ -69,7 +82,7 @@ export async function validateClientHistories(
       errors.push(history.error);
       continue;
     }
-    let result = checkLinearizability(history.value, resolveSearchLimits(options));
+    let result = checkLinearizability(history.value, resolveSearchLimits(options), initialValue);
     if (options.out !== undefined) {
       const saved = await saveTimeline(history.value, result, options.out);
       if (saved.ok) result = { ...result, html: saved.value };

@@ -79,6 +79,10 @@ export function addValidateLogsCommand(
       createIntegerParser(2),
     )
     .option(
+      "--initial-value <edn>",
+      "the value with which each register of a history starts (default: nil)",
+    )
+    .option(
       "--out <dir>",
       "write the executions that produce the logs, or the timeline of a history, to this directory",
     )
@@ -105,6 +109,8 @@ export function addValidateLogsCommand(
       if (files.some(({ isHistory }) => isHistory)) {
         const { validateClientHistories } = await import("./validate-histories.ts");
         setExitCode(await validateClientHistories(files, command, out));
+      } else if (command.getOptionValue("initialValue") !== undefined) {
+        throw new UsageError("--initial-value applies to a client history, not to etcd's logs.");
       } else setExitCode(await runValidateLogsCommand(files, options, out));
     });
 }

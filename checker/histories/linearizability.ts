@@ -1,7 +1,7 @@
 /**
  * Decides whether a history of register operations is linearizable (Herlihy and Wing 1990), with the
  * algorithm of Wing and Gong (1993) and the memoization of Lowe (2017). Linearizability is local, so
- * each key is checked on its own. A register starts as nil.
+ * each key is checked on its own. All registers start with the same value.
  *
  * The search is depth-first. It extends a linearization with any operation that was invoked before
  * the earliest completion of those that remain, and never visits a configuration twice.
@@ -37,10 +37,15 @@ interface Budget {
   stopReason: StopReason | null;
 }
 
-/** Checks every key of a history. The limits apply to all keys together. */
+/**
+ * Checks every key of a history. The limits apply to all keys together.
+ *
+ * @param initialValue - The value of each register before the first write, in EDN.
+ */
 export function checkLinearizability(
   { file, operations, nemesis, notes }: ClientHistory,
   limits: SearchLimits,
+  initialValue = "nil",
 ): LinearizabilityResult {
   const endMs = Date.now() + limits.maxSeconds * 1000;
   const budget: Budget = { limits, endMs, states: 0, stopReason: null };
@@ -53,7 +58,7 @@ export function checkLinearizability(
   }
   // A key that exhausts the budget must not hide a violation on an easier one.
   const outcomes = [...byKey.values()]
-    .map(createRegister)
+    .map((ofKey) => createRegister(ofKey, initialValue))
     .sort((a, b) => a.indeterminateCount - b.indeterminateCount)
     .map((register) => checkRegister(register, budget));
   const violations = outcomes
@@ -61,6 +66,15 @@ export function checkLinearizability(
     .sort((a, b) => compareCompletions(a.operation, b.operation));
   const undecidedKeys = outcomes.filter((outcome) => outcome === "unknown").length;
   const verdictWithoutViolation = undecidedKeys > 0 ? "unknown" : "linearizable";
+  const allNotes = [...notes];
+  if (!operations.some(hasResult)) allNotes.push("no operation has a result to check");
+  if (violations.some(({ operation }) => operation.expected === "nil"))
+    allNotes.push("a successful read of nil is checked like any other");
+  if (
+    initialValue !== "nil" ||
+    violations.some(({ possibleValues }) => possibleValues.includes("nil"))
+  )
+    allNotes.push(`a register starts as ${initialValue}; --initial-value sets another value`);
   return {
     file,
     verdict: violations.length > 0 ? "not-linearizable" : verdictWithoutViolation,
@@ -71,7 +85,7 @@ export function checkLinearizability(
     undecidedKeys,
     stopReason: budget.stopReason,
     states: budget.states,
-    notes: operations.some(hasResult) ? notes : [...notes, "no operation has a result to check"],
+    notes: allNotes,
   };
 }
 
@@ -85,6 +99,7 @@ const isReadOf = ({ f, outcome, expected }: ClientOperation, value: string): boo
 
 /** The operations on one key, indexed for the search. */
 interface Register {
+  readonly initialValue: string;
   readonly operations: readonly ClientOperation[];
   /** The operations with a result, in the order of their invocations. */
   readonly invoked: readonly ClientOperation[];
@@ -106,7 +121,7 @@ interface IndeterminateGroup {
 const compareCompletions = (a: ClientOperation, b: ClientOperation): number =>
   a.completedAt! - b.completedAt!;
 
-function createRegister(operations: readonly ClientOperation[]): Register {
+function createRegister(operations: readonly ClientOperation[], initialValue: string): Register {
   const indeterminate = new Map<string, Map<string | null, IndeterminateGroup>>();
   for (const { outcome, expected, written, invokedAt } of operations) {
     if (outcome !== "info" || written === null || written === expected) continue;
@@ -122,7 +137,7 @@ function createRegister(operations: readonly ClientOperation[]): Register {
   }
   const invoked = operations.filter(hasResult);
   const completed = invoked.toSorted(compareCompletions);
-  return { operations, invoked, completed, indeterminate, indeterminateCount };
+  return { initialValue, operations, invoked, completed, indeterminate, indeterminateCount };
 }
 
 function checkRegister(
@@ -206,7 +221,14 @@ function search(register: Register, budget: Budget, options: SearchOptions) {
   const visited = new Map<string, bigint[]>();
   const stack = new ConfigurationStack();
   const rest = advanceFrontier(register, 0, 0, []);
-  stack.push({ rest, value: "nil", used: 0n, usedCount: 0, mustObserve: false, probed: null });
+  stack.push({
+    rest,
+    value: register.initialValue,
+    used: 0n,
+    usedCount: 0,
+    mustObserve: false,
+    probed: null,
+  });
   let frontier = 0;
   for (let current = stack.pop(); current !== undefined; current = stack.pop()) {
     const { rest, value, used, probed } = current;

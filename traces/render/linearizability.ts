@@ -85,9 +85,5 @@ export function listHistoryNotes(result: LinearizabilityResult): string[] {
   if (violations.length > maxShownViolations)
     notes.push(`${violations.length} keys are not linearizable; --json lists all of them`);
   if (undecidedKeys > 0 && keys > 1) notes.push(`${undecidedKeys} of ${keys} keys are undecided`);
-  const involvesNil = ({ operation, possibleValues }: LinearizabilityViolation): boolean =>
-    operation.expected === "nil" || possibleValues.includes("nil");
-  if (violations.some(involvesNil))
-    notes.push("a register starts as nil, and a successful read of nil is checked like any other");
   return notes;
 }

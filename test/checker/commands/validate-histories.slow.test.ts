@@ -30,6 +30,17 @@ test("exits with 0, 1, 2 or 3, and explains a violation", async () => {
   assert.deepEqual([mixed.code, /is linearizable/.test(mixed.out)], [2, true]);
 });
 
+test("--initial-value sets the value with which a register starts", async (context) => {
+  const file = join(createTempDirectory(context), "history.txt");
+  writeFileSync(file, "0 :invoke :read nil\n0 :ok :read 0\n");
+  assert.match((await runQuorate("validate", file)).out, /starts as nil; --initial-value/);
+  const validate = async (path: string, value: string) =>
+    (await runQuorate("validate", path, "--initial-value", value)).code;
+  assert.equal(await validate(file, "0"), 0);
+  assert.equal(await validate(file, '"0"'), 1);
+  assert.equal(await validate(file, "[0"), 2);
+});
+
 test("--json and the API report the same on a directory", async () => {
   const { out } = await runQuorate("validate", samples, "--json");
   const report = parseQuorateDocument("quorate-linearizability", out);
@@ -78,6 +89,14 @@ test("validate rejects the exported history of etcd#20418, but not of its prefix
     histories.map(({ verdict }) => verdict),
     ["not-linearizable", "linearizable"],
   );
+});
+
+test("a stale read in an exported history returns a value that was written", async () => {
+  const { traces } = await check({ variant: "etcd-3.1.1" }, { properties: ["LinearizableReads"] });
+  const text = await exportTrace(traces["LinearizableReads"]!, "edn");
+  const { histories } = await validateHistories([{ name: "stale", text }]);
+  const { operation, involved } = histories[0]!.violations[0]!;
+  assert.ok(involved.some(({ written }) => written === operation.expected));
 });
 
 test("exports a lasso in ITF, but has no client history for it", async () => {
