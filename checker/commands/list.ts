@@ -60,7 +60,7 @@ const topics = {
 } as const;
 
 const combinationsHint =
-  'Variant names accept suffixes, as in etcd-3.1.4+prevote.\nRun "quorate list combinations" to see the combinations.';
+  'Variant names accept suffixes, as in etcd-3.4+prevote.\nRun "quorate list combinations" to see the combinations.';
 
 /**
  * Describes the entries of one topic, or lists the names of the variants, scenarios and properties
