@@ -4,13 +4,14 @@ import { basename } from "node:path";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { replayTraceSteps } from "../../../traces/format/replay.ts";
+import { createUnreducedStateMachine } from "../../analysis/concretize.ts";
 import { analyzeGoal } from "../../analysis/progress.ts";
 import type { SearchContext } from "../../explore/search-context.ts";
 import { allocateTimeShare } from "../../explore/search-context.ts";
 import { userLivenessViolationText } from "../../properties/user-property.ts";
 import type { UserLivenessProperty } from "../../properties/user-property.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
-import { verifyTrace } from "../replay.ts";
 import { exploreStateGraph, toMethodSearch } from "./finished-search.ts";
 import { selectScenarioProperties } from "./method.ts";
 import type { Finding, Method, MethodOutcome } from "./method.ts";
@@ -40,8 +41,7 @@ export const userLivenessSearch: Method<UserLivenessProperty> = {
         property!,
         share,
       );
-      const { violation, trace } = outcome.findings[0]!;
-      if (violation !== null && verifyTrace(trace!, property!).ok) return outcome;
+      if (outcome.findings[0]!.violation !== null) return outcome;
     }
     const searchConfig = withoutTermNormalization(concrete);
     return searchWithModuleSafeguards(search, { ...setup, searchConfig }, property!, context);
@@ -56,17 +56,19 @@ async function search(
   const cluster = createTransitionSystemForSetup(setup);
   const finished = { setup, cluster, explored: await exploreStateGraph(setup, cluster, context) };
   const searches = [toMethodSearch(finished)];
-  const { lasso, gaps } = analyzeGoal(
-    finished.explored,
-    property.createGoal(cluster.members),
-    setup.searchConfig.network,
-  );
+  const isGoal = property.createGoal(cluster.members);
+  const { lasso, gaps } = analyzeGoal(finished.explored, isGoal, setup.searchConfig.network);
   if (gaps.length === 0) gaps.push(...listTimeGaps(null, finished));
   const finding: Finding = { property, violation: null, gaps, vacuity: null };
   const violation = userLivenessViolationText;
   const trace =
     lasso && recordProgressTrace(finished, property.name, violation, { kind: "lasso", lasso });
   if (trace === null) return { findings: [finding], searches };
+  const replayed = replayTraceSteps(trace, createUnreducedStateMachine(cluster));
+  if (!replayed.ok || replayed.states.slice(trace.loop).some(isGoal)) {
+    gaps.push("the concrete states do not confirm the lasso that was found");
+    return { findings: [finding], searches };
+  }
   const propertyFile = basename(property.origin);
   const repeatsWithHigherTerms = trace.steps
     .slice(trace.loop)
