@@ -15,15 +15,19 @@ import { findProgressProperty } from "../../../checker/properties/properties.ts"
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 
 slowTest("the liveness search stops at the first lasso", async () => {
-  const { explorations, traces } = await check(
-    { variant: "etcd-3.1.4", electionTick: 8 },
-    { properties: ["EventuallyStableLeader"] },
+  const { findings, searches } = await searchProgress(
+    buildModelSetup("etcd-3.1.4", {
+      electionTick: 8,
+      searchConfig: { delay: "sync", abstraction: "progress" },
+    }),
+    [findProgressProperty("EventuallyStableLeader")!],
+    createSilentSearchContext(noSearchLimits),
   );
   assert.deepEqual(
-    explorations.map(({ frontier, stopReason }) => [frontier! > 0, stopReason]),
+    searches.map(({ frontier, stopReason }) => [frontier! > 0, stopReason]),
     [[true, null]],
   );
-  const trace = traces["EventuallyStableLeader"];
+  const { trace } = findings[0]!;
   assert.equal(trace?.kind, "lasso");
   assert.ok(replay(trace).ok);
 });
