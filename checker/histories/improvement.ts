@@ -402,14 +402,14 @@ function drawConclusion(
       "PreVote would not have helped: with it, a stable leader may never be elected.";
     return { preVote: "doesNotHelp", conclusion };
   }
-  if (after !== "holds" || prevention !== null) {
-    const conclusion = "Unknown: a search was incomplete. Raise --max-seconds.";
-    return { preVote: "unknown", conclusion };
-  }
-  if (before !== "holds" && hadOneRound) {
+  if ((before !== "holds" || after !== "holds") && hadOneRound && prevention === null) {
     const conclusion =
       "PreVote would not have helped: the cluster needed an election, and the first one succeeded.";
     return { preVote: "doesNotHelp", conclusion };
+  }
+  if (after !== "holds" || prevention !== null) {
+    const conclusion = "Unknown: a search was incomplete. Raise --max-seconds.";
+    return { preVote: "unknown", conclusion };
   }
   if (before !== "holds") {
     const conclusion =
