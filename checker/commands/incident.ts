@@ -143,10 +143,12 @@ function runOnTwoThreads(
   analyze: (runners: readonly CheckRunner[], context: SearchContext) => Promise<IncidentAnalysis>,
 ): Promise<IncidentAnalysis> {
   return runInterruptibleSearch({ quiet: options.quiet }, async (context, signal) => {
-    const pool = new WorkerPool(1, signal, context.progress);
+    // The table shows the counterexamples, so they are not announced.
+    const progress = { ...context.progress, print: () => undefined };
+    const pool = new WorkerPool(1, signal, progress);
     const runners: CheckRunner[] = [
       (questions, maxSeconds) =>
-        check(questions, { ...context, limits: { ...context.limits, maxSeconds } }),
+        check(questions, { ...context, progress, limits: { ...context.limits, maxSeconds } }),
     ];
     if (availableParallelism() > 1)
       runners.push((questions, maxSeconds) => pool.run(createCheckJob(questions, { maxSeconds })));
