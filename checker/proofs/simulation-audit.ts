@@ -22,7 +22,7 @@ import { observeNode, ScheduleRunner, unreadSharedState } from "../schedules/run
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../variants/step-call.ts";
 import { copyTimers } from "./abstract-protocol.ts";
 import type { AbstractProtocol } from "./abstract-protocol.ts";
-import { simulateStep } from "./assumptions.ts";
+import { obeysTermOrder, simulateStep } from "./assumptions.ts";
 import type { BrokenAssumption } from "./assumptions.ts";
 import { listLogTerms, relabelInput, relabelMessage, relabelNode } from "./relabel.ts";
 import type { Relabeling, Renaming } from "./relabel.ts";
@@ -199,7 +199,7 @@ export class SimulationAudit {
     if (this.brokenAssumption !== null) return;
     this.steps += 1;
     if (simulateStep(this.protocol, call, ids)) return;
-    const name = call.result.node.term < call.node.term ? "termOrder" : "simulation";
+    const name = obeysTermOrder(call.node, call.result) ? "simulation" : "termOrder";
     this.brokenAssumption = { name, step: call };
   }
 

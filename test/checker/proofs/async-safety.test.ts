@@ -17,7 +17,10 @@ import { check as checkQuestions } from "../../../checker/check/check.ts";
 import { check, replay } from "../../../checker/api.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import { electionSafetyInvariant } from "../../../checker/properties/invariants.ts";
+import {
+  electionSafetyInvariant,
+  termMonotonicInvariant,
+} from "../../../checker/properties/invariants.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../model/cluster/variants.ts";
@@ -168,6 +171,9 @@ fastTest(
   },
 );
 
+/** None of the bugs below violates this invariant, so the search builds no counterexample. */
+const unviolated = [termMonotonicInvariant];
+
 /** Changes to the rules, each named after the assumption that it breaks. */
 const assumptionViolations: Record<BrokenAssumption["name"], StepFunction> = {
   termOrder(node, input, rules) {
@@ -196,7 +202,10 @@ const assumptionViolations: Record<BrokenAssumption["name"], StepFunction> = {
 
 for (const [assumption, step] of Object.entries(assumptionViolations)) {
   slowTest(`detects a step function that breaks the ${assumption} assumption`, async () => {
-    assert.equal((await search({ step, properties: [] })).brokenAssumption?.name, assumption);
+    assert.equal(
+      (await search({ step, properties: unviolated })).brokenAssumption?.name,
+      assumption,
+    );
   });
 }
 
@@ -244,7 +253,8 @@ const hiddenBugs: Record<string, StepFunction> = {
 
 for (const [name, step] of Object.entries(hiddenBugs)) {
   slowTest(`the proof alone does not accept a bug in which ${name}`, async () => {
-    assert.ok(!isVerified(await search({ step, properties: [] })));
+    const { suspected, brokenAssumption } = await search({ step, properties: unviolated });
+    assert.notDeepEqual([suspected, brokenAssumption], [[], null]);
   });
 }
 
