@@ -93,7 +93,8 @@ export function listMembersSeenInLogs(
   }));
   return [...byId, ...unnamed].map((member, i) => {
     const raft = "raft" in member ? (member as MemberHistory).raft : null;
-    const lines = raft?.filter(({ parsed }) => validatedLineKinds.has(parsed.kind)) ?? null;
+    const lines =
+      raft?.filter(({ parsed }) => validatedLineKinds.has(parsed.kind)).filter(isOwnLine) ?? null;
     return {
       node: (i + 1) as NodeId,
       name: member.name ?? member.id,
@@ -103,6 +104,16 @@ export function listMembersSeenInLogs(
     };
   });
 }
+
+/**
+ * Tests whether a line is certain to be the member's. The line that begins a snapshot's restore names
+ * no member, so in a shared file only the lines that complete the restore show whose it is.
+ */
+const isOwnLine = ({ parsed }: RaftLogLine, i: number, all: readonly RaftLogLine[]): boolean =>
+  parsed.kind !== "restoringSnapshot" ||
+  all
+    .slice(i + 1, i + 4)
+    .some((later) => ["restoredSnapshot", "tookSnapshot"].includes(later.parsed.kind));
 
 const listConfiguredIds = ({ parsed }: RaftLogLine): readonly string[] =>
   parsed.kind === "switchedConfiguration"

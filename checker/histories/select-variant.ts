@@ -62,7 +62,7 @@ export function validateLogsAgainstVariants(
       .filter((name) => resolveVariant(name).rules.checkQuorum)
       .map((name) => name + noCheckQuorumSuffix);
     found =
-      fitting ?? maxBy([found, ...withoutLease.map((name) => validateAs(name))], scoreValidation)!;
+      fitting ?? maxBy([found, ...withoutLease.map((name) => validateAs(name))], scoreValidation);
     likely = [...likely, ...withoutLease];
   }
   if (found.verdict === "nonconforming" && (variant === "auto" || fitting === undefined)) {

@@ -95,6 +95,7 @@ for (const [description, from, to, invariant, lines] of [
     [19, 23],
   ],
   ["a counted vote that went to another member", /for b2/, "for a1", "VoteOncePerTerm", [23, 24]],
+  ["a term that goes back", /(b2 became candidate at term) 3/, "$1 9", "TermMonotonic", [17, 18]],
   ["appends from a second leader", /(MsgApp .* from) a1/, "$1 b2", "ElectionSafety", [11, 12]],
   [
     "an entry that its leader cannot have created",
@@ -147,6 +148,7 @@ test("notes a counted vote for which the voter has no line", async () => {
 
 test("accepts a user of the library that has PreVote but not CheckQuorum", async () => {
   const history = await readLog(`
+b2 became pre-candidate at term 3
 a1 became leader at term 3
 a1 [logterm: 3, index: 6, vote: a1] cast MsgPreVote for b2 [logterm: 3, index: 6] at term 3`);
   const report = validateLogsAgainstVariants(history, { variant: "auto" }, () => false);

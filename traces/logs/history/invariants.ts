@@ -89,7 +89,7 @@ export function findInvariantViolationsInLogs(
     ...findAlteredRequests(facts, nameOf),
     ...findUnsentVotes(lines, facts, nameOf),
     ...[...persisted].flatMap(([member, own]) => [
-      ...findDecreases(collectValues(member, own, extractOwnTerm)).map(([first, second]) => {
+      ...findDecreases(collectValues(member, own, extractCurrentTerm)).map(([first, second]) => {
         const message = `the term of ${member.name} decreased from ${first.value} to ${second.value}`;
         return createViolation("TermMonotonic", message, first, second);
       }),
@@ -327,6 +327,26 @@ function extractOwnTerm({ parsed }: RaftLogLine): number | null {
       return parsed.fields.term;
     default:
       return null;
+  }
+}
+
+/** Like `extractOwnTerm`, but also reads the lines that mention the term without changing it. */
+function extractCurrentTerm(line: RaftLogLine): number | null {
+  const { parsed } = line;
+  switch (parsed.kind) {
+    case "startingElection":
+    case "becamePreCandidate":
+    case "sentVoteRequest":
+    case "receivedVote":
+    case "receivedVoteRejection":
+    case "castVote":
+    case "rejectedVote":
+    case "leaseNotExpired":
+    case "higherTerm":
+    case "lowerTerm":
+      return parsed.fields.term;
+    default:
+      return extractOwnTerm(line);
   }
 }
 
