@@ -58,7 +58,8 @@ const definitions = {
     isEnabled: ({ reductions }) => reductions.por,
   },
   "unread values": {
-    description: "Discards the terms of entries, commit indexes and timers that no step will read.",
+    description:
+      "Discards terms of entries, commit indexes and timers that cannot affect a verdict.",
     option: "abstraction",
     argument: "stableTimers",
     isEnabled: (model) =>

@@ -55,3 +55,17 @@ export function createEarlyTimerReset(
     return resets.includes(restarted) ? { ...member, node: restarted } : member;
   };
 }
+
+/**
+ * Forgets how long a member has waited beyond the shortest election timeout, so that its timer may
+ * expire on any later tick, or never. This only adds executions, so it is sound for invariants,
+ * which read no timer. A violation is reported only if a concrete execution follows its path.
+ */
+export function relaxTimeout(member: Member, rules: RaftRules): Member {
+  const { node, up } = member;
+  const { electionTick } = rules;
+  if (!up || node.role === "leader" || node.timeout <= electionTick) return member;
+  const timer = createTimeoutWithLowerBound(electionTick, rules);
+  const electionElapsed = Math.min(node.electionElapsed, electionTick);
+  return { ...member, node: { ...node, ...timer, electionElapsed } };
+}
