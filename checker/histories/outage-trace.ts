@@ -60,7 +60,14 @@ export class OutageTraceFinder {
     const episode =
       (next && this.#episodeByLine.get(next.first.line)) ??
       maxBy(episodes, (candidate) => linesByEpisode.get(candidate)!);
-    if (episode === undefined) return missing("the logs show no election in this outage");
+    const campaigns = filterElectionEventsByKind("campaign", events);
+    if (episode === undefined) {
+      return missing(
+        outage.isBootstrap && campaigns.length > 0
+          ? "the search does not cover the first election of a new cluster"
+          : "the logs show no election in this outage",
+      );
+    }
     const size = episode.members.length;
     if (size < minTraceMembers || size > maxClusterSize)
       return missing(
@@ -72,7 +79,6 @@ export class OutageTraceFinder {
     const sentences = [
       `Reproduced: a trace of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
     ];
-    const campaigns = filterElectionEventsByKind("campaign", events);
     if (campaigns.some(({ event }) => this.#episodeByLine.get(event.line) !== episode))
       sentences.push(
         `It covers only the part of the outage that begins at ${formatLocation(match.firstLine)}.`,
@@ -116,6 +122,8 @@ function describeFailure(match: EpisodeReproduction["match"]): string {
     states: "the search reached its state limit",
     exhausted: "the search found no matching execution",
   }[stopReason!];
+  if (matchedLines === 0 && blockingLine !== null)
+    return `${reason}. No trace was found for the first election line, ${formatLocation(blockingLine)}`;
   const prefix = `${reason}. The best trace matches ${matchedLines} of ${formatCountWithNoun(lines, "election line")}`;
   return blockingLine === null ? prefix : `${prefix}, but not ${formatLocation(blockingLine)}`;
 }

@@ -16,6 +16,7 @@ import type { HistoryEvent } from "./history/causal-order.ts";
 import { containsTime, intervalsOverlap, sliceByTime } from "./history/intervals.ts";
 import { leavesNoQuorum } from "./history/leadership.ts";
 import type { LeaderOutage } from "./history/leadership.ts";
+import { findClosedConnection } from "./history/lifecycle.ts";
 import type { MemberDowntime } from "./history/lifecycle.ts";
 import type { LoggedElectionEvent } from "./history/member-summary.ts";
 import { filterElectionEventsByKind } from "./history/observations.ts";
@@ -113,7 +114,8 @@ function findCause(context: OutageContext): Cause {
         findTransfer(leader, context) ??
         findHigherTerm(leader, context) ??
         findLeaderDown(leader, context) ??
-        findLeaderOutOfContact(leader, context));
+        findLeaderOutOfContact(leader, context) ??
+        findLeaderDisconnected(leader, context));
   if (found !== null) return found;
   const message =
     leader === undefined
@@ -151,14 +153,24 @@ function findQuorumDown({ outage, downtimes, analysis }: OutageContext): Cause |
 }
 
 function findTransfer(leader: string, context: OutageContext): Cause | null {
-  const { events, outage, downtimes, nameOf } = context;
-  const transfer = events.filter(
-    (event) => isTransferEvent(event) && event.timeMs <= outage.startMs,
+  const { events, outage, downtimes, analysis, nameOf } = context;
+  // A transfer that the leader outlasted did not end its tenure.
+  if (events.some(({ kind, member }) => kind === "lostQuorum" && member === leader)) return null;
+  // Without the target's log, the old leader's lines may be ordered after the result of the election.
+  const late = sliceByTime(
+    analysis.summaries.get(leader)?.electionEvents ?? [],
+    outage.startMs,
+    outage.startMs + analysis.electionMs,
   );
-  // Without the target's log, the transfer is known to have worked if its vote request arrived.
-  const deposedBy = filterElectionEventsByKind("deposed", events).find(
+  const deposed = filterElectionEventsByKind("deposed", [...events, ...late]).find(
     ({ member }) => member === leader,
-  )?.by;
+  );
+  const transfer = uniq([
+    ...events.filter(({ timeMs }) => timeMs <= outage.startMs),
+    ...late.filter(({ timeMs }) => timeMs < (deposed?.timeMs ?? -Infinity)),
+  ]).filter(isTransferEvent);
+  // Without the target's log, the transfer is known to have worked if its vote request arrived.
+  const deposedBy = deposed?.by;
   const target =
     filterElectionEventsByKind("campaign", transfer)[0]?.member ??
     filterElectionEventsByKind("transferRequested", transfer).find(
@@ -172,15 +184,22 @@ function findTransfer(leader: string, context: OutageContext): Cause | null {
       startMs <= outage.startMs &&
       outage.startMs <= exitMs,
   );
-  const action = stop === undefined ? "handed" : "was stopped, and first handed";
+  const hasWon =
+    outage.next?.leader === target ||
+    filterElectionEventsByKind("elected", events).some(({ member }) => member === target);
+  const verb = hasWon ? "handed" : "began to hand";
+  const action = stop === undefined ? verb : `was stopped, and first ${verb}`;
   return {
     kind: "transfer",
     members: [leader],
-    clause: `${nameOf(leader)} transferred its leadership`,
+    clause: `${nameOf(leader)} ${hasWon ? "transferred" : "began to transfer"} its leadership`,
     message: `The leader, ${nameOf(leader)}, ${action} over to ${nameOf(target)} (a leadership transfer).`,
     lines: [...(stop?.exitLine ? [stop.exitLine] : []), ...linesOf(transfer)],
   };
 }
+
+/** The types of the messages that only a leader sends. */
+const leaderMessageTypes: ReadonlySet<string> = new Set(["MsgApp", "MsgHeartbeat", "MsgSnap"]);
 
 /** Tests whether the outage began when a message with a higher term deposed a working leader. */
 function findHigherTerm(leader: string, context: OutageContext): Cause | null {
@@ -196,6 +215,22 @@ function findHigherTerm(leader: string, context: OutageContext): Cause | null {
     "campaign",
     sliceByTime(analysis.summaries.get(sender)?.electionEvents ?? [], -Infinity, deposed.timeMs),
   ).findLast(({ term }) => term === deposed.newTerm);
+  // A leader that was paused or cut off learns of a successor that was elected without it.
+  const { next } = outage;
+  const isSuccessorKnownAtOnce =
+    next?.term === deposed.newTerm && next.startMs < deposed.timeMs + analysis.electionMs / 10;
+  if (
+    leaderMessageTypes.has(deposed.by.type) ||
+    (isSuccessorKnownAtOnce && ownCampaign === undefined && deposed.by.type !== "MsgVote")
+  ) {
+    return {
+      kind: "unknown",
+      members: [leader],
+      clause: null,
+      message: `The leader, ${nameOf(leader)}, learned that term ${deposed.newTerm} already had another leader. The logs do not show why it was replaced.`,
+      lines: [deposed.event],
+    };
+  }
   const hasRestarted = downtimes.some(
     ({ member, endMs }) => member === sender && endMs <= deposed.timeMs,
   );
@@ -253,7 +288,7 @@ function findFirstLeaderDown(context: OutageContext): Cause | null {
 }
 
 function findLeaderOutOfContact(leader: string, context: OutageContext): Cause | null {
-  const { outage, analysis, nameOf } = context;
+  const { outage, analysis, downtimes, nameOf } = context;
   const name = nameOf(leader);
   const onset = sliceByTime(
     analysis.electionEvents,
@@ -261,8 +296,15 @@ function findLeaderOutOfContact(leader: string, context: OutageContext): Cause |
     outage.startMs + onsetTimeouts * analysis.electionMs,
   );
   const stepDown = onset.find(({ kind, member }) => kind === "lostQuorum" && member === leader);
+  // A member that has just restarted was not listening, and may campaign before a full timeout.
+  const hasJustRestarted = ({ member, timeMs }: Campaign): boolean =>
+    downtimes.some(
+      (down) =>
+        down.member === member && down.endMs <= timeMs && timeMs < down.endMs + analysis.electionMs,
+    );
   const timeout = listCampaigns(onset).find(
-    ({ member, by }) => member !== leader && by === "timeout",
+    (campaign) =>
+      campaign.member !== leader && campaign.by === "timeout" && !hasJustRestarted(campaign),
   );
   if (stepDown !== undefined) {
     return {
@@ -284,6 +326,29 @@ function findLeaderOutOfContact(leader: string, context: OutageContext): Cause |
   };
 }
 
+function findLeaderDisconnected(leader: string, context: OutageContext): Cause | null {
+  const { analysis, nameOf } = context;
+  const line = analysis.summaries.has(leader) ? undefined : findDisconnection(leader, context);
+  if (line === undefined) return null;
+  return {
+    kind: "leaderSilent",
+    members: [leader],
+    clause: `the connection to ${nameOf(leader)} closed`,
+    message: `${nameOf(line.member.id)} saw its connection to the leader, ${nameOf(leader)}, close.`,
+    lines: [line],
+  };
+}
+
+/** Returns the line in which a peer saw a member's connection close as the outage began. */
+function findDisconnection(
+  member: string,
+  { outage, analysis }: OutageContext,
+): HistoryEvent | undefined {
+  const onsetMs = onsetTimeouts * analysis.electionMs;
+  const endMs = Math.min(outage.endMs, outage.startMs + onsetMs);
+  return findClosedConnection(member, { startMs: outage.startMs - onsetMs, endMs }, analysis);
+}
+
 /* The events. */
 
 const eventFinders: readonly ((context: OutageContext) => Statement[])[] = [
@@ -292,6 +357,7 @@ const eventFinders: readonly ((context: OutageContext) => Statement[])[] = [
       message: describeExit(downtime, analysis),
       lines: listDowntimeLines(downtime),
     })),
+  describeDisconnections,
   describeStepDowns,
   describeIgnoredVotes,
   describeRejectedVotes,
@@ -306,6 +372,17 @@ function describeExit(downtime: MemberDowntime, analysis: LogAnalysis): string {
   const message = describeDowntime(downtime, false, analysis);
   if (exit !== "unlogged") return message;
   return `${message} ${analysis.formatNames([exitLine.member.id])} saw its connection close.`;
+}
+
+/** Describes closed connections, which are the only sign that a member without a log went down. */
+function describeDisconnections(context: OutageContext): Statement[] {
+  const { analysis, nameOf } = context;
+  return analysis.history.absent.flatMap(({ id }) => {
+    const line = findDisconnection(id, context);
+    if (line === undefined) return [];
+    const message = `${nameOf(line.member.id)} saw its connection to ${nameOf(id)} close.`;
+    return [{ message, lines: [line] }];
+  });
 }
 
 function describeStepDowns({ events, outage, analysis, nameOf }: OutageContext): Statement[] {
@@ -379,8 +456,20 @@ function describeRejectedVotes({ events, analysis, nameOf }: OutageContext): Sta
   const won = new Set(
     filterElectionEventsByKind("elected", events).map(({ member, term }) => `${member} ${term}`),
   );
+  // A request that arrives after the voter has accepted the candidate as leader decides nothing.
+  const accepted = new Map(
+    filterElectionEventsByKind("follows", events).map(({ member, lead, term, timeMs }) => [
+      `${member} ${lead} ${term}`,
+      timeMs,
+    ]),
+  );
+  const rejected = filterElectionEventsByKind("rejected", events).filter(
+    ({ member, candidate, term, timeMs }) =>
+      !won.has(`${candidate} ${term}`) ||
+      timeMs < (accepted.get(`${member} ${candidate} ${term}`) ?? Infinity),
+  );
   const groups = groupToMap(
-    filterElectionEventsByKind("rejected", events),
+    rejected,
     ({ candidate, hasStaleLog, isPreVote }) => `${candidate} ${hasStaleLog} ${isPreVote}`,
   );
   return [...groups.values()].map((votes) => {

@@ -10,7 +10,7 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import type { LogFindings } from "../../../traces/format/incident.ts";
-import { collectLogFindings } from "../../../traces/logs/findings.ts";
+import { collectLogFindings, findLongestOutage } from "../../../traces/logs/findings.ts";
 import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
 import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { estimateTimers } from "../../../traces/logs/history/timers.ts";
@@ -143,4 +143,23 @@ test("names the member whose log is missing", async () => {
   });
   assert.equal(end.state, "unknown");
   assert.deepEqual(notes, [`No log was given for ${a}.`]);
+});
+
+test("prefers a member's long outage to a leadership transfer", async () => {
+  const findings = await explainFiles({
+    "b.log": formatCapnslog([
+      [1, `raft.node: ${b} elected leader ${a} at term 2`],
+      [
+        5,
+        `${b} [term 2] received MsgTimeoutNow from ${a} and starts an election to get leadership.`,
+      ],
+      [5.001, `${b} became candidate at term 3`],
+      [5.002, `${b} became leader at term 3`],
+      [20, `${b} stepped down to follower since quorum is not active`],
+      [20.001, `${b} became follower at term 3`],
+      [29, `raft.node: ${b} elected leader ${c} at term 4`],
+    ]),
+  });
+  assert.equal(findings.outages[0]!.cause.kind, "transfer");
+  assert.equal(findLongestOutage(findings)!.cause.kind, "leaderLostQuorum");
 });

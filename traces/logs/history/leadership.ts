@@ -5,16 +5,18 @@
 
 import { causalOrderTimeIncrementMs } from "./causal-order.ts";
 import type { HistoryEvent } from "./causal-order.ts";
+import { findClosedConnection } from "./lifecycle.ts";
 import type { MemberDowntime } from "./lifecycle.ts";
 import {
   containsTime,
   isIntervalOngoing,
+  findFirstAfterTime,
   findLastUpToTime,
   intervalsOverlap,
   sliceByTime,
 } from "./intervals.ts";
 import type { TimeInterval } from "./intervals.ts";
-import type { LoggedLeaderClaim } from "./member-summary.ts";
+import type { LoggedLeaderClaim, MemberLeaderlessInterval } from "./member-summary.ts";
 import {
   filterElectionEventsByKind,
   beginsWithFirstStart,
@@ -67,6 +69,9 @@ export interface FinalLeaderStatus {
 const meanStepDownTimeouts = 1.5;
 /** An outage is over once a new leader has lasted for this many election timeouts. */
 const stableLeaderTimeouts = 2;
+
+/** If the first election succeeds, it ends within this many election timeouts of the failure. */
+const maxFailoverTimeouts = 3;
 
 /** A new etcd cluster starts in term 1, so no leader precedes one of this term. */
 const firstLeaderTerm = 2;
@@ -207,7 +212,20 @@ function findTenureEnd(
         other.startMs > loss.startMs + 3 * electionMs,
     );
   });
-  if (timeout === undefined || timeout.startMs > endMs + electionMs / 2) return endMs;
+  // A leader whose log is missing was last heard when its connection closed.
+  const findDisconnectionTime = (noticedMs: number): number => {
+    if (summaries.has(leader)) return noticedMs;
+    const startMs = Math.max(tenure.startMs, noticedMs - maxFailoverTimeouts * electionMs);
+    const period = { startMs, endMs: noticedMs };
+    return findClosedConnection(leader, period, observations)?.timeMs ?? noticedMs;
+  };
+  if (timeout === undefined) {
+    if (endMs < tenure.endMs || endMs === Infinity) return endMs;
+    const restarts = listBlindRestarts(tenure, endMs, observations);
+    if (restarts.length > 0) return Math.max(lastSignMs, ...restarts.map(({ startMs }) => startMs));
+    return findDisconnectionTime(endMs);
+  }
+  if (timeout.startMs > endMs + electionMs / 2) return endMs;
   const isTransfer =
     sliceByTime(
       observations.raftEvents("startedElectionForTransfer"),
@@ -215,7 +233,31 @@ function findTenureEnd(
       timeout.startMs,
     ).length > 0;
   const hasWaited = timeout.campaigns[0] === timeout.first && !isTransfer;
-  return Math.min(endMs, timeout.startMs - (hasWaited ? electionMs : 0));
+  return Math.min(
+    endMs,
+    hasWaited ? timeout.startMs - electionMs : findDisconnectionTime(timeout.startMs),
+  );
+}
+
+/**
+ * Tests whether no log can show how a tenure ended, because every follower with a log restarted and
+ * did not hear from the leader again before `endMs`. If so, returns the followers' periods without a
+ * leader. Otherwise, returns none.
+ */
+function listBlindRestarts(
+  { leader, startMs }: LeaderTenure,
+  endMs: number,
+  { summaries, electionMs }: LogObservations,
+): MemberLeaderlessInterval[] {
+  const restarts: MemberLeaderlessInterval[] = [];
+  for (const [member, { leaderless }] of summaries) {
+    if (member === leader) continue;
+    const last = leaderless.findLast((interval) => interval.startMs <= endMs);
+    if (!last?.isStart || last.startMs <= startMs || last.next?.leader === leader) return [];
+    if (last.endMs < endMs - electionMs / 2) return [];
+    restarts.push(last);
+  }
+  return restarts;
 }
 
 /** Returns the gaps between stable tenures, in order. */
@@ -295,16 +337,28 @@ function describeOutage(
 /** Returns the earliest time at which the previous leader may have stopped serving. */
 function findEarliestStart(
   gap: Pick<LeaderOutage, "startMs" | "endMs" | "previous">,
-  { summaries, leaderless }: LogObservations,
+  observations: LogObservations,
   downtimes: readonly MemberDowntime[],
 ): number {
+  const { summaries, leaderless } = observations;
   const { previous, startMs } = gap;
   if (previous === null) return -Infinity;
   const downtime = downtimes.find(
     ({ member, earliestStartMs, endMs }) =>
       member === previous.leader && earliestStartMs <= startMs && startMs <= endMs,
   );
-  if (downtime === undefined) return startMs;
+  if (downtime === undefined) {
+    // If all followers were down, a leader that logged nothing since may have failed with them.
+    const leaderLines = summaries.get(previous.leader)?.events ?? [];
+    if (findFirstAfterTime(leaderLines, startMs - causalOrderTimeIncrementMs) !== undefined)
+      return startMs;
+    const exits = listBlindRestarts(previous, startMs, observations).map(
+      ({ member, startMs: restartMs }) =>
+        downtimes.findLast((down) => down.member === member && down.startMs <= restartMs)
+          ?.earliestStartMs ?? -Infinity,
+    );
+    return Math.max(previous.startMs, Math.min(startMs, ...exits));
+  }
   if (downtime.exit === "stopped") {
     // A leader that is shutting down remains leader if it fails to transfer leadership. In etcd 3.3
     // and later, however, it rejects client requests during the shutdown.

@@ -122,7 +122,7 @@ const maxProbeAgeMs = 6000;
  * Returns the first line in which a peer reports that `member` closed or refused a connection while
  * its own log was silent. A report is ignored if the peer heard from the member again in that time.
  */
-function findClosedConnection(
+export function findClosedConnection(
   member: string,
   silence: TimeInterval,
   { order, summaries, serverEvents }: LogObservations,
