@@ -90,8 +90,13 @@ function isLikelyToFinish(question: Question): boolean {
   if (estimateExactSearch(setup) !== "long") return true;
   const faults = countFaults(setup);
   const { delay, order, skew } = setup.searchConfig.network;
-  if (delay === 0)
-    return members <= 3 && electionTick <= 5 && faults === 0 && order === "fifo" && skew === 1;
+  if (delay === 0) {
+    const isSmall =
+      members <= 3 && electionTick <= 5 && faults === 0 && order === "fifo" && skew === 1;
+    // The invariants, and the rules of etcd 3.1, need several times as many states.
+    const isEtcd31 = setup.variant.rules.wording === "3.1";
+    return isSmall && !isEtcd31 && properties.every(({ kind }) => kind === "progress");
+  }
   const provable = untimedProof.plan(question).flat();
   return (
     setup.variant.rules.preVote &&
