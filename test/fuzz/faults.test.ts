@@ -81,9 +81,7 @@ if (process.platform === "linux") {
 test("reports a partial write to standard output", (context) => {
   const page = join(createTempDirectory(context), "trace.json");
   const trace = "traces/examples/prevote.trace.json";
-  const truncated = bash(
-    `trap '' XFSZ; ulimit -f 40; $quorate export ${trace} --to json > ${page}`,
-  );
+  const truncated = bash(`trap '' XFSZ; ulimit -f 8; $quorate export ${trace} --to json > ${page}`);
   assert.match(truncated.stderr, /^quorate: cannot write to standard output \(EFBIG[^\n]+\n$/);
   assert.equal(truncated.status, 2);
 });

@@ -18,7 +18,10 @@ const modules = join(directory, "node_modules");
 function quorate(...args: readonly string[]): string {
   const env = { ...process.env, NO_COLOR: "1", XDG_CACHE_HOME: directory };
   const bin = join(modules, ".bin", "quorate");
-  const { status, stdout, stderr } = spawnSync(bin, args, {
+  // A verdict must not depend on the speed of the machine.
+  const hasTimeLimit = ["check", "incident", "validate"].includes(args[0] ?? "");
+  const limit = hasTimeLimit && !args.includes("--max-seconds") ? ["--max-seconds", "1h"] : [];
+  const { status, stdout, stderr } = spawnSync(bin, [...args, ...limit], {
     cwd: directory,
     encoding: "utf8",
     env,
@@ -53,14 +56,9 @@ const readme = ["README.md", "checker/README.md", "checker/examples/README.md"]
   .join("\n");
 
 test("the console examples in the READMEs match the output", () => {
-  cpSync(
-    join(repositoryRoot, "test", "traces", "logs", "samples"),
-    join(directory, "test", "traces", "logs", "samples"),
-    {
-      recursive: true,
-    },
-  );
-  cpSync(examples, join(directory, "checker", "examples"), { recursive: true });
+  const inputs = ["checker/examples", "test/traces/logs/samples", "test/checker/histories/clients"];
+  for (const path of inputs)
+    cpSync(join(repositoryRoot, path), join(directory, path), { recursive: true });
   const blocks = [...readme.matchAll(/^```console\n([^]*?)\n```$/gm)].map(
     ([, block = ""]) => block,
   );

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { check } from "../../../checker/api.ts";
+import { check } from "../../support/api.ts";
 
 test("reports progress properties as unknown when an incomplete search finds no violation", async () => {
   const properties = [

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 
-import { check, replay } from "../../../checker/api.ts";
+import { replay } from "../../../checker/api.ts";
 import type { ModelConfig } from "../../../checker/api.ts";
+import { check } from "../../support/api.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 
 async function assertReplayableLasso(config: ModelConfig): Promise<void> {

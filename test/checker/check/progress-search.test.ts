@@ -5,8 +5,9 @@
 
 import assert from "node:assert/strict";
 
-import { check, replay } from "../../../checker/api.ts";
+import { replay } from "../../../checker/api.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
+import { check } from "../../support/api.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";

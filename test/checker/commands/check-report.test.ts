@@ -7,10 +7,11 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { check, parseTrace, replay } from "../../../checker/api.ts";
+import { parseTrace, replay } from "../../../checker/api.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { check } from "../../support/api.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 import { runQuorate } from "./in-process.ts";
 

@@ -21,6 +21,9 @@ export async function runQuorate(...args: readonly string[]): Promise<CommandOut
   const defaults = savesByDefault ? ["--no-out"] : [];
   // Starting a worker takes longer than most searches in tests.
   if (args[0] === "check" && !args.includes("--jobs")) defaults.push("--jobs", "1");
+  // A verdict must not depend on the speed of the machine.
+  const hasTimeLimit = ["check", "incident", "validate"].includes(args[0] ?? "");
+  if (hasTimeLimit && !args.includes("--max-seconds")) defaults.push("--max-seconds", "1h");
   const code = await main([...args, ...defaults], {
     out: (line) => (output.out += `${line}\n`),
     err: (text) => (output.err += text),

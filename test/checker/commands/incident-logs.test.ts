@@ -21,7 +21,7 @@ const findLogs = (seed: number): readonly RecordedLogFile[] =>
 function runIncident(context: TestContext, logs: readonly RecordedLogFile[], ...flags: string[]) {
   const directory = createTempDirectory(context);
   for (const { name, text } of logs) writeFileSync(join(directory, name), text);
-  const options = ["--out", createTempDirectory(context), "--max-seconds", "1h", "--quiet"];
+  const options = ["--out", createTempDirectory(context), "--quiet"];
   return runQuorate("incident", directory, ...options, ...flags);
 }
 

@@ -28,14 +28,7 @@ const readExample = (file: string): Trace =>
 test("quorate incident prints the results shown in the README and regenerates the example traces", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
-  const { code, out } = await runQuorate(
-    "incident",
-    "--out",
-    directory,
-    "--quiet",
-    "--max-seconds",
-    "1h",
-  );
+  const { code, out } = await runQuorate("incident", "--out", directory, "--quiet");
   assert.equal(code, 0);
   const lines = out.trimEnd().split("\n");
   assert.ok(lines.length <= 40, `${lines.length} lines`);

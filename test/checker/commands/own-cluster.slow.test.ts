@@ -5,9 +5,10 @@ import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
-import { check, exportTrace, replay } from "../../../checker/api.ts";
+import { exportTrace, replay } from "../../../checker/api.ts";
 import type { ScenarioFile, UserProperty } from "../../../checker/api.ts";
 import { resolveModelOptions, resolveScenario } from "../../../checker/check/setup.ts";
+import { check } from "../../support/api.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";

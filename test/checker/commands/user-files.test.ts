@@ -8,12 +8,13 @@ import test from "node:test";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { MemberView, UserProperty, ScenarioFile } from "../../../checker/api.ts";
-import { check, parseTrace, replay } from "../../../checker/api.ts";
+import { parseTrace, replay } from "../../../checker/api.ts";
 import { importUserProperties } from "../../../checker/check/user-files.ts";
 import {
   adaptUserInvariant,
   withFullStateObservation,
 } from "../../../checker/properties/user-property.ts";
+import { check } from "../../support/api.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";

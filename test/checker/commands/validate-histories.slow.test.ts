@@ -6,8 +6,9 @@ import { join } from "node:path";
 import test from "node:test";
 import { gzipSync } from "node:zlib";
 
-import { check, exportTrace, parseTrace, validateHistories } from "../../../checker/api.ts";
+import { exportTrace, parseTrace } from "../../../checker/api.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { check, validateHistories } from "../../support/api.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";

@@ -121,6 +121,8 @@ slowTest("quorate check reports the memory limit and exits with 3 when the heap 
       ...args,
       "--property",
       "ElectionSafety",
+      "--max-seconds",
+      "1h",
     ],
     { encoding: "utf8" },
   );

@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 
 import { verifyAbsentMemberCannotDisrupt } from "../../../checker/proofs/absent-member.ts";
 import { eraseLogAndFlowControl } from "../../../checker/proofs/timing-automaton.ts";
-import { check } from "../../../checker/api.ts";
 import type { ModelOptions } from "../../../checker/api.ts";
 import { resolveModelOptions } from "../../../checker/check/setup.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
@@ -18,6 +17,7 @@ import { nodeStateKey } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
+import { check } from "../../support/api.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 import { exploreWithTestDefaults } from "../explore/search-helpers.ts";
 

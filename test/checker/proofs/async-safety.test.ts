@@ -14,7 +14,7 @@ import type {
 } from "../../../checker/proofs/async-safety.ts";
 import { currentTermPlaceholder } from "../../../checker/proofs/term-model.ts";
 import { check as checkQuestions } from "../../../checker/check/check.ts";
-import { check, replay } from "../../../checker/api.ts";
+import { replay } from "../../../checker/api.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import {
@@ -29,6 +29,7 @@ import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { noNode, noTerm, decrementIndex } from "../../../model/raft/ids.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import { stepNode, stepNodeUnfrozen } from "../../../model/raft/step.ts";
+import { check } from "../../support/api.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 

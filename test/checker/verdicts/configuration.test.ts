@@ -5,12 +5,13 @@
 
 import assert from "node:assert/strict";
 
-import { UsageError, check } from "../../../checker/api.ts";
+import { UsageError } from "../../../checker/api.ts";
 import type { CheckOptions, ModelConfig, ScenarioFile } from "../../../checker/api.ts";
 import { resolveModelOptions, resolveVariant } from "../../../checker/check/setup.ts";
 import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { reductionRegistry } from "../../../model/reductions/registry.ts";
+import { check } from "../../support/api.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
@@ -273,17 +274,20 @@ fastTest(
 );
 
 fastTest(
-  "reports unknown when the search reaches --max-campaigns, regardless of the property's name",
+  "--max-campaigns leaves a bound on elections unknown, and limits the scope of an invariant of any name",
   async () => {
     const mine = {
       name: "ElectionRounds:mine",
       description: "Always true.",
       checkState: () => null,
     };
-    assert.equal(
-      await verdicts({ variant: "etcd-3.1.4", maxCampaigns: 0 }, "ElectionRounds:3", mine),
-      "unknown,unknown",
+    const { results } = await check(
+      { variant: "etcd-3.1.4", electionTick: 3, maxCampaigns: 0 },
+      { properties: ["ElectionRounds:3", mine] },
     );
+    const [builtIn, invariant] = results;
+    assert.deepEqual([builtIn?.verdict, invariant?.verdict], ["unknown", "holds"]);
+    assert.match(invariant!.scope, /\b0 campaigns$/);
   },
 );
 

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { check } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile, Trace } from "../../../checker/api.ts";
 import { resolveModelOptions } from "../../../checker/check/setup.ts";
+import { check } from "../../support/api.ts";
 import { buildModelSetup, checkRecoveryTime } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { createUnreducedStateMachine } from "../../../checker/analysis/concretize.ts";

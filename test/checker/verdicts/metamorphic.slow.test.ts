@@ -12,7 +12,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { check, replay } from "../../../checker/api.ts";
+import { replay } from "../../../checker/api.ts";
 import type {
   ModelConfig,
   PropertyResult,
@@ -23,6 +23,7 @@ import { toCliArguments } from "../../../traces/format/options.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
+import { check } from "../../support/api.ts";
 import {
   arbitraryModelConfig,
   arbitraryConfigWithReads,

@@ -2,9 +2,9 @@
 
 import test from "node:test";
 
-import { check } from "../../../checker/api.ts";
 import { combineVerdicts, isSafetyResult } from "../../../checker/check/expectations.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
+import { check } from "../../support/api.ts";
 import { assertMatchesGolden } from "../../traces/golden.ts";
 
 const properties = [

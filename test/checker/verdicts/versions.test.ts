@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { check } from "../../../checker/api.ts";
+import { check } from "../../support/api.ts";
 import { checkRecoveryTime } from "../../support/model.ts";
 
 const versions = ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6"];

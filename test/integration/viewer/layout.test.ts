@@ -6,9 +6,9 @@ import { after, describe, test } from "node:test";
 import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
 
-import { check } from "../../../checker/api.ts";
 import type { ScenarioFile } from "../../../checker/api.ts";
 import { renderTracePage } from "../../../traces/render/html/page.tsx";
+import { check } from "../../support/api.ts";
 import { closeBrowser, openHtmlInBrowser } from "./browser.ts";
 import { generateIncidentCaseStudyFiles } from "../../traces/render/report.ts";
 
