@@ -62,6 +62,8 @@ export function listSearchGaps(search: SearchExtent): string[] {
     stopReason === null
       ? "stopped at a counterexample"
       : stopDescriptions[memoryLimit ?? stopReason];
-  const size = `${formatWithThousandsSeparators(states)} ${states === 1 ? "state" : "states"} found, ${formatWithThousandsSeparators(frontier)} unexplored`;
+  // Earlier methods may have used up the time, and the size of this search would then mislead.
+  if (states <= 1) return [`the search ${cause}`, ...listBoundGaps(search)];
+  const size = `${formatWithThousandsSeparators(states)} states found, ${formatWithThousandsSeparators(frontier)} unexplored`;
   return [`the search ${cause} (${size})`, ...listBoundGaps(search)];
 }

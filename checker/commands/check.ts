@@ -62,7 +62,7 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
     )
     .option(
       "--property <names>",
-      'comma-separated property names (see "quorate list properties") or a .ts or .js file; default: safety, EventuallyStableLeader, ElectionRounds',
+      'comma-separated property names (see "quorate list properties") or a .ts or .js file; default: safety, EventuallyStableLeader, ElectionRounds, EventuallyCommitted',
       collectRepeatedOption,
       [],
     )

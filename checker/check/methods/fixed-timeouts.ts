@@ -6,6 +6,7 @@
 import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
+import { listSettledStates } from "../../analysis/client-write.ts";
 import { listTimeoutAssignments, withFixedTimeouts } from "../../analysis/fixed-timeouts.ts";
 import { analyzeProgressProperties } from "../../analysis/progress.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
@@ -14,7 +15,7 @@ import type { SearchContext } from "../../explore/search-context.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
 import type { ProgressProperty } from "../../properties/properties.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
-import { labelSearch } from "./finished-search.ts";
+import { exploreStateGraph, labelSearch } from "./finished-search.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import { selectScenarioProperties } from "./method.ts";
 import type { Finding, Method, MethodOutcome, MethodSearch } from "./method.ts";
@@ -101,6 +102,22 @@ async function searchForLassos(
     );
   }
   return { findings, searches };
+}
+
+/** Tests whether some execution with fixed timeouts and no faults keeps one leader forever. */
+export async function searchForStableLeader(
+  original: ModelSetup,
+  context: SearchContext,
+): Promise<boolean> {
+  const setup = { ...original, searchConfig: withProgressReductions(original.searchConfig) };
+  const unrestricted = createTransitionSystemForSetup(setup);
+  const maxStates = Math.min(context.limits.maxStates, maxStatesPerAssignment);
+  const limited = { ...context, limits: { ...context.limits, maxStates } };
+  for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
+    const cluster = withFixedTimeouts(unrestricted, timeouts, false);
+    if (listSettledStates(await exploreStateGraph(setup, cluster, limited)).length > 0) return true;
+  }
+  return false;
 }
 
 /** Returns a finding for each property that has a lasso. `prefix` is as in `recordProgressTrace`. */

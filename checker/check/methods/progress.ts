@@ -263,7 +263,8 @@ function toFinding(
     ...(largest !== null && { largest }),
     ...(largestWithCollision !== undefined && { largestWithCollision }),
   };
-  if (execution === null) return finding;
+  const isTrivialLowerBound = largest === 0 && gaps.length > 0;
+  if (execution === null || isTrivialLowerBound) return finding;
   const trace = recordProgressTrace(search, property.name, summary, execution);
   // A path without a concrete execution shows nothing. It can exist only if term normalization
   // merged distinct states, which the search reports as a gap.

@@ -16,7 +16,8 @@ import { ProofAbandoned } from "./steps.ts";
 import type { UntimedSteps } from "./steps.ts";
 
 /**
- * Shows that the recurrent states have committed their entries, and will commit the write.
+ * Shows that the recurrent states with a leader have committed their entries, and will commit the
+ * write. The property requires nothing of the other recurrent states.
  *
  * @returns The number of states explored, or null if that was not shown.
  */
@@ -26,8 +27,9 @@ export async function proveWriteCommits(
   recurrent: readonly UntimedState[],
   context: SearchContext,
 ): Promise<number | null> {
-  if (recurrent.some((state) => findCommittedEnd(state) === null)) return null;
-  const statesByEnd = groupBy(recurrent, (state) => findCommittedEnd(state)!);
+  const led = recurrent.filter((state) => hasLeaderWithQuorum(toModelMembers(state)));
+  if (led.length === 0 || led.some((state) => findCommittedEnd(state) === null)) return null;
+  const statesByEnd = groupBy(led, (state) => findCommittedEnd(state)!);
   let states = 0;
   try {
     for (const [end, settled] of Object.entries(statesByEnd)) {

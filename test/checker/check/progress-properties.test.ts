@@ -64,6 +64,22 @@ slowTest("EventuallyCommitted is vacuous if no leader becomes stable", async () 
   assert.deepEqual(await listVerdicts(config, "EventuallyCommitted"), ["vacuous"]);
 });
 
+fastTest(
+  "a lasso without a majority of running members is not blamed on the protocol",
+  async () => {
+    const config = { variant: "etcd-3.5", ...healthy, crashes: 2, targets: ["1", "2"] };
+    const { results } = await check(config, { properties: ["EventuallyStableLeader"] });
+    assert.match(results[0]!.notes!.join(), /^2 of 3 members stay down or isolated/);
+  },
+);
+
+fastTest("a search that has not started reports neither its size nor an empty trace", async () => {
+  const config = { variant: "etcd-3.5", ...healthy };
+  const { results, traces } = await check(config, { properties: ["ElectionRounds"], maxStates: 1 });
+  assert.equal(results[0]!.reason, "the search reached --max-states");
+  assert.deepEqual(traces, {});
+});
+
 const defineEventually = (eventually: NonNullable<UserProperty["eventually"]>): UserProperty => ({
   name: "Custom",
   description: "A condition is eventually true.",
