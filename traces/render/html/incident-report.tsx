@@ -5,7 +5,12 @@
  */
 
 import type { Trace } from "../../format/documents.ts";
-import type { IncidentImprovement, IncidentReport, LogStatement } from "../../format/incident.ts";
+import type {
+  IncidentImprovement,
+  IncidentReport,
+  LogStatement,
+  LoggedOutage,
+} from "../../format/incident.ts";
 import { formatDuration, formatCountWithNoun } from "../../util/format.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../timeline.ts";
 import { formatCitations } from "../citations.ts";
@@ -191,12 +196,31 @@ interface Track {
 const trailingMs = 1000;
 
 /**
+ * Returns the index of the first step of an outage. The timeline may omit the outage's first line,
+ * such as one about a closed connection, and the step before that line can be much older.
+ */
+function findFirstStepOfOutage(
+  timeline: ExecutionTimeline,
+  { began, evidence, durationMs }: LoggedOutage,
+): number {
+  const { steps } = timeline;
+  const nearest = steps[findStepForLogLine(timeline, began.file, began.line)];
+  const following = steps.find(({ lines }) =>
+    lines.some(({ location }) => location?.file === began.file && location.line >= began.line),
+  );
+  const end = evidence[1];
+  const endMs = end && steps[findStepForLogLine(timeline, end.file, end.line)]?.timeMs;
+  if (following === nearest || endMs == null) return (following ?? nearest)?.index ?? 0;
+  return steps.find(({ timeMs }) => (timeMs ?? 0) >= endMs - durationMs)!.index;
+}
+
+/**
  * Builds a track for the log and for each trace that is drawn. Time 0 is the start of the outage,
  * or the initial state of a trace that does not begin before it.
  */
 function buildTracks({ logs, traces }: ReportProps): readonly Track[] {
-  const { began, durationMs, ongoing, time } = logs.outage!;
-  const firstStep = findStepForLogLine(logs.timeline, began.file, began.line);
+  const { durationMs, ongoing, time } = logs.outage!;
+  const firstStep = findFirstStepOfOutage(logs.timeline, logs.outage!);
   const firstMs = logs.timeline.steps[firstStep]?.timeMs ?? 0;
   const steps = logs.timeline.steps.filter(
     ({ index, timeMs }) => index <= firstStep || (timeMs ?? 0) <= firstMs + durationMs + trailingMs,
