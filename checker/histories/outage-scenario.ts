@@ -12,8 +12,10 @@ import type { ScenarioFile, ScenarioFileMember, Trace } from "../../traces/forma
 import type { LoggedOutage } from "../../traces/format/incident.ts";
 import type { TraceMemberState } from "../../traces/format/model-schema.ts";
 import type { LogAnalysis } from "../../traces/logs/history/analysis.ts";
-import { sliceByTime } from "../../traces/logs/history/intervals.ts";
+import { findLastUpToTime, sliceByTime } from "../../traces/logs/history/intervals.ts";
+import { leavesNoQuorum } from "../../traces/logs/history/leadership.ts";
 import type { LeaderOutage } from "../../traces/logs/history/leadership.ts";
+import { findClosedConnection } from "../../traces/logs/history/lifecycle.ts";
 import { buildTraceTimeline } from "../../traces/render/from-trace.ts";
 
 /** @param period - The outage on the time axis of `analysis`. */
@@ -99,19 +101,45 @@ function findFirstStep(
 function listMembersDown(
   states: ReadonlyMap<string, TraceMemberState>,
   { cause }: LoggedOutage,
-  { startMs }: LeaderOutage,
-  { downtimes, formatNames }: LogAnalysis,
+  period: LeaderOutage,
+  analysis: LogAnalysis,
 ): ReadonlySet<string> {
-  const down = new Set<string>();
+  const { downtimes, electionMs, history, formatNames } = analysis;
+  const { startMs } = period;
+  // Members that fail together are not noticed at the same instant. One that fails before the first
+  // election can be held takes no part in it.
+  const onsetMs = period.endMs > startMs + 2 * electionMs ? startMs + electionMs : startMs;
+  const ids = [
+    ...downtimes
+      .filter(({ exitMs, endMs }) => [startMs, onsetMs].some((ms) => exitMs <= ms && ms < endMs))
+      .map(({ member }) => member),
+    ...history.absent.map(({ id }) => id).filter((id) => isDisconnected(id, onsetMs, analysis)),
+  ];
+  const down = new Set(ids.map((id) => formatNames([id])));
+  // If the logs explain why there was no quorum, the trace's partitions and pauses are not needed.
+  const isExplained = leavesNoQuorum(ids, analysis, startMs);
   for (const [name, { up, isolated, paused }] of states)
-    if (!up || isolated || paused != null) down.add(name);
-  for (const { member, exitMs, endMs } of downtimes)
-    if (exitMs <= startMs && startMs < endMs) down.add(formatNames([member]));
+    if (!up || (!isExplained && (isolated || paused != null))) down.add(name);
   for (const name of cause.members) {
     if (cause.kind === "transfer" || cause.kind === "higherTerm") down.delete(name);
     else if (cause.kind !== "leaderLostQuorum") down.add(name);
   }
   return down;
+}
+
+/**
+ * Tests whether a member's connection has closed by the given time, and no log shows a sign of the
+ * member from then until two election timeouts after that time.
+ */
+function isDisconnected(member: string, timeMs: number, analysis: LogAnalysis): boolean {
+  const endMs = timeMs + 2 * analysis.electionMs;
+  const lastContactMs = Math.max(
+    ...[...analysis.summaries.values()].map(
+      ({ contacts }) => findLastUpToTime(contacts.get(member) ?? [], endMs)?.timeMs ?? -Infinity,
+    ),
+  );
+  const closed = findClosedConnection(member, { startMs: lastContactMs, endMs }, analysis);
+  return closed !== undefined && closed.timeMs <= timeMs;
 }
 
 /** Extends or truncates a log so that its last entry has the given term and index. */

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { gunzipSync } from "node:zlib";
 
 import { parseTrace, replay } from "../../../checker/api.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
@@ -118,6 +119,13 @@ slowTest("PreVote would not have helped a cluster whose leader was killed", asyn
     (await runQuorate("check", variant, ...flags)).out,
     new RegExp(`holds, at most ${rounds.cells[0]!.text}$`, "m"),
   );
+});
+
+slowTest("counts members without a log as down if their connections closed", async (context) => {
+  const path = new URL("../../traces/logs/samples/two-killed/c.log.gz", import.meta.url);
+  const log = { name: "c.log", text: gunzipSync(readFileSync(path)).toString() };
+  const { improvement } = parseReport((await runIncident(context, [log], "--json")).out);
+  assert.match(improvement!.bounds, /3 members, 2 of them down/);
 });
 
 slowTest("says so if PreVote is already on", async (context) => {
