@@ -430,7 +430,7 @@ function drawConclusion(
     ({ results }) => results.find(({ property }) => property === "TimeToStableLeader")?.worst,
   );
   if (typeof worstBefore === "number" && typeof worstAfter === "number" && worstAfter < worstBefore)
-    conclusion += " It only shortens the worst case.";
+    conclusion += " With PreVote, the slowest such election ends sooner.";
   return { preVote: "doesNotHelp", conclusion };
 }
 
