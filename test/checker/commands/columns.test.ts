@@ -19,12 +19,12 @@ async function readReport(args: string) {
 test("several variants get the same verdicts and exit code as checking each", async () => {
   const variants = ["etcd-3.5", "etcd-3.4", "mutant:minority-quorum"];
   const separate = [];
-  for (const variant of variants) separate.push(await readReport(`${variant} --max-entries 1`));
+  for (const variant of variants) separate.push(await readReport(`${variant} --scenario rejoin`));
   assert.deepEqual(
     separate.map(({ code }) => code),
     [0, 1, 1],
   );
-  const together = await readReport(`${variants.join(" ")} --max-entries 1`);
+  const together = await readReport(`${variants.join(" ")} --scenario rejoin`);
   assert.equal(together.code, 1);
   for (const field of ["results", "checks", "explorations"] as const)
     assert.deepEqual(
