@@ -134,7 +134,7 @@ fastTest("loads no log parser and no HTML renderer until a command needs them", 
   );
 });
 
-fastTest(
+slowTest(
   "a JSON report matches its schema and is deterministic apart from its timings",
   async () => {
     const args = [

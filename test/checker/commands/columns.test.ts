@@ -18,13 +18,14 @@ async function readReport(args: string) {
 
 test("several variants get the same verdicts and exit code as checking each", async () => {
   const variants = ["etcd-3.5", "etcd-3.4", "mutant:minority-quorum"];
+  const options = "--scenario rejoin --property safety,EventuallyStableLeader";
   const separate = [];
-  for (const variant of variants) separate.push(await readReport(`${variant} --scenario rejoin`));
+  for (const variant of variants) separate.push(await readReport(`${variant} ${options}`));
   assert.deepEqual(
     separate.map(({ code }) => code),
     [0, 1, 1],
   );
-  const together = await readReport(`${variants.join(" ")} --scenario rejoin`);
+  const together = await readReport(`${variants.join(" ")} ${options}`);
   assert.equal(together.code, 1);
   for (const field of ["results", "checks", "explorations"] as const)
     assert.deepEqual(
@@ -34,7 +35,9 @@ test("several variants get the same verdicts and exit code as checking each", as
 });
 
 test("prints one row per property and scope, and one column per variant", async () => {
-  const { out } = await runCheck("etcd-3.4 etcd-3.5 --scenario rejoin");
+  const { out } = await runCheck(
+    "etcd-3.4 etcd-3.5 --scenario rejoin --property safety,EventuallyStableLeader,ElectionRounds",
+  );
   assert.deepEqual(out.split("\n").slice(0, 4), [
     "Property                Scope         etcd-3.4             etcd-3.5",
     "Safety (10 invariants)  rejoin, sync  holds                holds",

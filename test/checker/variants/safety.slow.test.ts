@@ -5,6 +5,8 @@ import { readdirSync } from "node:fs";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
+import { once } from "es-toolkit";
+
 import { replay } from "../../../checker/api.ts";
 import type { Method } from "../../../checker/check/methods/method.ts";
 import { longRandomSearch } from "../../../checker/check/methods/random-schedules.ts";
@@ -117,11 +119,13 @@ const safeModules = {
   "rejected votes": resolveModule("safe/duplicate-vote"),
 };
 
+const proveBaseVariant = once(() => runMethod(termByTermProof, "etcd-3.4", "safety", {}, 0.1));
+
 for (const [dependency, variant] of Object.entries(safeModules)) {
   test(`safety holds after a full search for a module that depends on ${dependency}`, async () => {
     const [actual, plain] = [
       await runMethod(termByTermProof, variant, "safety", {}, 0.2),
-      await runMethod(termByTermProof, "etcd-3.4", "safety", {}, 0.1),
+      await proveBaseVariant(),
     ];
     assert.deepEqual(new Set(actual.findings.map(deriveVerdict)), new Set(["holds"]));
     assert.equal(actual.searches[0]!.states, plain.searches[0]!.states);
