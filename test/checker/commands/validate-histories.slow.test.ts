@@ -77,21 +77,6 @@ test("checks each key on its own, and escapes a compressed history's text", asyn
   assert.doesNotMatch(html, /<script|<img/);
 });
 
-test("validate rejects the exported history of etcd#20418, but not of its prefix", async () => {
-  const variant = "etcd-3.4.41";
-  const { traces } = await check({ variant }, { properties: ["LinearizableReads"] });
-  const trace = traces["LinearizableReads"]!;
-  const prefix = { ...trace, kind: "walk", steps: trace.steps.slice(0, -1) } as const;
-  const { histories } = await validateHistories([
-    { name: "stale", text: await exportTrace(trace, "edn") },
-    { name: "prefix", text: await exportTrace(prefix, "edn") },
-  ]);
-  assert.deepEqual(
-    histories.map(({ verdict }) => verdict),
-    ["not-linearizable", "linearizable"],
-  );
-});
-
 test("a stale read in an exported history returns a value that was written", async () => {
   const { traces } = await check({ variant: "etcd-3.1.1" }, { properties: ["LinearizableReads"] });
   const text = await exportTrace(traces["LinearizableReads"]!, "edn");

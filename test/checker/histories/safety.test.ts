@@ -12,6 +12,7 @@ import { fileURLToPath } from "node:url";
 
 import { validateLogsAgainstVariants } from "../../../checker/histories/select-variant.ts";
 import { findInvariantViolationsInLogs } from "../../../traces/logs/history/invariants.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { readLogHistoryOrThrow } from "./helpers.ts";
 
@@ -117,7 +118,7 @@ for (const [description, from, to, invariant, lines] of [
 
 test("finds no violation whichever lines are missing", async () => {
   const history = await readLog(legal);
-  for (let period = 2; period <= 5; period += 1) {
+  for (let period = 2; period <= (isSlowSuite ? 5 : 2); period += 1) {
     for (let phase = 0; phase < period; phase += 1) {
       const members = history.members.map((member) => ({
         ...member,

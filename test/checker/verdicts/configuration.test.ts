@@ -297,7 +297,8 @@ fastTest(
     const listApplied = async (options: object) => {
       const config = { variant: "etcd-3.5", ...options };
       const reports = [
-        await check(config, { properties: ["safety", "LinearizableReads"], maxStates: 1 }),
+        await check({ ...config, scenario: "rejoin" }, { properties: ["safety"], maxStates: 1 }),
+        await check(config, { properties: ["LinearizableReads"], maxStates: 1 }),
         await check({ ...config, scenario: scenarioFile({ cluster: downMembers }) }),
       ];
       return reports.flatMap(({ explorations }) =>

@@ -45,7 +45,10 @@ test("the verdicts, worst cases and recovery times of the variants are as review
       combineVerdicts(results.filter(isSafetyResult)),
       ...results
         .filter(({ property }) => properties.includes(property))
-        .map(({ verdict, worst }) => worst ?? verdict),
+        .map(
+          ({ verdict, worst, upperBound }) =>
+            worst ?? (upperBound === undefined ? verdict : `<=${upperBound}`),
+        ),
       ...[meanTicks, p99Ticks].map((ticks) => ((ticks! * tickMs) / 1000).toFixed(2)),
     ]);
   }
