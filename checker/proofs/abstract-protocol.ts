@@ -59,7 +59,7 @@ interface Dependencies {
 /** The maximum number of values of `own`, or of the timers, that a kind of step is run with. */
 const maxVariedValues = 32;
 
-const kindOf = (input: InputWithoutTimeoutDraws): string =>
+export const kindOf = (input: InputWithoutTimeoutDraws): string =>
   input.kind === "deliver" ? input.message.type : input.kind;
 
 export class AbstractProtocol {

@@ -54,6 +54,8 @@ export interface AsyncSafetyOutcome extends SearchOutcome {
   /** The invariants that no random execution exercises. They may be vacuous too. */
   readonly unexercised: readonly ClusterInvariant[];
   readonly brokenAssumption: BrokenAssumption | null;
+  /** The kinds of step that a module was seen to change only for logs beyond `maxEntries`. */
+  readonly unsearchedChanges: readonly string[];
   readonly transitions: number;
   /** The number of concrete steps whose counterparts in the abstraction were looked up. */
   readonly testedSteps: number;
@@ -121,6 +123,7 @@ export async function checkAsyncSafety(
       vacuous: termByTermInvariants.filter((_, i) => (local.exercised & (1 << i)) === 0),
       unexercised: audit.unexercised,
       brokenAssumption: findBrokenAssumption(),
+      unsearchedChanges: audit.coverage?.listUnsearchedChanges() ?? [],
       transitions: local.steps.length,
       testedSteps: audit.steps,
     };

@@ -24,6 +24,7 @@ import { copyTimers } from "./abstract-protocol.ts";
 import type { AbstractProtocol } from "./abstract-protocol.ts";
 import { obeysTermOrder, simulateStep } from "./assumptions.ts";
 import type { BrokenAssumption } from "./assumptions.ts";
+import { BoundCoverage } from "./bound-coverage.ts";
 import { listLogTerms, relabelInput, relabelMessage, relabelNode } from "./relabel.ts";
 import type { Relabeling, Renaming } from "./relabel.ts";
 import {
@@ -48,6 +49,8 @@ export class SimulationAudit {
   brokenAssumption: BrokenAssumption | null = null;
   /** The invariants that no state of a random execution has exercised. */
   unexercised: readonly ClusterInvariant[] = termByTermInvariants;
+  /** Compares the tested steps with the built-in ones. It is null for the built-in step function. */
+  readonly coverage: BoundCoverage | null;
 
   /** The calls of the random executions, by the role of the member. */
   readonly #callsByRole = new Map<string, StepFunctionCall[]>();
@@ -59,7 +62,9 @@ export class SimulationAudit {
     readonly maxEntries: number,
     readonly notableTerms: readonly number[],
     readonly choose: Chooser,
-  ) {}
+  ) {
+    this.coverage = protocol.rules.module === undefined ? null : new BoundCoverage(maxEntries);
+  }
 
   /** Tests every step of a random execution. */
   testExecution(plan: RandomPlan): void {
@@ -69,6 +74,7 @@ export class SimulationAudit {
     const step: ConcreteTimeoutStepFunction = (node, input, rules) => {
       const call = { node, input, rules, result: protocol.step(node, input, rules) };
       protocol.recordOwnValue(call.result.node);
+      this.coverage?.record(call, "real");
       // The timers of a member that has crashed are meaningless.
       if (input.kind !== "restart") append(this.#callsByRole, node.role, call);
       for (const message of call.result.sent) {
@@ -149,7 +155,9 @@ export class SimulationAudit {
 
     const input = relabelInput({ ...abstractInput, draws: real.input.draws }, relabeling);
     const result = protocol.runMadeUpStep(node, input, real.rules);
-    this.#test({ node, input, rules: real.rules, result }, relabeling.ids);
+    const call = { node, input, rules: real.rules, result };
+    this.coverage?.record(call, "madeUp");
+    this.#test(call, relabeling.ids);
   }
 
   /**

@@ -59,6 +59,12 @@ function listGaps(property: ClusterInvariant, outcome: AsyncSafetyOutcome): stri
   const searchGaps = listSearchGaps(outcome);
   if (outcome.stopReason !== null && outcome.frontier === 0)
     return searchGaps.map((gap) => `${gap} while it tested its assumptions`);
+  if (searchGaps.length === 0 && outcome.unsearchedChanges.length > 0) {
+    const kinds = outcome.unsearchedChanges.join(", ");
+    return [
+      `the module was seen to change a step (${kinds}) only for longer logs than the proof searched; raise --max-entries`,
+    ];
+  }
   if (searchGaps.length === 0 && unexercised.includes(property) && !vacuous.includes(property))
     return [
       "no violation exists, but no random execution exercises the property, so it may be vacuous",

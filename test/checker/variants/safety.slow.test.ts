@@ -111,6 +111,13 @@ for (const name of ["gap-three", "long-timeout", "member-three-revotes", "own-de
   });
 }
 
+test("the proof does not accept a module that changes a step only beyond the bound on logs", async () => {
+  const variant = resolveModule("beyond-bound/older-term-commit");
+  const { findings } = await runMethod(termByTermProof, variant, "LeaderCompleteness");
+  assert.equal(deriveVerdict(findings[0]!), "unknown");
+  assert.match(findings[0]!.gaps.join(), /\(MsgAppResp\) only for longer logs/);
+});
+
 const safeModules = {
   "member IDs": resolveExampleVariantPath("priority.variant.ts"),
   "which member campaigns": resolveExampleVariantPath("witness.variant.ts"),
@@ -133,13 +140,16 @@ for (const [dependency, variant] of Object.entries(safeModules)) {
 }
 
 const checkAnyNetwork = (name: string, ...options: string[]) =>
-  runQuorate(
-    ...["check", resolveModule(name), "--network", "async", "--max-entries", "1", "--quiet"],
-    ...options,
-  );
+  runQuorate(...["check", resolveModule(name), "--network", "async", "--quiet"], ...options);
 
 test("a module that holds is reported with the seed and the number of tested steps", async () => {
-  const { code, out } = await checkAnyNetwork("safe/lease-skipped", "--seed", "5");
+  const { code, out } = await checkAnyNetwork(
+    "safe/lease-skipped",
+    "--max-entries",
+    "1",
+    "--seed",
+    "5",
+  );
   assert.equal(code, 0);
   const text = out.replaceAll(/\s+/g, " ");
   assert.match(text, /assumptions about this code were tested on [\d,]+ steps, not proved/);
