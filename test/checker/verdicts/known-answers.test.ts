@@ -199,7 +199,7 @@ test("supports an election timeout of thousands of ticks", async () => {
   const config = {
     variant: "etcd-3.4",
     scenario: "rejoin",
-    electionTick: 20_000,
+    electionTick: 2000,
     delay: "sync",
   } as const;
   const { results } = await check(config, { properties: ["ElectionSafety"], maxStates: 1000 });

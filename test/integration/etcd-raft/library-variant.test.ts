@@ -119,7 +119,7 @@ const bugs: readonly (readonly [name: string, edit: Edit, property: string, opti
     "a heartbeat does not reset the timer",
     [/(case pb\.MsgHeartbeat:\s*)r\.electionElapsed = 0/, "$1"],
     "EventuallyStableLeader",
-    "--pre-vote --max-states 20000",
+    "--pre-vote --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --max-states 20000",
   ],
 ];
 
