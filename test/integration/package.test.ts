@@ -51,7 +51,7 @@ test("installs without the optional Redis clients and prints its version", () =>
 });
 
 const examples = join(repositoryRoot, "checker", "examples");
-const readme = ["README.md", "checker/README.md", "checker/examples/README.md"]
+const readme = ["README.md", "checker/GUIDE.md", "checker/examples/README.md"]
   .map((path) => readFileSync(join(repositoryRoot, path), "utf8"))
   .join("\n");
 

@@ -11,6 +11,7 @@ import { repositoryRoot } from "../../support/repository.ts";
 const listDocumentationFiles = (): string[] => [
   "README.md",
   "CONTRIBUTING.md",
+  "checker/GUIDE.md",
   ...["model", "checker", "traces", "test"].flatMap((directory) =>
     readdirSync(join(repositoryRoot, directory), { recursive: true, encoding: "utf8" })
       .filter((path) => path.endsWith("README.md") && !path.includes("node_modules"))
