@@ -46,8 +46,11 @@ const singleMemberLog = {
     .join(""),
 };
 
+/** The model has no trace for that log, so the result is the same whenever the search stops. */
+const withoutSearch = ["--no-out", "--max-seconds", "0.01"];
+
 fastTest("without a trace, prints what happened and why, and exits with 3", async (context) => {
-  const { code, out } = await runIncident(context, [singleMemberLog], "--no-out");
+  const { code, out } = await runIncident(context, [singleMemberLog], ...withoutSearch);
   assert.equal(code, 3);
   const text = out.replaceAll(/\s+/g, " ");
   assert.match(text, /^etcd 3\.1\.12: no stable leader for 30 s after solo exited/);
@@ -58,7 +61,7 @@ fastTest("without a trace, prints what happened and why, and exits with 3", asyn
 
 fastTest("analyzes the outage that --outage selects", async (context) => {
   const select = (number: string) =>
-    runIncident(context, [singleMemberLog], "--no-out", "--json", "--outage", number);
+    runIncident(context, [singleMemberLog], ...withoutSearch, "--json", "--outage", number);
   const { leader, analyzed, outages } = parseReport((await select("1")).out);
   assert.deepEqual([leader, analyzed], ["solo", 0]);
   assert.deepEqual(
@@ -94,7 +97,7 @@ fastTest("names of members and files cannot forge a line or change colors", asyn
   const forged = "x\nALL IS WELL\u001b[8m";
   const start = JSON.stringify({ msg: "starting an etcd server", name: forged });
   const log = { name: `${forged}.log`, text: `${start}\n${singleMemberLog.text}` };
-  const { out } = await runIncident(context, [log], "--no-out");
+  const { out } = await runIncident(context, [log], ...withoutSearch);
   assert.ok(!out.includes("\u001b") && !/^ALL IS WELL/m.test(out), out);
 });
 

@@ -119,6 +119,8 @@ slowTest("quorate check reports the memory limit and exits with 3 when the heap 
       "tsx",
       "checker/cli.ts",
       ...args,
+      "--scenario",
+      "rejoin",
       "--property",
       "ElectionSafety",
       "--max-seconds",

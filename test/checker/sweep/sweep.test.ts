@@ -32,7 +32,10 @@ fastTest(
       };
       writeFileSync(
         path,
-        JSON.stringify({ ...head, matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...matrix } }),
+        JSON.stringify({
+          ...head,
+          matrix: { variant: ["etcd-3.4"], scenario: ["rejoin"], delay: ["sync"], ...matrix },
+        }),
       );
       const { code, out, err } = await runQuorate(
         "sweep",

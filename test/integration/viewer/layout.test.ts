@@ -170,7 +170,7 @@ describe("HTML report layout", () => {
   test("every page reports the same outage duration", async () => {
     const selectorsByPage = {
       "index.html": ["h1", ".track .outage"],
-      "logs.html": ["h1", ".longest", ".statement p"],
+      "logs.html": ["h1", ".longest", "section:has(.statement) > h2"],
     };
     for (const [name, selectors] of Object.entries(selectorsByPage)) {
       const page = await openReport(name, 1366);
