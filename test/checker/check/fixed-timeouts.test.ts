@@ -12,7 +12,7 @@ async function assertReplayableLasso(config: ModelConfig): Promise<void> {
   assert.deepEqual([results[0]!.verdict, results[0]!.method], ["violated", "fixed-timeouts"]);
   const trace = traces["EventuallyStableLeader"]!;
   assert.equal(trace.kind, "lasso");
-  assert.equal((await replay(trace)).ok, true);
+  assert.equal(replay(trace).ok, true);
 }
 
 fastTest("finds the deadlock of PreVote in etcd 3.1 with five members (etcd#9586)", () =>
