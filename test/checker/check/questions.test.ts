@@ -1,0 +1,21 @@
+/** Tests the scopes in which properties are checked. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolveProperties } from "../../../checker/check/user-files.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
+
+const listSafetyScopes = (options: ModelOptions, names: readonly string[] = []): string[] =>
+  resolveQuestions("etcd-3.5", options, resolveProperties(names))
+    .filter(({ properties }) => properties.some(({ kind }) => kind === "safety"))
+    .map(({ scope }) => scope);
+
+test("with a delay, the scenario's invariants are checked only if the user asks for them", () => {
+  assert.deepEqual(listSafetyScopes({}), ["any network", "rejoin, sync"]);
+  assert.deepEqual(listSafetyScopes({ delay: 0 }), ["any network"]);
+  assert.deepEqual(listSafetyScopes({ delay: 0 }, ["safety"]), ["any network", "rejoin, delay 0"]);
+  assert.deepEqual(listSafetyScopes({ delay: 0, scenario: "rejoin" }), ["rejoin, delay 0"]);
+  assert.equal(listSafetyScopes({ delay: 0, crashes: 1 }).length, 2);
+});
