@@ -9,7 +9,6 @@ import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import { listSettledStates } from "../../analysis/client-write.ts";
 import { listTimeoutAssignments, withFixedTimeouts } from "../../analysis/fixed-timeouts.ts";
 import { analyzeProgressProperties } from "../../analysis/progress.ts";
-import { exploreStateSpace } from "../../explore/explore.ts";
 import { splitRemainingSearchTime } from "../../explore/search-context.ts";
 import type { SearchContext } from "../../explore/search-context.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
@@ -42,6 +41,11 @@ export const isRefutableByLasso = ({ analysis }: ProgressProperty): boolean =>
 
 /** The state limit for one assignment of timeouts, which takes about a second to reach. */
 const maxStatesPerAssignment = 20_000;
+
+function limitToOneAssignment(context: SearchContext): SearchContext {
+  const maxStates = Math.min(context.limits.maxStates, maxStatesPerAssignment);
+  return { ...context, limits: { ...context.limits, maxStates } };
+}
 
 function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> {
   return {
@@ -80,18 +84,10 @@ async function searchForLassos(
   const searches: MethodSearch[] = [];
   for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
     const open = properties.filter((open) => !findings.some(({ property }) => property === open));
-    const limits = splitRemainingSearchTime(context);
-    if (open.length === 0 || limits.maxSeconds === 0 || context.isInterrupted()) break;
+    const isTimeUp = splitRemainingSearchTime(context).maxSeconds === 0;
+    if (open.length === 0 || isTimeUp || context.isInterrupted()) break;
     const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
-    const explored = await exploreStateSpace(cluster, {
-      properties: [],
-      keepsGraph: true,
-      exploresAll: true,
-      limits: { ...limits, maxStates: Math.min(limits.maxStates, maxStatesPerAssignment) },
-      nowMs: context.nowMs,
-      isInterrupted: context.isInterrupted,
-      onProgress: (progress) => context.progress.show(labelSearch(setup), progress),
-    });
+    const explored = await exploreStateGraph(setup, cluster, limitToOneAssignment(context));
     findings.push(...findLassos({ setup, cluster, explored }, open));
     searches.push({ states: explored.states, stopReason: null });
   }
@@ -111,8 +107,7 @@ export async function searchForStableLeader(
 ): Promise<boolean> {
   const setup = { ...original, searchConfig: withProgressReductions(original.searchConfig) };
   const unrestricted = createTransitionSystemForSetup(setup);
-  const maxStates = Math.min(context.limits.maxStates, maxStatesPerAssignment);
-  const limited = { ...context, limits: { ...context.limits, maxStates } };
+  const limited = limitToOneAssignment(context);
   for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
     const cluster = withFixedTimeouts(unrestricted, timeouts, false);
     if (listSettledStates(await exploreStateGraph(setup, cluster, limited)).length > 0) return true;
