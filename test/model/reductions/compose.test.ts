@@ -15,7 +15,8 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 import { createReducedCluster } from "../../../model/reductions/compose.ts";
 import { createDeadMessageFilter } from "../../../model/reductions/dead-messages.ts";
 import { isAmpleDelivery } from "../../../model/reductions/partial-order.ts";
-import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
+import { selectReductions } from "../../../model/reductions/registry.ts";
+import { assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
   buildSearchConfig,
   buildLeader,
@@ -191,12 +192,15 @@ test("a response to a leader is not dead if the log may grow or a read ID may be
   assert.ok(isDead(withMessage(activeLeader, "MsgHeartbeatResp"), reusingIds));
 });
 
-test("a cluster's abstraction field names the abstraction that is applied, which may not be the requested one", () => {
+test("an abstraction is applied only if it is requested and sound", () => {
+  const isAbstracted = (config: SearchConfigOverrides): boolean =>
+    selectReductions(buildRules(), buildScenario(), buildSearchConfig(config)).includes(
+      "unread values",
+    );
   for (const loss of [0, 1]) {
-    for (const config of [{ loss }, { loss, abstraction: "safety", dup: 1 } as const]) {
-      assertFieldsEqual(createCluster(config), { abstraction: "none" });
-    }
-    assert.equal(createCluster({ loss, abstraction: "safety" }).abstraction, "safety");
+    assert.equal(isAbstracted({ loss }), false);
+    assert.equal(isAbstracted({ loss, abstraction: "safety", dup: 1 }), false);
+    assert.equal(isAbstracted({ loss, abstraction: "safety" }), true);
   }
   assert.equal(createCluster({ termNormalization: false }).canonical, null);
   assert.deepEqual(createCluster().canonical!.symmetries, []);
