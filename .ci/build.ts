@@ -106,7 +106,7 @@ export async function buildPackage(): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
   writeLicenses(await bundleEntryPoints(dist));
   // Ship the sample log as a file, because `quorate incident` reads it at run time.
-  cpSync(join(root, "test/traces/logs/samples/incident.txt"), join(dist, "incident.txt"));
+  cpSync(join(root, "traces/examples/incident.txt"), join(dist, "incident.txt"));
   execFileSync("npx", ["tsc", "--project", ".ci/tsconfig.types.json"], {
     cwd: root,
     stdio: "inherit",

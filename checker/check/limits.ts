@@ -8,7 +8,7 @@ import type { ResourceLimits } from "node:worker_threads";
 import { searchLimitOptionSchemas, toFlagName } from "../../traces/format/options.ts";
 import type { SearchLimitOptions } from "../../traces/format/options.ts";
 import type { SearchLimits } from "../explore/explore.ts";
-import { createOptionsValidator } from "./options-validator.ts";
+import { createOptionsValidator } from "../options/options-validator.ts";
 
 /** Returns its argument, or throws `UsageError` if a limit is malformed. */
 export const validateSearchLimits = createOptionsValidator(

@@ -55,7 +55,7 @@ import {
   listEnabledSteps,
   describeStepViolation,
 } from "../analysis/concretize.ts";
-import { variantsAndMutants } from "./setup.ts";
+import { variantsAndMutants } from "../options/setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import { UsageError } from "../usage-error.ts";

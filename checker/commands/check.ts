@@ -19,9 +19,9 @@ import { estimateExactSearch } from "../check/methods/reductions.ts";
 import { resolveQuestions } from "../check/questions.ts";
 import { buildCheckReport } from "../check/results.ts";
 import type { CheckResult } from "../check/results.ts";
-import { loadProperties } from "../check/user-files.ts";
-import { createCheckJob } from "../sweep/job.ts";
-import { WorkerPool } from "../sweep/worker-pool.ts";
+import { loadProperties } from "../options/user-files.ts";
+import { createCheckJob } from "../jobs/job.ts";
+import { WorkerPool } from "../jobs/worker-pool.ts";
 import { UsageError } from "../usage-error.ts";
 import { assertDistinctVariantNames } from "../variants/load.ts";
 import {

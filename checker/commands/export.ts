@@ -48,7 +48,10 @@ export const traceExporters: readonly TraceExporter[] = [
     name: "edn",
     description: "the client history of a trace with reads, in Jepsen's format",
     write: async (trace, states) =>
-      (await import("../histories/client-history-export.ts")).formatClientHistory(trace, states),
+      (await import("../linearizability/client-history-export.ts")).formatClientHistory(
+        trace,
+        states,
+      ),
   },
   {
     name: "json",

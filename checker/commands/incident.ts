@@ -16,10 +16,11 @@ import type { IncidentReportTrace } from "../../traces/render/html/incident-repo
 import { check } from "../check/check.ts";
 import { isRunningFromSource } from "../command-hint.ts";
 import type { SearchContext } from "../explore/search-context.ts";
-import type { CheckRunner } from "../histories/improvement.ts";
-import type { IncidentAnalysis, IncidentOptions } from "../histories/incident.ts";
-import { createCheckJob } from "../sweep/job.ts";
-import { WorkerPool } from "../sweep/worker-pool.ts";
+import type { CheckRunner } from "../histories/incident/improvement.ts";
+import type { IncidentAnalysis, IncidentOptions } from "../histories/incident/incident.ts";
+import { buildLogPageData } from "../histories/incident/log-page.ts";
+import { createCheckJob } from "../jobs/job.ts";
+import { WorkerPool } from "../jobs/worker-pool.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
 import {
   addQuietOption,
@@ -84,12 +85,11 @@ export function addIncidentCommand(program: Command, { out, setExitCode }: Comma
 }
 
 /**
- * Reads the log of etcd#9464. It is a test sample in the repository, and is shipped next to the
- * bundle in the installed package.
+ * Reads the log of etcd#9464. The build copies it next to the bundle.
  */
 function readDefaultLog(): LogSource {
   const name = "incident.txt";
-  const path = isRunningFromSource ? `../../test/traces/logs/samples/${name}` : name;
+  const path = isRunningFromSource ? `../../traces/examples/${name}` : name;
   return { name, text: readFileSync(new URL(path, import.meta.url), "utf8") };
 }
 
@@ -108,7 +108,7 @@ export async function runIncidentCommand(
   // Other commands need no log parser, so these modules are loaded on demand.
   const { parseMemberAlias } = await import("../../traces/logs/ingest/members.ts");
   const { readHistoryFromFiles } = await import("../../traces/logs/ingest/read-files.ts");
-  const { checkIncident, describeIncident } = await import("../histories/incident.ts");
+  const { checkIncident, describeIncident } = await import("../histories/incident/incident.ts");
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const sources = paths.length > 0 ? paths : [readDefaultLog()];
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
@@ -211,6 +211,7 @@ async function writeReportFiles(analysis: IncidentAnalysis, directory: string): 
     }
   }
   const report = buildReport(analysis, directory);
-  unwrapOrThrowUsageError(await writeIncidentPages(directory, report, logs, traces));
+  const page = buildLogPageData(logs, report, analyzed);
+  unwrapOrThrowUsageError(await writeIncidentPages(directory, report, page, traces));
   return directory;
 }

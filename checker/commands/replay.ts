@@ -5,11 +5,11 @@ import type { Command } from "commander";
 import type { Trace } from "../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../traces/format/read.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../check/replay.ts";
-import { importUserProperties, readTextFile } from "../check/user-files.ts";
+import { importUserProperties, readTextFile } from "../options/user-files.ts";
 import { findInvariant } from "../properties/properties.ts";
 import { adaptUserProperty } from "../properties/user-property.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
-import { resolveVariant } from "../check/setup.ts";
+import { resolveVariant } from "../options/setup.ts";
 import type { CommandContext } from "./options.ts";
 
 export const variantHelp = "the variant module, or etcd-library, with which the trace was recorded";

@@ -17,7 +17,7 @@ import {
   formatProbability,
 } from "../../traces/util/format.ts";
 import { combineVerdicts, computeCheckExitCode, isSafetyResult } from "../check/expectations.ts";
-import { resolveVariant } from "../check/setup.ts";
+import { resolveVariant } from "../options/setup.ts";
 import { createThreadPoolExecutor } from "../sweep/executor.ts";
 import type { JobOutcome } from "../sweep/executor.ts";
 import { readSweepPlan } from "../sweep/plan.ts";

@@ -11,10 +11,10 @@ import {
   serializeQuorateDocument,
   writeFileAtomic,
 } from "../../traces/format/write.ts";
-import { normalizeEdnValue } from "../../traces/logs/client-events.ts";
-import { isSkippedFile, readClientHistory } from "../../traces/logs/client-files.ts";
-import type { ClassifiedFile } from "../../traces/logs/client-files.ts";
-import type { ClientHistory } from "../../traces/logs/client-history.ts";
+import { normalizeEdnValue } from "../../traces/jepsen/client-events.ts";
+import { isSkippedFile, readClientHistory } from "../../traces/jepsen/client-files.ts";
+import type { ClassifiedFile } from "../../traces/jepsen/client-files.ts";
+import type { ClientHistory } from "../../traces/jepsen/client-history.ts";
 import {
   abbreviate,
   describeViolation,
@@ -28,7 +28,7 @@ import {
 import { formatCountWithNoun, formatList, wrapText } from "../../traces/util/format.ts";
 import type { Result } from "../../traces/util/result.ts";
 import { resolveSearchLimits } from "../check/limits.ts";
-import { checkLinearizability } from "../histories/linearizability.ts";
+import { checkLinearizability } from "../linearizability/linearizability.ts";
 import { UsageError } from "../usage-error.ts";
 import { formatTerminalTable } from "./output/table.ts";
 

@@ -21,13 +21,13 @@ import {
 } from "../../traces/format/write.ts";
 import type { LogHistory } from "../../traces/logs/history/history.ts";
 import type { LogSource } from "../../traces/logs/ingest/read-files.ts";
-import { resolveVariant } from "../check/setup.ts";
+import { resolveVariant } from "../options/setup.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
-import type { LogLineToReproduce } from "../histories/expected-lines.ts";
-import type { LogEpisode } from "../histories/episodes.ts";
-import type { EpisodeReproduction } from "../histories/reproduce.ts";
+import type { LogLineToReproduce } from "../histories/conformance/expected-lines.ts";
+import type { LogEpisode } from "../histories/reproduction/episodes.ts";
+import type { EpisodeReproduction } from "../histories/reproduction/reproduce.ts";
 import { formatList, formatWithThousandsSeparators, wrapText } from "../../traces/util/format.ts";
-import { describeNetworkModel } from "../histories/describe-network.ts";
+import { describeNetworkModel } from "../histories/reproduction/describe-network.ts";
 import {
   collectRepeatedOption,
   createFormatOption,
@@ -104,7 +104,7 @@ export function addValidateLogsCommand(
     )
     .addOption(createFormatOption("text", "json"))
     .action(async (paths: string[], options: ValidateLogsCommandOptions, command: Command) => {
-      const { classifyFiles } = await import("../../traces/logs/client-files.ts");
+      const { classifyFiles } = await import("../../traces/jepsen/client-files.ts");
       const files = unwrapOrThrowUsageError(await classifyFiles(paths));
       if (files.some(({ isHistory }) => isHistory)) {
         const { validateClientHistories } = await import("./validate-histories.ts");
@@ -135,8 +135,10 @@ export async function runValidateLogsCommand(
   }
   const { parseMemberAlias } = await import("../../traces/logs/ingest/members.ts");
   const { readHistoryFromFiles } = await import("../../traces/logs/ingest/read-files.ts");
-  const { listLinesOutsideEpisodes, splitIntoEpisodes } = await import("../histories/episodes.ts");
-  const { validateLogsAgainstVariants } = await import("../histories/select-variant.ts");
+  const { listLinesOutsideEpisodes, splitIntoEpisodes } =
+    await import("../histories/reproduction/episodes.ts");
+  const { validateLogsAgainstVariants } =
+    await import("../histories/conformance/select-variant.ts");
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(paths, { members }));
   const startMs = Date.now();
@@ -205,8 +207,8 @@ async function writeMatchingTraces(
     return [];
   }
   const { defaultMaxStatesPerEpisode, reproduceEpisode } =
-    await import("../histories/reproduce.ts");
-  const { resolveTimers } = await import("../histories/timers.ts");
+    await import("../histories/reproduction/reproduce.ts");
+  const { resolveTimers } = await import("../histories/reproduction/timers.ts");
   const { renderTracePage } = await import("../../traces/render/html/page.tsx");
   const variant = resolveVariant(options.variant);
   const timers = resolveTimers(history, options);

@@ -3,9 +3,9 @@
 import type { CheckReport } from "../../traces/format/documents.ts";
 import { buildCheckReport } from "../check/results.ts";
 import { UsageError } from "../usage-error.ts";
-import type { CheckJob } from "./job.ts";
+import type { CheckJob } from "../jobs/job.ts";
 import type { SweepJob } from "./plan.ts";
-import { WorkerPool } from "./worker-pool.ts";
+import { WorkerPool } from "../jobs/worker-pool.ts";
 
 /** The report of a job, or the reason why it failed. */
 export interface JobOutcome {

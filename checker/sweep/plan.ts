@@ -15,11 +15,11 @@ import type {
   SweepPlan,
 } from "../../traces/format/sweep.ts";
 import { resolveQuestions } from "../check/questions.ts";
-import { resolveProperties, readTextFile } from "../check/user-files.ts";
+import { resolveProperties, readTextFile } from "../options/user-files.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import { isVariantModulePath } from "../variants/load.ts";
-import { createCheckJob } from "./job.ts";
-import type { CheckJob } from "./job.ts";
+import { createCheckJob } from "../jobs/job.ts";
+import type { CheckJob } from "../jobs/job.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
 
 /** A job that belongs to a sweep plan. */

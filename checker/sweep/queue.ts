@@ -15,7 +15,7 @@ import { UsageError } from "../usage-error.ts";
 import type { SweepJob } from "./plan.ts";
 import { isCacheableJobResult, parseJobResult } from "./store.ts";
 import { runSweepJob } from "./executor.ts";
-import { WorkerPool } from "./worker-pool.ts";
+import { WorkerPool } from "../jobs/worker-pool.ts";
 import type { JobExecutor, JobOutcome } from "./executor.ts";
 
 interface QueueOptions {

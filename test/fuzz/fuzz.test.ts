@@ -11,8 +11,8 @@ import { formatGithubAnnotations } from "../../checker/commands/output/github.ts
 import { escapeControlCharacters } from "../../checker/commands/output/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { findJsonDepthOrProtoKeyError } from "../../traces/format/parse-json.ts";
-import { collectLogFindings } from "../../traces/logs/findings.ts";
-import { analyzeLogHistory } from "../../traces/logs/history/analysis.ts";
+import { collectLogFindings } from "../../checker/histories/incident/findings.ts";
+import { analyzeLogHistory } from "../../checker/histories/incident/analysis.ts";
 import {
   becameFollowerLine,
   readHistoryFromTexts,

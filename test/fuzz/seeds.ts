@@ -50,7 +50,7 @@ const formatSeconds = (i: number): string => String(i % 60).padStart(2, "0");
 const zap = (line: string, i: number): string =>
   `{"level":"info","ts":"2024-01-01T00:00:${formatSeconds(i)}.000Z","caller":"raft/raft.go:765","msg":${JSON.stringify(line)}}`;
 
-const incident = readFileSync(resolvePath("../traces/logs/samples/incident.txt"), "utf8");
+const incident = readFileSync(resolvePath("../../traces/examples/incident.txt"), "utf8");
 
 const serverLines = [
   zap(`newRaft ${id} [peers: [], term: 1, commit: 0, applied: 0, lastindex: 0, lastterm: 0]`, 0),

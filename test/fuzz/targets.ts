@@ -13,7 +13,7 @@ import { traceExporters, verifyAndExportTrace } from "../../checker/commands/exp
 import { runReplayCommand, readTraceFile } from "../../checker/commands/replay.ts";
 import { runValidateLogsCommand } from "../../checker/commands/validate.ts";
 import { escapeControlCharacters } from "../../checker/commands/output/terminal.ts";
-import { readScenarioFile, readVariantFile } from "../../checker/check/user-files.ts";
+import { readScenarioFile, readVariantFile } from "../../checker/options/user-files.ts";
 import type { SeededRandom } from "../support/random-walks.ts";
 import { readSweepPlan } from "../../checker/sweep/plan.ts";
 import { formatGithubAnnotations } from "../../checker/commands/output/github.ts";

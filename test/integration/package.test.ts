@@ -56,7 +56,7 @@ const readme = ["README.md", "checker/GUIDE.md", "checker/examples/README.md"]
   .join("\n");
 
 test("the console examples in the READMEs match the output", () => {
-  const inputs = ["checker/examples", "test/traces/logs/samples", "test/checker/histories/clients"];
+  const inputs = ["checker/examples", "test/traces/logs/samples", "test/checker/linearizability/clients"];
   for (const path of inputs)
     cpSync(join(repositoryRoot, path), join(directory, path), { recursive: true });
   const blocks = [...readme.matchAll(/^```console\n([^]*?)\n```$/gm)].map(

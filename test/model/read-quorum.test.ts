@@ -14,7 +14,7 @@ import { addReadRequest, receiveReadAck } from "../../model/raft/read-only.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { withInvariantReductions } from "../../checker/check/methods/reductions.ts";
 import { linearizableReadsInvariant } from "../../checker/properties/invariants.ts";
-import { buildModel } from "../../checker/check/setup.ts";
+import { buildModel } from "../../checker/options/setup.ts";
 
 const [voter, learner, leader] = [1, 2, 3] as [NodeId, NodeId, NodeId];
 

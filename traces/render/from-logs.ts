@@ -8,8 +8,8 @@ import type { ServerLogEvent } from "../logs/history/history.ts";
 import { isRaftHistoryEvent } from "../logs/history/causal-order.ts";
 import type { HistoryEvent } from "../logs/history/causal-order.ts";
 import { sliceByTime } from "../logs/history/intervals.ts";
+import type { LogObservations } from "../logs/history/observations.ts";
 import { formatTimestamp } from "../logs/history/timestamps.ts";
-import type { LogAnalysis } from "../logs/history/analysis.ts";
 import { replaceMemberIdsDeeply } from "../format/election-events.ts";
 import type { PartialMemberState } from "../format/election-events.ts";
 import { orderStepsCausally } from "./logged-messages.ts";
@@ -33,7 +33,7 @@ type NameOf = (id: string) => string;
  *
  * @param focusMs - If the logs are too long, the timeline begins shortly before this time.
  */
-export function buildLogTimeline(analysis: LogAnalysis, focusMs = 0): ExecutionTimeline {
+export function buildLogTimeline(analysis: LogObservations, focusMs = 0): ExecutionTimeline {
   const historyEvents = selectLines(analysis, focusMs);
   const members = [...analysis.history.members, ...analysis.history.absent].map(({ id, name }) => ({
     name: name ?? id,
@@ -137,7 +137,7 @@ const contextLines = 20;
  * around the first election events from `focusMs` on are kept.
  */
 function selectLines(
-  { order: { all }, electionEvents }: LogAnalysis,
+  { order: { all }, electionEvents }: LogObservations,
   focusMs: number,
 ): readonly HistoryEvent[] {
   if (all.length <= maxLines) return all;
@@ -289,7 +289,7 @@ function isProcessStart([{ member, line }]: LogLinesOfStep): boolean {
 /** Returns the fields of the member's state that these lines set. */
 function collectStateDelta(
   group: LogLinesOfStep,
-  { interpretations }: LogAnalysis,
+  { interpretations }: LogObservations,
   ends: ReadonlySet<HistoryLine>,
 ): PartialMemberState {
   const start: PartialMemberState = isProcessStart(group)
@@ -322,7 +322,7 @@ const inferLeaders = (
 /** Infers each member's state before its first line, keyed by member ID. */
 function inferInitialStates(
   historyEvents: readonly HistoryEvent[],
-  { interpretations }: LogAnalysis,
+  { interpretations }: LogObservations,
 ): Map<string, PartialMemberState> {
   const initial = new Map<string, PartialMemberState>();
   for (const historyEvent of historyEvents) {

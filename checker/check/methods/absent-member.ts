@@ -4,7 +4,10 @@
  */
 
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
-import { hasOneFaultyMember, verifyAbsentMemberCannotDisrupt } from "../../proofs/absent-member.ts";
+import {
+  hasOneFaultyMember,
+  verifyAbsentMemberCannotDisrupt,
+} from "../../proofs/absent-member/absent-member.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
 import { worstCaseMetrics } from "../../properties/properties.ts";
 import type { Property } from "../../properties/properties.ts";

@@ -5,9 +5,9 @@
 
 import { formatWithThousandsSeparators } from "../../../traces/util/format.ts";
 import { listSearchGaps } from "../../analysis/search-gaps.ts";
-import { describeBrokenAssumption } from "../../proofs/assumptions.ts";
-import { checkAsyncSafety } from "../../proofs/async-safety.ts";
-import type { AsyncSafetyOutcome } from "../../proofs/async-safety.ts";
+import { describeBrokenAssumption } from "../../proofs/any-network/assumptions.ts";
+import { checkAsyncSafety } from "../../proofs/any-network/async-safety.ts";
+import type { AsyncSafetyOutcome } from "../../proofs/any-network/async-safety.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { loadStepFunction } from "../../variants/load.ts";
 import type { Finding, Method } from "./method.ts";

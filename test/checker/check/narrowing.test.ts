@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { narrowOptions } from "../../../checker/check/narrowing.ts";
-import { resolveProperties } from "../../../checker/check/user-files.ts";
+import { resolveProperties } from "../../../checker/options/user-files.ts";
 import { toCliArguments } from "../../../traces/format/options.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { runQuorate } from "../commands/in-process.ts";

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { describeNetworkModel } from "../../../checker/histories/describe-network.ts";
+import { describeNetworkModel } from "../../../checker/histories/reproduction/describe-network.ts";
 import { nameScope } from "../../../checker/check/assumptions.ts";
-import { buildModel } from "../../../checker/check/setup.ts";
+import { buildModel } from "../../../checker/options/setup.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 

@@ -9,7 +9,7 @@ import * as quorate from "../../../checker/api.ts";
 import { UsageError } from "../../../checker/api.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 
-const incident = join(repositoryRoot, "test", "traces", "logs", "samples", "incident.txt");
+const incident = join(repositoryRoot, "traces", "examples", "incident.txt");
 const syncRejoin = {
   variant: "etcd-3.4+prevote",
   scenario: "rejoin",

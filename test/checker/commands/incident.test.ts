@@ -1,5 +1,5 @@
 /**
- * Tests `quorate incident`, which analyzes the logs of etcd#9464 (samples/incident.txt). Also
+ * Tests `quorate incident`, which analyzes the logs of etcd#9464 (examples/incident.txt). Also
  * checks that the example traces and the table of results in the README match the command's output.
  */
 
@@ -15,7 +15,7 @@ import type { Trace } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { readLogHistoryOrThrow } from "../histories/helpers.ts";
-import { assertTraceMatchesLogs } from "../histories/matching.ts";
+import { assertTraceMatchesLogs } from "../histories/reproduction/matching.ts";
 import { runQuorate } from "./in-process.ts";
 
 const examples = join(repositoryRoot, "traces/examples");
@@ -69,7 +69,7 @@ test("quorate incident prints the results shown in the README and regenerates th
 });
 
 test("the trace of etcd#9464 reproduces every Raft log line after the reboot", async () => {
-  const log = join(repositoryRoot, "test/traces/logs/samples/incident.txt");
+  const log = join(repositoryRoot, "traces/examples/incident.txt");
   const trace = readExample("incident.trace.json");
   assertTraceMatchesLogs(trace, await readLogHistoryOrThrow(log));
 

@@ -7,7 +7,7 @@ import test from "node:test";
 
 import { exportTrace, replay } from "../../../checker/api.ts";
 import type { ScenarioFile, UserProperty } from "../../../checker/api.ts";
-import { resolveModelOptions, resolveScenario } from "../../../checker/check/setup.ts";
+import { resolveModelOptions, resolveScenario } from "../../../checker/options/setup.ts";
 import { check } from "../../support/api.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";

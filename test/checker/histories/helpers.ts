@@ -1,11 +1,11 @@
 /** Test helpers that load logs and validate them without going through the CLI. */
 
-import { variantsAndMutants } from "../../../checker/check/setup.ts";
+import { variantsAndMutants } from "../../../checker/options/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
-import type { VariantValidation } from "../../../checker/histories/validate.ts";
+import type { VariantValidation } from "../../../checker/histories/conformance/validate.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import { validateHistory } from "../../../checker/histories/validate.ts";
+import { validateHistory } from "../../../checker/histories/conformance/validate.ts";
 import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
 
 export function getVariantByName(name: string): RaftVariant {

@@ -5,10 +5,10 @@
 
 import assert from "node:assert/strict";
 
-import { verifyAbsentMemberCannotDisrupt } from "../../../checker/proofs/absent-member.ts";
-import { eraseLogAndFlowControl } from "../../../checker/proofs/timing-automaton.ts";
+import { verifyAbsentMemberCannotDisrupt } from "../../../checker/proofs/absent-member/absent-member.ts";
+import { eraseLogAndFlowControl } from "../../../checker/proofs/absent-member/timing-automaton.ts";
 import type { ModelOptions } from "../../../checker/api.ts";
-import { resolveModelOptions } from "../../../checker/check/setup.ts";
+import { resolveModelOptions } from "../../../checker/options/setup.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";

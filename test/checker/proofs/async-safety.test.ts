@@ -6,13 +6,13 @@
 
 import assert from "node:assert/strict";
 
-import type { BrokenAssumption } from "../../../checker/proofs/assumptions.ts";
-import { checkAsyncSafety } from "../../../checker/proofs/async-safety.ts";
+import type { BrokenAssumption } from "../../../checker/proofs/any-network/assumptions.ts";
+import { checkAsyncSafety } from "../../../checker/proofs/any-network/async-safety.ts";
 import type {
   AsyncSafetyRequest,
   AsyncSafetyOutcome,
-} from "../../../checker/proofs/async-safety.ts";
-import { currentTermPlaceholder } from "../../../checker/proofs/term-model.ts";
+} from "../../../checker/proofs/any-network/async-safety.ts";
+import { currentTermPlaceholder } from "../../../checker/proofs/any-network/term-model.ts";
 import { check as checkQuestions } from "../../../checker/check/check.ts";
 import { replay } from "../../../checker/api.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";

@@ -5,14 +5,14 @@
 
 import assert from "node:assert/strict";
 
-import { AbstractProtocol } from "../../../checker/proofs/abstract-protocol.ts";
-import { MemberReachableStatesCache } from "../../../checker/proofs/local-closure.ts";
+import { AbstractProtocol } from "../../../checker/proofs/any-network/abstract-protocol.ts";
+import { MemberReachableStatesCache } from "../../../checker/proofs/any-network/local-closure.ts";
 import {
   createLogTermRanker,
   currentTermPlaceholder,
   logEntriesKey,
-} from "../../../checker/proofs/term-model.ts";
-import { TermByTermSearch } from "../../../checker/proofs/term-search.ts";
+} from "../../../checker/proofs/any-network/term-model.ts";
+import { TermByTermSearch } from "../../../checker/proofs/any-network/term-search.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetupOptions } from "../../support/model.ts";

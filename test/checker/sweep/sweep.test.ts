@@ -14,7 +14,7 @@ import { repositoryRoot } from "../../support/repository.ts";
 import { runQuorate } from "../commands/in-process.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { buildCheckReport } from "../../../checker/check/results.ts";
-import { WorkerPool } from "../../../checker/sweep/worker-pool.ts";
+import { WorkerPool } from "../../../checker/jobs/worker-pool.ts";
 import { runSweepJob } from "../../../checker/sweep/executor.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 

@@ -12,7 +12,7 @@ import type { Method } from "../../../checker/check/methods/method.ts";
 import { longRandomSearch } from "../../../checker/check/methods/random-schedules.ts";
 import { termByTermProof } from "../../../checker/check/methods/term-by-term.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
-import { resolveProperties } from "../../../checker/check/user-files.ts";
+import { resolveProperties } from "../../../checker/options/user-files.ts";
 import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";

@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 
 import { UsageError } from "../../../checker/api.ts";
 import type { CheckOptions, ModelConfig, ScenarioFile } from "../../../checker/api.ts";
-import { resolveModelOptions, resolveVariant } from "../../../checker/check/setup.ts";
-import { resolveProperties } from "../../../checker/check/user-files.ts";
+import { resolveModelOptions, resolveVariant } from "../../../checker/options/setup.ts";
+import { resolveProperties } from "../../../checker/options/user-files.ts";
 import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { reductionRegistry } from "../../../model/reductions/registry.ts";
 import { check } from "../../support/api.ts";

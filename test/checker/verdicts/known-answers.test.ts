@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import type { ModelConfig, ScenarioFile, Trace } from "../../../checker/api.ts";
-import { resolveModelOptions } from "../../../checker/check/setup.ts";
+import { resolveModelOptions } from "../../../checker/options/setup.ts";
 import { check } from "../../support/api.ts";
 import { buildModelSetup, checkRecoveryTime } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";

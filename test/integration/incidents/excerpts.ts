@@ -3,8 +3,8 @@
  * certain about an excerpt, but must not report anything false.
  */
 
-import { collectLogFindings } from "../../../traces/logs/findings.ts";
-import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
+import { collectLogFindings } from "../../../checker/histories/incident/findings.ts";
+import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import type { LogFindings } from "../../../traces/format/incident.ts";
 import type { TransformedIncidentLogs } from "./collections.ts";

@@ -5,8 +5,8 @@
 
 import assert from "node:assert/strict";
 
-import { collectLogFindings } from "../../../traces/logs/findings.ts";
-import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
+import { collectLogFindings } from "../../../checker/histories/incident/findings.ts";
+import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import type { LogFindings, LoggedDowntime, LoggedOutage } from "../../../traces/format/incident.ts";
 import { listMeasuredOutages } from "./recording.ts";

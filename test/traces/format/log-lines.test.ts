@@ -191,9 +191,9 @@ test("parses the fields of lines from the etcd 3.1.4 incident", () => {
   );
 });
 
-const incidentFile = new URL("../logs/samples/incident.txt", import.meta.url);
+const incidentFile = new URL("../../../traces/examples/incident.txt", import.meta.url);
 
-test("parses every Raft line in samples/incident.txt using the templates for etcd 3.1", () => {
+test("parses every Raft line in examples/incident.txt using the templates for etcd 3.1", () => {
   const text = readFileSync(incidentFile, "utf8");
   const lines = [...text.matchAll(/etcd\[\d+\]: (.*?)\s*$/gm)].map(([, line = ""]) => line);
   const raftLines = lines.filter((line) => /^(raft\.node: )?[0-9a-f]{16} /.test(line));

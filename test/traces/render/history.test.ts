@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
+import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import { buildLogTimeline } from "../../../traces/render/from-logs.ts";

@@ -1,19 +1,19 @@
-/** Loads the log of the etcd 3.1.4 incident (samples/incident.txt) and renders its HTML report. */
+/** Loads the log of the etcd 3.1.4 incident (examples/incident.txt) and renders its HTML report. */
 
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
-import { collectLogFindings } from "../../../traces/logs/findings.ts";
-import { analyzeLogHistory } from "../../../traces/logs/history/analysis.ts";
-import { buildLogPageData } from "../../../traces/render/html/page-data.ts";
+import { collectLogFindings } from "../../../checker/histories/incident/findings.ts";
+import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
+import { buildLogPageData } from "../../../checker/histories/incident/log-page.ts";
 import type { LogPageData } from "../../../traces/render/html/page-data.ts";
 import { renderInteractivePage } from "../../../traces/render/html/page.tsx";
 import { readLogHistoryOrThrow } from "../../checker/histories/helpers.ts";
 
 const sampleIncidentLogPath = join(
   dirname(fileURLToPath(import.meta.url)),
-  "../logs/samples/incident.txt",
+  "../../../traces/examples/incident.txt",
 );
 
 export const loadIncidentHistory = (): Promise<LogHistory> =>

@@ -5,7 +5,7 @@ import type {
   LinearizabilityResult,
   LinearizabilityViolation,
 } from "../../format/linearizability.ts";
-import type { ClientHistory, NemesisEvent } from "../../logs/client-history.ts";
+import type { ClientHistory, NemesisEvent } from "../../jepsen/client-history.ts";
 import {
   abbreviate,
   describeViolation,

@@ -1,0 +1,125 @@
+/**
+ * Explains why the model cannot print a log line, by finding the steps that come closest to
+ * printing it.
+ */
+
+import { stepNode } from "../../../model/raft/step.ts";
+import type { RaftEvent } from "../../../model/raft/events.ts";
+import type { VersionRules } from "../../../model/raft/rules.ts";
+import { formatRaftEventAsLogLine } from "../../../traces/format/raft-lines.ts";
+import {
+  matchEventsToLines,
+  unmodelledLogFields,
+  joinIfArray,
+  getEventFieldAsLogged,
+} from "./match-member.ts";
+import type { RejectedCandidateStep, LogMatchContext } from "./match-member.ts";
+import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
+import type { CandidateStepInput } from "./candidate-steps.ts";
+
+/** A step of the model that almost prints a log line. */
+export interface NearMissModelStep {
+  /** A description of the step. */
+  readonly action: string;
+  /** A description of the rule or state that prevents the step from printing the line. */
+  readonly guard: string;
+}
+
+const maxNearMisses = 6;
+
+/** Describes rejected steps, starting with those that are possible but print a different line. */
+export function describeRejectedCandidateSteps(
+  rejected: readonly RejectedCandidateStep[],
+  lines: readonly LogLineToReproduce[],
+  context: LogMatchContext,
+): readonly NearMissModelStep[] {
+  const misses = new Map<string, NearMissModelStep>();
+  const withOutput = rejected.filter(({ mismatchedEvent }) => mismatchedEvent !== null);
+  for (const step of [...withOutput, ...rejected]) {
+    const action = describeInput(context.members, step.input);
+    if (misses.has(action)) continue;
+    misses.set(action, { action, guard: step.reason ?? describeGuard(step, lines, context) });
+  }
+  return [...misses.values()].slice(0, maxNearMisses);
+}
+
+function describeGuard(
+  rejected: RejectedCandidateStep,
+  lines: readonly LogLineToReproduce[],
+  context: LogMatchContext,
+): string {
+  const { mismatchedEvent, to } = rejected;
+  if (mismatchedEvent === null) return "the member does not log anything in this step";
+  const idOf = (node: number): string => context.members[node - 1]?.id ?? "0";
+  const printed =
+    formatRaftEventAsLogLine(mismatchedEvent, context.rules.wording, idOf)?.text ??
+    mismatchedEvent.kind;
+  const rule = findBlockingRule(rejected, lines, context);
+  const explanation = rule ?? describeFieldDifferences(mismatchedEvent, lines[to], idOf);
+  return `${explanation === null ? "" : `${explanation}, so `}the member logs "${printed}" instead`;
+}
+
+/**
+ * The rule values to try, one at a time, to find out which rule keeps a step from printing a line.
+ */
+const ruleAlternatives: Readonly<
+  Partial<Record<keyof VersionRules, readonly VersionRules[keyof VersionRules][]>>
+> = {
+  checkQuorum: [true, false],
+  preVote: [true, false],
+  higherTermLead: ["sender", "leadersOnly"],
+  answersOldLeader: ["checkQuorum", "checkQuorumOrPreVote"],
+  lowerTermPreVote: ["ignored", "rejected"],
+  preVoteGrantTerm: ["voters", "requests"],
+  preCandidateKeeps: ["votesAndLead", "neither"],
+  voteNeeds: ["noVote", "noVoteAndNoLead"],
+  tally: ["exactly", "atLeast"],
+};
+
+function findBlockingRule(
+  { input, node, from, to }: RejectedCandidateStep,
+  lines: readonly LogLineToReproduce[],
+  context: LogMatchContext,
+): string | null {
+  const { rules } = context;
+  for (const [rule, values] of Object.entries(ruleAlternatives)) {
+    const current = rules[rule as keyof VersionRules];
+    for (const value of values) {
+      if (value === current) continue;
+      const { events } = stepNode(node, input, { ...rules, [rule]: value });
+      if (matchEventsToLines(events, lines, from, context).agreementEnd <= to) continue;
+      return `the line requires the rule ${rule} to be ${JSON.stringify(value)}, but the variant has ${JSON.stringify(current)}`;
+    }
+  }
+  return null;
+}
+
+/** Lists the fields in which an event differs from a line of the same kind, or returns null. */
+function describeFieldDifferences(
+  event: RaftEvent,
+  line: LogLineToReproduce | undefined,
+  idOf: (node: number) => string,
+): string | null {
+  if (line?.kind !== event.kind) return null;
+  const differences = Object.entries(line.fields).flatMap(([name, logged]) => {
+    const [value, expected] = [getEventFieldAsLogged(event, name, idOf), joinIfArray(logged)];
+    return value === expected || unmodelledLogFields.has(name)
+      ? []
+      : [`the field "${name}" is ${String(value)} in the model but ${String(expected)} in the log`];
+  });
+  return differences.length === 0 ? null : differences.join(", ");
+}
+
+function describeInput(members: readonly MemberSeenInLogs[], input: CandidateStepInput): string {
+  const nameOf = (node: number): string => members[node - 1]?.name ?? "none";
+  switch (input.kind) {
+    case "tick":
+      return input.fires ? "the election timer expires" : "a membership change is applied";
+    case "deliver": {
+      const { type, from, term } = input.message;
+      return `${type} with term ${term} from ${nameOf(from)} arrives`;
+    }
+    case "restart":
+      return "the member restarts";
+  }
+}

@@ -1,0 +1,157 @@
+/** Derives the verdict on logs: from Raft's invariants, and from the variant that matches best. */
+
+import { maxBy } from "es-toolkit";
+
+import { etcdVariants } from "../../../model/cluster/variants.ts";
+import type { LogValidationReport } from "../../../traces/format/documents.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
+import { findInvariantViolationsInLogs, serverLogInvariantDescriptions } from "./invariants.ts";
+import { toComparableVersion } from "../../../traces/logs/history/versions.ts";
+import { inferElectionTick, validateHistory, rankLikelyVariants } from "./validate.ts";
+import type { VariantValidation } from "./validate.ts";
+import { noCheckQuorumSuffix, resolveVariant } from "../../options/setup.ts";
+import { UsageError } from "../../usage-error.ts";
+import { assertNotVariantModule } from "../../variants/load.ts";
+
+/**
+ * Validates the logs against the given variant or, for "auto", against the best-matching of the
+ * variants that may have written them. The report also lists the other variants that match at least
+ * as well.
+ */
+export function validateLogsAgainstVariants(
+  history: LogHistory,
+  { variant, electionTick }: { readonly variant: string; readonly electionTick?: number },
+  isTimeUp: () => boolean,
+): LogValidationReport {
+  const ticks = electionTick ?? inferElectionTick(history);
+  const validateAs = (name: string, allowsAnyGap = false): VariantValidation => {
+    const resolved = assertNotVariantModule(resolveVariant(name), "validate");
+    return validateHistory(
+      history,
+      { variant: resolved, electionTick: ticks, allowsAnyGap },
+      isTimeUp,
+    );
+  };
+  let likely = variant === "auto" ? rankLikelyVariants(history) : [variant];
+  let found = maxBy(
+    likely.map((name) => validateAs(name)),
+    scoreValidation,
+  )!;
+  const violations = listViolations(history);
+  if (found.lines.raft === 0 && violations.length === 0) {
+    throw new UsageError(
+      "the logs do not contain any Raft lines about terms, votes or leaders, so there is nothing to validate. " +
+        "Provide info-level logs that include a restart or an election.",
+    );
+  }
+  if (violations.length > 0)
+    return { ...found, verdict: "nonconforming", violations, otherConformingVariants: [] };
+
+  let others = etcdVariants.flatMap(({ name }) => (isTimeUp() ? [] : validateAs(name)));
+  const fitting = maxBy(
+    others.filter(({ verdict }) => verdict === "conforming"),
+    scoreValidation,
+  );
+  // Several variants are likely only if the logs state no version. They may then come from another
+  // program that embeds the library.
+  if (found.verdict === "nonconforming" && likely.length > 1) {
+    const withoutLease = likely
+      .filter((name) => resolveVariant(name).rules.checkQuorum)
+      .map((name) => name + noCheckQuorumSuffix);
+    found =
+      fitting ?? maxBy([found, ...withoutLease.map((name) => validateAs(name))], scoreValidation);
+    likely = [...likely, ...withoutLease];
+  }
+  if (found.verdict === "nonconforming" && (variant === "auto" || fitting === undefined)) {
+    // A filter may have removed every sign of PreVote.
+    const names = variant === "auto" ? [...likely, ...rankLikelyVariants(history, true)] : likely;
+    const withGaps = [...new Set(names)].map((name) => validateAs(name, true));
+    found = excuseMismatch(found, maxBy(withGaps, scoreValidation)!, history);
+  }
+  others = others.filter(
+    (other) => other.variant !== found.variant && explainsAsWell(other, found),
+  );
+  const isStopped = found.verdict === "unknown" && isTimeUp();
+  return {
+    ...found,
+    violations,
+    otherConformingVariants: others.map((other) => other.variant),
+    notes: [...(isStopped ? ["the check reached --max-seconds"] : []), ...(found.notes ?? [])],
+  };
+}
+
+const listViolations = (history: LogHistory): LogValidationReport["violations"] =>
+  findInvariantViolationsInLogs(history).map(({ check, message, evidence }) => ({
+    invariant: check,
+    message: `${message}. ${serverLogInvariantDescriptions[check]}`,
+    lines: evidence.map(({ message: text, ...place }) => ({ ...place, text })),
+  }));
+
+/** With this many missing lines, a mismatch is more likely due to another gap than to a fault. */
+const minLinesOfLossyLog = 5;
+
+/**
+ * Revises the verdict on a line that the model cannot produce, if missing lines or a feature outside
+ * the model may be the reason.
+ *
+ * @param withGaps - The result if any number of lines may be missing.
+ */
+function excuseMismatch(
+  strict: VariantValidation,
+  withGaps: VariantValidation,
+  history: LogHistory,
+): VariantValidation {
+  const undecided = { firstImpossibleLine: null, nearMisses: [] };
+  const feature = findUnsupportedFeature(history);
+  if (feature !== null) {
+    const notes = [`${feature}. The logs violate none of the invariants that need no model`];
+    return { ...strict, ...undecided, verdict: "unsupported", notes };
+  }
+  const { verdict, lines, firstImpossibleLine: line } = withGaps;
+  if (verdict === "conforming") return withGaps;
+  if (line === null) {
+    const note = `the logs conform only if ${lines.missing} lines are missing, and no filter explains that`;
+    return {
+      ...withGaps,
+      notes: [...(lines.matched === lines.raft ? [note] : []), ...(withGaps.notes ?? [])],
+    };
+  }
+  if (lines.missing < minLinesOfLossyLog) return strict;
+  const note = `at least ${lines.missing} lines are missing, and ${line.file}:${line.line} cannot be matched without them`;
+  return { ...withGaps, ...undecided, verdict: "unknown", notes: [note] };
+}
+
+/** The features of etcd's Raft library that the model lacks, by the kind of line that shows them. */
+const unsupportedFeatures: Readonly<Record<string, string>> = {
+  otherConfiguration: "joint consensus",
+  leavingJoint: "joint consensus",
+  forgotLeader: "ForgetLeader",
+  ignoredAppends: "asynchronous storage writes",
+};
+
+/** Describes the first sign that the logs are outside the model, or returns null. */
+function findUnsupportedFeature({ members, sources }: LogHistory): string | null {
+  for (const { parsed, location } of members.flatMap(({ raft }) => raft)) {
+    const feature = unsupportedFeatures[parsed.kind];
+    if (feature !== undefined) return `${location.file}:${location.line} shows ${feature}`;
+  }
+  const old = members.find(({ version }) => (toComparableVersion(version) ?? Infinity) < 301);
+  if (old !== undefined) return `${old.name} runs etcd ${old.version}, which is older than 3.1`;
+  const [unknown] = sources.flatMap((source) => source.unknown);
+  if (unknown === undefined) return null;
+  return `${unknown.file}:${unknown.line} is a Raft line that etcd 3.1 to 3.6 do not print`;
+}
+
+/** Scores a validation. The best score, 0, means that all lines match and none is missing. */
+function scoreValidation({ verdict, lines }: VariantValidation): number {
+  const isMatched = verdict !== "nonconforming" && lines.matched === lines.raft;
+  return isMatched ? -lines.missing : lines.matched - Number.MAX_SAFE_INTEGER;
+}
+
+/**
+ * Tests whether the logs also conform to the variant of `other`, without assuming more missing
+ * lines than `found` does.
+ */
+const explainsAsWell = (other: VariantValidation, found: VariantValidation): boolean =>
+  other.verdict === "conforming" &&
+  (found.verdict !== "conforming" || scoreValidation(other) >= scoreValidation(found));

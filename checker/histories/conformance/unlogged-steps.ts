@@ -1,0 +1,336 @@
+/**
+ * Infers what happened to a member between two lines of its server log. Appends, commits and ticks
+ * are not logged, so the validator assumes that as many of them occurred as the next line requires.
+ * Changes of term, vote, leader and role are logged, so each such change that has to be assumed
+ * counts as a line missing from the server log.
+ */
+
+import { noNode } from "../../../model/raft/ids.ts";
+import type {
+  ReceivedVote,
+  Membership,
+  NodeState,
+  PeerProgress,
+  Role,
+} from "../../../model/raft/node.ts";
+import type { LogIndex, NodeId, Term } from "../../../model/raft/ids.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
+import { withPendingConfChange, withMembership } from "./expected-lines.ts";
+import { nonLeaderRoles } from "./candidate-steps.ts";
+import type { CandidateStepPrecondition, RaftLogPosition } from "./candidate-steps.ts";
+
+/**
+ * Describes how much of a member's state is known.
+ *
+ * - "sinceLogStart": only the fields that the lines have revealed so far.
+ * - "afterMissingLine": all fields except those that a missing line would have revealed.
+ * - "complete": all fields.
+ */
+type StateKnowledge = "sinceLogStart" | "afterMissingLine" | "complete";
+
+/** A member's state as inferred from a prefix of its server log. */
+export interface InferredMemberState {
+  readonly node: NodeState;
+  readonly knowledge: StateKnowledge;
+  /** The minimum number of lines missing from the server log so far. */
+  readonly missing: number;
+}
+
+/**
+ * Creates the state of a member before its first log line. Nothing is known about the member at
+ * that point, except possibly the membership.
+ */
+export const createUnknownMemberState = (
+  id: NodeId,
+  { electionTick }: RaftRules,
+  membership: Membership | undefined,
+): InferredMemberState => ({
+  node: withMembership(
+    {
+      id,
+      term: 0 as Term,
+      vote: noNode,
+      lead: noNode,
+      role: "follower",
+      electionElapsed: electionTick,
+      heartbeatElapsed: 0,
+      timeout: electionTick,
+      timeoutOpen: true,
+      votes: [],
+      leadTransferee: noNode,
+      pendingConfIndex: 0 as LogIndex,
+      commit: 0 as LogIndex,
+      log: createLogEndingAt({ term: 0, index: 0 }, 0),
+      progress: [],
+    },
+    membership,
+  ),
+  knowledge: "sinceLogStart",
+  missing: 0,
+});
+
+/**
+ * Advances a member's state by unlogged steps until it satisfies a precondition.
+ *
+ * @returns The new state, or the reason why no such state is reachable.
+ */
+export function advanceToSatisfyPrecondition(
+  state: InferredMemberState,
+  precondition: CandidateStepPrecondition,
+  isRestart: boolean,
+  rules: RaftRules,
+  logsLeaders: boolean,
+): InferredMemberState | string {
+  const term = inferTerm(state, precondition);
+  if (typeof term === "string") return term;
+  const isLater = term > state.node.term;
+  const atTerm: InferredMemberState = isLater ? advanceToTerm(state, term) : state;
+  const end = inferLog(atTerm.node, precondition, isRestart);
+  if (typeof end === "string") return end;
+  const membership = precondition.membership ?? atTerm.node.log.base.membership;
+  const withLog = withMembership({ ...atTerm.node, ...end }, membership);
+  if (isRestart) return { ...atTerm, node: withLog };
+  const inferred = inferLoggedFields(
+    { ...atTerm, node: withLog },
+    precondition,
+    rules,
+    logsLeaders,
+  );
+  if (typeof inferred === "string") return inferred;
+  const currentMembership = inferred.node.log.base.membership ?? {
+    voters: rules.members,
+    learners: [],
+  };
+  const targetMembership =
+    precondition.pendingMembership ??
+    (precondition.hasUnappliedChange === true ? currentMembership : undefined);
+  const pending =
+    targetMembership === undefined ? null : withPendingConfChange(inferred.node, targetMembership);
+  const changed = inferred.changed || pending?.isKnown === false;
+  const isMissing = changed && atTerm.knowledge === "complete";
+  return {
+    node: withTimers(pending?.node ?? inferred.node, precondition, rules),
+    knowledge: isMissing ? "afterMissingLine" : atTerm.knowledge,
+    missing: atTerm.missing + (isMissing ? 1 : 0),
+  };
+}
+
+function inferTerm(
+  { node, knowledge }: InferredMemberState,
+  { term, termBelow }: CandidateStepPrecondition,
+): number | string {
+  const isFirst = knowledge === "sinceLogStart" && node.term === 0;
+  if (termBelow !== undefined) {
+    if (isFirst) return termBelow - 1;
+    return node.term < termBelow ? node.term : `the member is already at term ${node.term}`;
+  }
+  if (term === undefined || term === node.term) return node.term;
+  return term > node.term ? term : `the member is at term ${node.term}, and terms never decrease`;
+}
+
+/**
+ * Raises the member's term. This counts as a missing line, unless the member's term was unknown
+ * until now.
+ */
+function advanceToTerm(
+  { node, knowledge, missing }: InferredMemberState,
+  term: number,
+): InferredMemberState {
+  const isFirst = knowledge === "sinceLogStart" && node.term === 0;
+  const later = {
+    ...node,
+    term: term as Term,
+    vote: noNode,
+    lead: noNode,
+    votes: [],
+    progress: [],
+  };
+  return {
+    node: { ...later, role: "follower" },
+    knowledge: isFirst ? "sinceLogStart" : "afterMissingLine",
+    missing: isFirst ? missing : missing + 1,
+  };
+}
+
+/**
+ * Returns the Raft log that the precondition requires, or the reason why it is impossible.
+ *
+ * A Raft log never becomes less up to date, because entries are replaced only by entries from a
+ * later leader. The exception is a restart, which may lose unpersisted entries, but never committed
+ * ones.
+ */
+function inferLog(
+  node: NodeState,
+  { end, commit }: CandidateStepPrecondition,
+  isRestart: boolean,
+): Pick<NodeState, "log" | "commit"> | string {
+  const currentEnd = logEndOf(node);
+  if (end === undefined) {
+    if (commit === undefined) return { log: node.log, commit: node.commit };
+    const last = { term: currentEnd.term, index: Math.max(currentEnd.index, commit) };
+    return { log: createLogEndingAt(last, commit), commit: commit as LogIndex };
+  }
+  const isEarlier =
+    end.term < currentEnd.term || (end.term === currentEnd.term && end.index < currentEnd.index);
+  if (isEarlier && !isRestart) {
+    return `the member's log ends at index ${currentEnd.index} (term ${currentEnd.term}), which is after the logged position`;
+  }
+  if (end.index < node.commit) {
+    return `the member has committed index ${node.commit}, but its log would end at index ${end.index}`;
+  }
+  const knownCommit = Math.max(commit ?? 0, node.commit);
+  return { log: createLogEndingAt(end, commit ?? end.index), commit: knownCommit as LogIndex };
+}
+
+const logEndOf = ({ log }: NodeState): RaftLogPosition => {
+  const { term, last } = log.runs.at(-1) ?? log.base;
+  return { term, index: last };
+};
+
+/**
+ * Creates a Raft log with the given last entry. No validated line depends on the earlier entries.
+ */
+function createLogEndingAt({ term, index }: RaftLogPosition, commit: number): NodeState["log"] {
+  const baseIndex = Math.min(index, commit) as LogIndex;
+  const run = { term: term as Term, last: index as LogIndex };
+  return { base: { term: term as Term, last: baseIndex }, runs: baseIndex < index ? [run] : [] };
+}
+
+type InferredLoggedFields = { readonly node: NodeState; readonly changed: boolean };
+
+/** Infers the role, vote, leader and received votes. etcd logs every change to these fields. */
+function inferLoggedFields(
+  { node, knowledge }: InferredMemberState,
+  precondition: CandidateStepPrecondition,
+  rules: RaftRules,
+  logsLeaders: boolean,
+): InferredLoggedFields | string {
+  const role = inferRole(node, knowledge, precondition);
+  if (role === null)
+    return `the member is a ${node.role} in term ${node.term}, not a ${precondition.roles?.[0] ?? ""}`;
+  const vote =
+    role === "candidate" || role === "leader" ? node.id : (precondition.vote ?? node.vote);
+  if (node.vote !== noNode && vote !== node.vote)
+    return `the member has already voted in term ${node.term}`;
+  // Before etcd 3.3, a member may mistake the sender of any message with a higher term for the
+  // leader, so its `lead` field can change within a term.
+  const isLeaderCertain = knowledge === "complete" && rules.higherTermLead === "leadersOnly";
+  const lead = inferLeader({ ...node, role, vote }, isLeaderCertain, precondition);
+  if (lead === null) return `the member follows another leader in term ${node.term}`;
+  const votes = inferVotes({ ...node, role }, precondition, rules);
+  const changed =
+    role !== node.role ||
+    vote !== node.vote ||
+    (logsLeaders && lead !== node.lead) ||
+    votes !== node.votes;
+  return { node: { ...node, role, vote, lead, votes }, changed };
+}
+
+const leaderRoles: readonly Role[] = ["leader"];
+
+/**
+ * The roles that a member can reach from each role without changing its term. "candidate" is never
+ * among them, because becoming a candidate starts a new term.
+ */
+const nextRolesInTerm: Readonly<Record<Role, readonly Role[]>> = {
+  follower: ["preCandidate"],
+  preCandidate: ["follower"],
+  candidate: ["follower", "preCandidate", "leader"],
+  leader: ["follower", "preCandidate"],
+};
+
+/** Returns a role that satisfies the precondition and is reachable in the current term, or null. */
+function inferRole(
+  { role, vote, id }: NodeState,
+  knowledge: StateKnowledge,
+  precondition: CandidateStepPrecondition,
+): Role | null {
+  // Only a leader records itself as the leader.
+  let rolesForLead: readonly Role[] = [role];
+  if (precondition.lead !== undefined)
+    rolesForLead = precondition.lead === id ? leaderRoles : nonLeaderRoles;
+  const roles = precondition.roles ?? rolesForLead;
+  if (roles.includes(role)) return role;
+  const mayLead = knowledge !== "complete" && (vote === noNode || vote === id);
+  const isPossible = (next: Role): boolean =>
+    nextRolesInTerm[role].includes(next) || (knowledge === "sinceLogStart" && mayLead);
+  return roles.find(isPossible) ?? null;
+}
+
+/**
+ * Returns the value that the member's `lead` field must have before the step, or null if the
+ * precondition contradicts its state.
+ */
+function inferLeader(
+  node: NodeState,
+  isLeaderCertain: boolean,
+  { lead, hasLead }: CandidateStepPrecondition,
+): NodeId | null {
+  const { id, role, vote } = node;
+  if (role === "leader") return lead === undefined || lead === id ? id : null;
+  const currentLeader = node.lead === id || role === "candidate" ? noNode : node.lead;
+  if (lead === undefined) {
+    if (hasLead !== true || currentLeader !== noNode) return currentLeader;
+    return vote !== noNode && vote !== id ? vote : ((id === 1 ? 2 : 1) as NodeId);
+  }
+  if (lead === id) return null;
+  const isDifferentLeader = currentLeader !== noNode && lead !== noNode && lead !== currentLeader;
+  return isDifferentLeader && isLeaderCertain ? null : lead;
+}
+
+/**
+ * Returns the votes that a candidate or pre-candidate has received, including its own. Responses
+ * are added as needed to reach the vote counts that the precondition requires.
+ */
+function inferVotes(
+  { id, role, votes, log }: NodeState,
+  { voteCounts: loggedCounts, responder, needsOneMoreVote }: CandidateStepPrecondition,
+  { members }: RaftRules,
+): readonly ReceivedVote[] {
+  if (role !== "candidate" && role !== "preCandidate") return votes;
+  const received = votes.length === 0 ? [{ from: id, granted: true }] : votes;
+  const voters = log.base.membership?.voters ?? members;
+  const oneShortOfQuorum = { granted: Math.floor(voters.length / 2), rejected: 0 };
+  const voteCounts = loggedCounts ?? (needsOneMoreVote === true ? oneShortOfQuorum : undefined);
+  // A duplicate response is not counted again.
+  if (voteCounts === undefined || received.some(({ from }) => from === responder)) return received;
+  const count = (isGranted: boolean): number =>
+    received.filter(({ granted }) => granted === isGranted).length;
+  const [granted, rejected] = [
+    voteCounts.granted - count(true),
+    voteCounts.rejected - count(false),
+  ];
+  if (granted < 0 || rejected < 0 || granted + rejected === 0) return received;
+  const hasNotResponded = (from: NodeId): boolean =>
+    from !== responder && received.every((vote) => vote.from !== from);
+  const added = voters.filter(hasNotResponded).slice(0, granted + rejected);
+  const ballots = added.map((from, i) => ({ from, granted: i < granted }));
+  return [...received, ...ballots].toSorted((a, b) => a.from - b.from);
+}
+
+/**
+ * Sets the timers and a leader's replication progress to values that allow the step. No validated
+ * line records their changes, so this never counts as a missing line.
+ */
+function withTimers(
+  node: NodeState,
+  precondition: CandidateStepPrecondition,
+  { electionTick, members }: RaftRules,
+): NodeState {
+  const { voters, learners } = node.log.base.membership ?? { voters: members, learners: [] };
+  const { elapsed, hasNoActivePeer } = precondition;
+  const withTimeout = { ...node, timeout: electionTick, timeoutOpen: true };
+  if (node.role !== "leader") {
+    return { ...withTimeout, electionElapsed: elapsed ?? electionTick, progress: [] };
+  }
+  const { index } = logEndOf(node);
+  const progress = [...voters, ...learners]
+    .toSorted((a, b) => a - b)
+    .map((id): PeerProgress => {
+      const match = index as LogIndex;
+      const next = (match + 1) as LogIndex;
+      const recentActive = id === node.id || hasNoActivePeer !== true;
+      return { id, match, next, state: "replicate", paused: false, recentActive, inflights: [] };
+    });
+  return { ...withTimeout, electionElapsed: elapsed ?? 0, progress };
+}

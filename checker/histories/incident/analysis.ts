@@ -1,0 +1,82 @@
+/** Derives the downtimes of members, leader tenures and outages from a history. */
+
+import { formatList } from "../../../traces/util/format.ts";
+import type { HistoryEvent } from "../../../traces/logs/history/causal-order.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
+import { findFirstAfterTime, sliceByTime } from "../../../traces/logs/history/intervals.ts";
+import { findFinalLeader, findLeaderOutages, findLeaderTenures } from "./leadership.ts";
+import type { FinalLeaderStatus, LeaderOutage, LeaderTenure } from "./leadership.ts";
+import { findMemberDowntimes } from "./lifecycle.ts";
+import type { MemberDowntime } from "./lifecycle.ts";
+import { collectLogObservations } from "../../../traces/logs/history/observations.ts";
+import type { LogObservations } from "../../../traces/logs/history/observations.ts";
+import { formatLocalDate, formatTimeOfDay } from "../../../traces/logs/history/timestamps.ts";
+
+/**
+ * The observations from the logs, together with the downtimes, leaders and outages inferred from them.
+ */
+export interface LogAnalysis extends LogObservations {
+  /** The downtimes of all members, sorted by start time. */
+  readonly downtimes: readonly MemberDowntime[];
+  readonly tenures: readonly LeaderTenure[];
+  readonly outages: readonly LeaderOutage[];
+  readonly leader: FinalLeaderStatus;
+  /** Formats member IDs as a list of names, such as "a, b and c". */
+  readonly formatNames: (ids: readonly string[]) => string;
+}
+
+/** Infers the downtimes, leader tenures, outages and final leader of a history. */
+export function analyzeLogHistory(history: LogHistory): LogAnalysis {
+  const observations = collectLogObservations(history);
+  const downtimes = findMemberDowntimes(observations);
+  const tenures = findLeaderTenures(observations, downtimes);
+  const names = new Map(
+    [...history.absent, ...history.members].map(({ id, name }) => [id, name ?? id]),
+  );
+  return {
+    ...observations,
+    downtimes,
+    tenures,
+    outages: findLeaderOutages(observations, downtimes, tenures),
+    leader: findFinalLeader(observations, downtimes, tenures),
+    formatNames: (ids) => formatList(ids.map((id) => sanitizeToSingleLine(names.get(id) ?? id))),
+  };
+}
+
+/**
+ * Replaces control characters with spaces, so that text from a log cannot break a line or control a
+ * terminal.
+ */
+export const sanitizeToSingleLine = (text: string): string =>
+  text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ").trim();
+
+/**
+ * Returns the first line at or after a time, or the last line of the logs if there is no such line.
+ */
+export const findLogEventAtOrAfter = ({ order }: LogObservations, timeMs: number): HistoryEvent =>
+  sliceByTime(order.all, timeMs, timeMs)[0] ??
+  findFirstAfterTime(order.all, timeMs) ??
+  order.all.at(-1)!;
+
+/**
+ * If the logs span more than this duration, times are printed with their date to avoid ambiguity.
+ */
+const maxSpanWithoutDatesMs = 12 * 3_600_000;
+
+/**
+ * Formats a time as HH:MM:SS using the clock and time zone of the first log line at or after
+ * `anchorMs`. The date is included if the logs span more than 12 hours. Returns null if that line
+ * has no timestamp.
+ */
+export function formatLogTimeOfDay(
+  observations: LogObservations,
+  timeMs: number,
+  anchorMs = timeMs,
+): string | null {
+  const anchor = findLogEventAtOrAfter(observations, anchorMs);
+  const { timestamp } = anchor.line;
+  if (timestamp === null || !Number.isFinite(timeMs)) return null;
+  const shifted = { ...timestamp, ms: timestamp.ms + Math.round(timeMs - anchor.timeMs) };
+  const date = observations.lastMs > maxSpanWithoutDatesMs ? formatLocalDate(shifted) : null;
+  return date === null ? formatTimeOfDay(shifted) : `${date} ${formatTimeOfDay(shifted)}`;
+}

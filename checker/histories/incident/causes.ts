@@ -1,0 +1,560 @@
+/**
+ * States why an outage began and what prolonged it, in Raft's terms. Every statement is derived from
+ * the lines that it cites. Logs do not show whether a silent member was paused or partitioned, so no
+ * statement claims either.
+ */
+
+import { maxBy, sortBy, uniq } from "es-toolkit";
+
+import type { OutageCause, OutageEvent } from "../../../traces/format/incident.ts";
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import { groupToMap } from "../../../traces/util/group.ts";
+import { citeLine, describeDowntime, exitPhrases, listDowntimeLines } from "./citations.ts";
+import { findLogEventAtOrAfter, formatLogTimeOfDay } from "./analysis.ts";
+import type { LogAnalysis } from "./analysis.ts";
+import type { HistoryEvent } from "../../../traces/logs/history/causal-order.ts";
+import {
+  containsTime,
+  intervalsOverlap,
+  sliceByTime,
+} from "../../../traces/logs/history/intervals.ts";
+import { leavesNoQuorum } from "./leadership.ts";
+import type { LeaderOutage } from "./leadership.ts";
+import { findClosedConnection } from "./lifecycle.ts";
+import type { MemberDowntime } from "./lifecycle.ts";
+import type { LoggedElectionEvent } from "../../../traces/logs/history/member-summary.ts";
+import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
+
+/** An outage with the events that belong to it. Members are identified by ID. */
+interface OutageContext {
+  readonly analysis: LogAnalysis;
+  readonly outage: LeaderOutage;
+  readonly events: readonly LoggedElectionEvent[];
+  /** The downtimes that overlap the outage, or end just before it. */
+  readonly downtimes: readonly MemberDowntime[];
+  readonly nameOf: (id: string) => string;
+}
+
+/** A sentence, and the lines that support it. */
+interface Statement {
+  readonly message: string;
+  readonly lines: readonly HistoryEvent[];
+}
+
+/** Members notice a failure within this many election timeouts. */
+const onsetTimeouts = 3;
+
+/** The maximum number of lines that a statement cites. The first ones and the last are kept. */
+const maxCitedLines = 8;
+
+/** Returns the cause of an outage, and its events in chronological order. */
+export function describeOutageCourse(
+  outage: LeaderOutage,
+  analysis: LogAnalysis,
+): { readonly cause: OutageCause; readonly events: readonly OutageEvent[] } {
+  const { startMs, endMs } = outage;
+  const { electionMs, formatNames } = analysis;
+  const extended = { startMs: startMs - onsetTimeouts * electionMs, endMs };
+  const context: OutageContext = {
+    analysis,
+    outage,
+    events: listOutageEvents(outage, analysis),
+    downtimes: analysis.downtimes.filter((downtime) => intervalsOverlap(downtime, extended)),
+    nameOf: (id) => formatNames([id]),
+  };
+  const cite = (lines: readonly HistoryEvent[]) =>
+    uniq(lines)
+      .filter((_, i, all) => i < maxCitedLines - 1 || i === all.length - 1)
+      .map((line) => citeLine(line, analysis));
+
+  const { lines, members, ...cause } = findCause(context);
+  const statements = eventFinders.flatMap((find) => find(context));
+  return {
+    cause: { ...cause, members: members.map(context.nameOf), evidence: cite(lines) },
+    events: statements
+      .sort((a, b) => a.lines[0]!.position - b.lines[0]!.position)
+      .map(({ message, lines }) => ({
+        time: formatLogTimeOfDay(analysis, lines[0]!.timeMs),
+        message,
+        evidence: cite(lines),
+      })),
+  };
+}
+
+/** Returns the election events of an outage. A transfer begins while the old leader still leads. */
+export function listOutageEvents(
+  { startMs, endMs, previous }: LeaderOutage,
+  { electionEvents, electionMs }: LogAnalysis,
+): LoggedElectionEvent[] {
+  const transfer = sliceByTime(electionEvents, startMs - electionMs, startMs).find(
+    (event) => isTransferEvent(event) && event.timeMs > (previous?.startMs ?? Infinity),
+  );
+  return sliceByTime(electionEvents, transfer?.timeMs ?? startMs, endMs);
+}
+
+const isTransferEvent = (event: LoggedElectionEvent): boolean =>
+  event.kind === "transferRequested" || (event.kind === "campaign" && event.by === "transfer");
+
+const linesOf = (events: readonly LoggedElectionEvent[]): HistoryEvent[] =>
+  events.map(({ event }) => event);
+
+type Campaign = LoggedElectionEvent & { readonly kind: "campaign" | "preCampaign" };
+
+const listCampaigns = (events: readonly LoggedElectionEvent[]): Campaign[] =>
+  events.filter(
+    (event): event is Campaign => event.kind === "campaign" || event.kind === "preCampaign",
+  );
+
+/* The cause. */
+
+type Cause = Statement & Pick<OutageCause, "kind" | "members" | "clause">;
+
+function findCause(context: OutageContext): Cause {
+  const leader = context.outage.previous?.leader;
+  const found =
+    leader === undefined
+      ? (findQuorumDown(context) ?? findFirstLeaderDown(context))
+      : (findQuorumDown(context) ??
+        findTransfer(leader, context) ??
+        findHigherTerm(leader, context) ??
+        findLeaderDown(leader, context) ??
+        findLeaderOutOfContact(leader, context) ??
+        findLeaderDisconnected(leader, context));
+  if (found !== null) return found;
+  const message =
+    leader === undefined
+      ? "The logs begin without a stable leader."
+      : `The logs do not show why ${context.nameOf(leader)} ceased to lead.`;
+  const lines = [findLogEventAtOrAfter(context.analysis, context.outage.startMs)];
+  return { kind: "unknown", members: [], clause: null, message, lines };
+}
+
+function findQuorumDown({ outage, downtimes, analysis }: OutageContext): Cause | null {
+  const onsetEndMs = Math.min(outage.endMs, outage.startMs + onsetTimeouts * analysis.electionMs);
+  // A member that shuts down takes part until its last line. One that vanishes may be down from then.
+  const periods = downtimes
+    .filter(({ startMs, exit }) => startMs <= onsetEndMs && exit !== "removed")
+    .map((downtime) => ({
+      downtime,
+      startMs: downtime.exitLine === null ? downtime.earliestStartMs : downtime.exitMs,
+      endMs: downtime.endMs,
+    }));
+  const concurrent = [outage.startMs, ...periods.map(({ startMs }) => startMs)]
+    .filter((timeMs) => outage.earliestStartMs <= timeMs && timeMs <= onsetEndMs)
+    .map((timeMs) => periods.filter((period) => containsTime(period, timeMs)));
+  const down = sortBy(maxBy(concurrent, ({ length }) => length) ?? [], [
+    ({ downtime }) => analysis.formatNames([downtime.member]),
+  ]).map(({ downtime }) => downtime);
+  const members = uniq(down.map(({ member }) => member));
+  if (members.length < 2 || !leavesNoQuorum(members, analysis, outage.startMs)) return null;
+  return {
+    kind: "quorumDown",
+    members,
+    clause: "the quorum was lost",
+    message: `${analysis.formatNames(members)} were down at the same time, which left no quorum.`,
+    lines: down.map((downtime) => listDowntimeLines(downtime)[0]!),
+  };
+}
+
+function findTransfer(leader: string, context: OutageContext): Cause | null {
+  const { events, outage, downtimes, analysis, nameOf } = context;
+  // A transfer that the leader outlasted did not end its tenure.
+  if (events.some(({ kind, member }) => kind === "lostQuorum" && member === leader)) return null;
+  // Without the target's log, the old leader's lines may be ordered after the result of the election.
+  const late = sliceByTime(
+    analysis.summaries.get(leader)?.electionEvents ?? [],
+    outage.startMs,
+    outage.startMs + analysis.electionMs,
+  );
+  const deposed = filterElectionEventsByKind("deposed", [...events, ...late]).find(
+    ({ member }) => member === leader,
+  );
+  const transfer = uniq([
+    ...events.filter(({ timeMs }) => timeMs <= outage.startMs),
+    ...late.filter(({ timeMs }) => timeMs < (deposed?.timeMs ?? -Infinity)),
+  ]).filter(isTransferEvent);
+  // Without the target's log, the transfer is known to have worked if its vote request arrived.
+  const deposedBy = deposed?.by;
+  const target =
+    filterElectionEventsByKind("campaign", transfer)[0]?.member ??
+    filterElectionEventsByKind("transferRequested", transfer).find(
+      ({ to }) => deposedBy?.from === to && deposedBy.type === "MsgVote",
+    )?.to;
+  if (target === undefined) return null;
+  const stop = downtimes.find(
+    ({ member, exit, startMs, exitMs }) =>
+      member === leader &&
+      exit === "stopped" &&
+      startMs <= outage.startMs &&
+      outage.startMs <= exitMs,
+  );
+  const hasWon =
+    outage.next?.leader === target ||
+    filterElectionEventsByKind("elected", events).some(({ member }) => member === target);
+  const verb = hasWon ? "handed" : "began to hand";
+  const action = stop === undefined ? verb : `was stopped, and first ${verb}`;
+  return {
+    kind: "transfer",
+    members: [leader],
+    clause: `${nameOf(leader)} ${hasWon ? "transferred" : "began to transfer"} its leadership`,
+    message: `The leader, ${nameOf(leader)}, ${action} over to ${nameOf(target)} (a leadership transfer).`,
+    lines: [...(stop?.exitLine ? [stop.exitLine] : []), ...linesOf(transfer)],
+  };
+}
+
+/** The types of the messages that only a leader sends. */
+const leaderMessageTypes: ReadonlySet<string> = new Set(["MsgApp", "MsgHeartbeat", "MsgSnap"]);
+
+/** Tests whether the outage began when a message with a higher term deposed a working leader. */
+function findHigherTerm(leader: string, context: OutageContext): Cause | null {
+  const { events, outage, analysis, downtimes, nameOf } = context;
+  const deposed = filterElectionEventsByKind("deposed", events).find(
+    ({ member, timeMs }) => member === leader && timeMs <= outage.startMs,
+  );
+  if (deposed?.by == null) return null;
+  const sender = deposed.by.from;
+  // The sender raised its term by campaigning alone. Without that line, it may instead have the
+  // term of a successor whose election is missing from the logs.
+  const ownCampaign = filterElectionEventsByKind(
+    "campaign",
+    sliceByTime(analysis.summaries.get(sender)?.electionEvents ?? [], -Infinity, deposed.timeMs),
+  ).findLast(({ term }) => term === deposed.newTerm);
+  // A leader that was paused or cut off learns of a successor that was elected without it.
+  const { next } = outage;
+  const isSuccessorKnownAtOnce =
+    next?.term === deposed.newTerm && next.startMs < deposed.timeMs + analysis.electionMs / 10;
+  if (
+    leaderMessageTypes.has(deposed.by.type) ||
+    (isSuccessorKnownAtOnce && ownCampaign === undefined && deposed.by.type !== "MsgVote")
+  ) {
+    return {
+      kind: "unknown",
+      members: [leader],
+      clause: null,
+      message: `The leader, ${nameOf(leader)}, learned that term ${deposed.newTerm} already had another leader. The logs do not show why it was replaced.`,
+      lines: [deposed.event],
+    };
+  }
+  const hasRestarted = downtimes.some(
+    ({ member, endMs }) => member === sender && endMs <= deposed.timeMs,
+  );
+  const staleRejection = filterElectionEventsByKind("rejected", events).find(
+    ({ candidate, hasStaleLog }) => candidate === sender && hasStaleLog,
+  );
+  const terms = `a higher term (${deposed.newTerm} > ${deposed.term})`;
+  // Unless a third member took part, the leader may be the one that was away.
+  const hasThirdMember = events.some(
+    ({ event: { member } }) => member.id !== leader && member.id !== sender,
+  );
+  const hasRejoined = hasRestarted || (ownCampaign !== undefined && hasThirdMember);
+  const name = nameOf(sender);
+  return {
+    kind: "higherTerm",
+    members: [sender],
+    clause: hasRejoined ? `${name} rejoined` : `${name} deposed the leader`,
+    message: hasRejoined
+      ? `${name} rejoined with ${terms}${staleRejection === undefined ? "" : " and a stale log"}.`
+      : `${name} sent the leader a message with ${terms}.`,
+    lines: linesOf([ownCampaign, deposed, staleRejection].filter((event) => event !== undefined)),
+  };
+}
+
+function findLeaderDown(leader: string, context: OutageContext): Cause | null {
+  const { outage, analysis, nameOf } = context;
+  const downtime = context.downtimes.find(
+    ({ member, earliestStartMs, endMs }) =>
+      member === leader &&
+      earliestStartMs <= outage.startMs + analysis.electionMs &&
+      outage.startMs <= endMs,
+  );
+  if (downtime === undefined) return null;
+  const phrase = exitPhrases[downtime.exit];
+  return {
+    kind: "leaderDown",
+    members: [leader],
+    clause: `${nameOf(leader)} ${phrase}`,
+    message: `The leader, ${nameOf(leader)}, ${phrase}.`,
+    lines: listDowntimeLines(downtime).slice(0, 1),
+  };
+}
+
+/** Tests whether the first leader in the logs went down before it was stable. */
+function findFirstLeaderDown(context: OutageContext): Cause | null {
+  const { events, outage } = context;
+  const [first] = filterElectionEventsByKind("elected", events);
+  if (first === undefined || first.term === outage.next?.term) return null;
+  const downtimes = context.downtimes.filter(({ startMs }) => startMs > first.timeMs);
+  return findLeaderDown(first.member, {
+    ...context,
+    downtimes,
+    outage: { ...outage, startMs: first.timeMs },
+  });
+}
+
+function findLeaderOutOfContact(leader: string, context: OutageContext): Cause | null {
+  const { outage, analysis, downtimes, nameOf } = context;
+  const name = nameOf(leader);
+  const onset = sliceByTime(
+    analysis.electionEvents,
+    outage.startMs,
+    outage.startMs + onsetTimeouts * analysis.electionMs,
+  );
+  const stepDown = onset.find(({ kind, member }) => kind === "lostQuorum" && member === leader);
+  // A member that has just restarted was not listening, and may campaign before a full timeout.
+  const hasJustRestarted = ({ member, timeMs }: Campaign): boolean =>
+    downtimes.some(
+      (down) =>
+        down.member === member && down.endMs <= timeMs && timeMs < down.endMs + analysis.electionMs,
+    );
+  const timeout = listCampaigns(onset).find(
+    (campaign) =>
+      campaign.member !== leader && campaign.by === "timeout" && !hasJustRestarted(campaign),
+  );
+  if (stepDown !== undefined) {
+    return {
+      kind: "leaderLostQuorum",
+      members: [leader],
+      clause: `${name} lost contact with its quorum`,
+      message: `The leader, ${name}, kept running but no longer heard from a quorum.`,
+      lines: [stepDown.event],
+    };
+  }
+  if (timeout === undefined) return null;
+  const follower = nameOf(timeout.member);
+  return {
+    kind: "leaderSilent",
+    members: [leader],
+    clause: outage.isClusterWide ? `${name} fell silent` : `it lost contact with ${name}`,
+    message: `${follower} heard nothing from the leader, ${name}, for an election timeout.`,
+    lines: [timeout.event],
+  };
+}
+
+function findLeaderDisconnected(leader: string, context: OutageContext): Cause | null {
+  const { analysis, nameOf } = context;
+  const line = analysis.summaries.has(leader) ? undefined : findDisconnection(leader, context);
+  if (line === undefined) return null;
+  return {
+    kind: "leaderSilent",
+    members: [leader],
+    clause: `the connection to ${nameOf(leader)} closed`,
+    message: `${nameOf(line.member.id)} saw its connection to the leader, ${nameOf(leader)}, close.`,
+    lines: [line],
+  };
+}
+
+/** Returns the line in which a peer saw a member's connection close as the outage began. */
+function findDisconnection(
+  member: string,
+  { outage, analysis }: OutageContext,
+): HistoryEvent | undefined {
+  const onsetMs = onsetTimeouts * analysis.electionMs;
+  const endMs = Math.min(outage.endMs, outage.startMs + onsetMs);
+  return findClosedConnection(member, { startMs: outage.startMs - onsetMs, endMs }, analysis);
+}
+
+/* The events. */
+
+const eventFinders: readonly ((context: OutageContext) => Statement[])[] = [
+  ({ downtimes, analysis }) =>
+    downtimes.map((downtime) => ({
+      message: describeExit(downtime, analysis),
+      lines: listDowntimeLines(downtime),
+    })),
+  describeDisconnections,
+  describeStepDowns,
+  describeIgnoredVotes,
+  describeRejectedVotes,
+  describeUnansweredCampaigns,
+  describeElections,
+];
+
+function describeExit(downtime: MemberDowntime, analysis: LogAnalysis): string {
+  const { member, exit, exitLine } = downtime;
+  if (exitLine === null)
+    return `${analysis.formatNames([member])} restarted; no line shows its exit.`;
+  const message = describeDowntime(downtime, false, analysis);
+  if (exit !== "unlogged") return message;
+  return `${message} ${analysis.formatNames([exitLine.member.id])} saw its connection close.`;
+}
+
+/** Describes closed connections, which are the only sign that a member without a log went down. */
+function describeDisconnections(context: OutageContext): Statement[] {
+  const { analysis, nameOf } = context;
+  return analysis.history.absent.flatMap(({ id }) => {
+    const line = findDisconnection(id, context);
+    if (line === undefined) return [];
+    const message = `${nameOf(line.member.id)} saw its connection to ${nameOf(id)} close.`;
+    return [{ message, lines: [line] }];
+  });
+}
+
+function describeStepDowns({ events, outage, analysis, nameOf }: OutageContext): Statement[] {
+  const { previous, next, endMs } = outage;
+  // A leader that was out of contact steps down only after its successor has been elected.
+  const late = sliceByTime(analysis.electionEvents, endMs, next?.endMs ?? endMs).filter(
+    (event) =>
+      (event.kind === "deposed" || event.kind === "lostQuorum") &&
+      event.member === previous?.leader &&
+      event.term === previous.term,
+  );
+  const all = uniq([...events, ...late]);
+  const statements = filterElectionEventsByKind("lostQuorum", all).map(({ member, event }) => ({
+    message: `${nameOf(member)} stepped down, because it had not heard from a quorum (CheckQuorum).`,
+    lines: [event],
+  }));
+  const falseLeads = filterElectionEventsByKind("falseLead", all);
+  const byMessage = groupToMap(
+    filterElectionEventsByKind("deposed", all),
+    ({ by }) => `${by?.from} ${by?.type}`,
+  );
+  for (const group of byMessage.values()) {
+    const { by, member } = group[0]!;
+    const leaders = analysis.formatNames(group.map((deposed) => deposed.member));
+    const who = group.length === 1 ? nameOf(member) : `${group.length} leaders`;
+    if (by === null) {
+      statements.push({ message: `${leaders} stepped down.`, lines: linesOf(group) });
+      continue;
+    }
+    let message = `The term in ${nameOf(by.from)}'s ${by.type} made ${who} step down`;
+    message += group.length === 1 ? "." : `: ${leaders}.`;
+    const isMistaken = group.every((deposed) =>
+      falseLeads.some(({ member, term }) => member === deposed.member && term === deposed.newTerm),
+    );
+    if (isMistaken) {
+      const subject = group.length === 1 ? "It" : "Each";
+      message += ` ${subject} mistook ${nameOf(by.from)} for the leader (a bug fixed in 3.3).`;
+    }
+    statements.push({ message, lines: linesOf(group) });
+  }
+  return statements;
+}
+
+const formatRequests = (votes: readonly { readonly isPreVote: boolean }[]): string =>
+  formatCountWithNoun(
+    votes.length,
+    votes.every(({ isPreVote }) => isPreVote) ? "pre-vote request" : "vote request",
+  );
+
+function describeIgnoredVotes({ events, analysis, nameOf }: OutageContext): Statement[] {
+  const listVoters = (votes: readonly LoggedElectionEvent[]): string =>
+    analysis.formatNames(uniq(votes.map(({ member }) => member)));
+  const inLease = filterElectionEventsByKind("ignoredInLease", events);
+  const statements = [...groupToMap(inLease, ({ candidate }) => candidate)].map(
+    ([candidate, votes]) => ({
+      message: `The CheckQuorum lease made ${listVoters(votes)} ignore ${formatRequests(votes)} from ${nameOf(candidate)}.`,
+      lines: linesOf(votes),
+    }),
+  );
+  const outdated = filterElectionEventsByKind("ignoredLowerTerm", events);
+  if (outdated.length > 0) {
+    statements.push({
+      message: `${listVoters(outdated)} ignored ${formatRequests(outdated)} as outdated.`,
+      lines: linesOf(outdated),
+    });
+  }
+  return statements;
+}
+
+function describeRejectedVotes({ events, analysis, nameOf }: OutageContext): Statement[] {
+  const won = new Set(
+    filterElectionEventsByKind("elected", events).map(({ member, term }) => `${member} ${term}`),
+  );
+  // A request that arrives after the voter has accepted the candidate as leader decides nothing.
+  const accepted = new Map(
+    filterElectionEventsByKind("follows", events).map(({ member, lead, term, timeMs }) => [
+      `${member} ${lead} ${term}`,
+      timeMs,
+    ]),
+  );
+  const rejected = filterElectionEventsByKind("rejected", events).filter(
+    ({ member, candidate, term, timeMs }) =>
+      !won.has(`${candidate} ${term}`) ||
+      timeMs < (accepted.get(`${member} ${candidate} ${term}`) ?? Infinity),
+  );
+  const groups = groupToMap(
+    rejected,
+    ({ candidate, hasStaleLog, isPreVote }) => `${candidate} ${hasStaleLog} ${isPreVote}`,
+  );
+  return [...groups.values()].map((votes) => {
+    const { candidate, hasStaleLog, isPreVote } = votes[0]!;
+    const voters = uniq(votes.map(({ member }) => member));
+    const terms = uniq(votes.map(({ term }) => term));
+    const lines = linesOf(votes);
+    if (hasStaleLog && !isPreVote && !terms.some((term) => won.has(`${candidate} ${term}`))) {
+      const elections = terms.length === 1 ? "an election" : `${terms.length} elections`;
+      let message = `${nameOf(candidate)} lost ${elections} because of its stale log`;
+      if (lines.every((line) => followsNewTerm(line, analysis)))
+        message += `, ${terms.length === 1 ? "" : "each of "}which reset the voters' timers`;
+      return { message: `${message}.`, lines };
+    }
+    let reason = "";
+    if (hasStaleLog) reason = ", whose log was stale";
+    else if (lines.every(showsEarlierVote)) reason = ", having already voted in that term";
+    return {
+      message: `${analysis.formatNames(voters)} rejected ${formatRequests(votes)} from ${nameOf(candidate)}${reason}.`,
+      lines,
+    };
+  });
+}
+
+/** Tests whether the voter became a follower, which resets its timer, in the step that wrote a line. */
+function followsNewTerm(vote: HistoryEvent, { order }: LogAnalysis): boolean {
+  const before = sliceByTime(order.byMember.get(vote.member.id)!, -Infinity, vote.timeMs)
+    .slice(-maxLinesInStep, -1)
+    .findLast(({ line }) => line.source === "raft" && line.parsed.source !== "node")?.line;
+  return before?.source === "raft" && before.parsed.kind === "becameFollower";
+}
+
+const maxLinesInStep = 6;
+
+const showsEarlierVote = ({ line }: HistoryEvent): boolean =>
+  line.source === "raft" &&
+  line.parsed.kind === "rejectedVote" &&
+  line.parsed.fields.type === "MsgVote" &&
+  line.parsed.fields.vote !== "0";
+
+/** Describes the failed campaigns of members whose requests no voter logs as ignored or rejected. */
+function describeUnansweredCampaigns(context: OutageContext): Statement[] {
+  const { events, outage, nameOf } = context;
+  const refused = new Set(
+    events.flatMap((event) =>
+      "candidate" in event && event.kind !== "granted" ? event.candidate : [],
+    ),
+  );
+  const won = new Set(
+    filterElectionEventsByKind("elected", events).map(({ member, term }) => `${member} ${term}`),
+  );
+  const attempts = listCampaigns(events).filter(({ by }) => by !== "wonPreVotes");
+  return [...groupToMap(attempts, ({ member }) => member)].flatMap(([member, campaigns]) => {
+    // With PreVote, several attempts have the same term, and only the last can have won it.
+    const failed = campaigns.filter(
+      ({ term }, i) => !won.has(`${member} ${term}`) || campaigns[i + 1]?.term === term,
+    );
+    // The logs may end before the result of the last campaign.
+    if (refused.has(member) || failed.length <= (outage.next === null ? 1 : 0)) return [];
+    const times = failed.length === 1 ? "once" : `${failed.length} times`;
+    const message = `${nameOf(member)} campaigned ${times} without getting a quorum of votes.`;
+    return [{ message, lines: linesOf(failed) }];
+  });
+}
+
+/** Describes the elections that were won, except those whose winner a message deposed again. */
+function describeElections({ events, outage, analysis, nameOf }: OutageContext): Statement[] {
+  const deposed = new Set(
+    filterElectionEventsByKind("deposed", events).map(({ member, term }) => `${member} ${term}`),
+  );
+  const campaigns = filterElectionEventsByKind("campaign", events);
+  const hasAllLogs = analysis.history.absent.length === 0;
+  return filterElectionEventsByKind("elected", events)
+    .filter(({ member, term }) => !deposed.has(`${member} ${term}`))
+    .map(({ member, term, event, timeMs }) => {
+      const own = campaigns.find((other) => other.member === member && other.term === term);
+      const hasTimedOut = own !== undefined && own.by !== "transfer";
+      let message = `${nameOf(member)} ${hasTimedOut ? "timed out and " : ""}won term ${term}`;
+      const rounds = sliceByTime(campaigns, -Infinity, timeMs).length;
+      if (hasAllLogs && rounds > 1 && member === outage.next?.leader && term === outage.next.term)
+        message += ` in round ${rounds}`;
+      return { message: `${message}.`, lines: [event] };
+    });
+}

@@ -1,0 +1,215 @@
+/** States what the logs show about leaders, outages and restarts, and cites the lines. */
+
+import { maxBy } from "es-toolkit";
+
+import type { LogFindings, LoggedOutage } from "../../../traces/format/incident.ts";
+import { formatCountWithNoun, formatDuration, formatList } from "../../../traces/util/format.ts";
+import { describeOutageCourse } from "./causes.ts";
+import { citeLine, describeDowntime, listDowntimeLines, replaceIdsWithNames } from "./citations.ts";
+import { findLogEventAtOrAfter, formatLogTimeOfDay } from "./analysis.ts";
+import type { LogAnalysis } from "./analysis.ts";
+import { isIntervalOngoing } from "../../../traces/logs/history/intervals.ts";
+import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
+import {
+  findInvariantViolationsInLogs,
+  serverLogInvariantDescriptions,
+} from "../conformance/invariants.ts";
+import type { LeaderOutage } from "./leadership.ts";
+import { listEventsLoggedBy } from "../../../traces/logs/history/observations.ts";
+
+/** States the results of an analysis. Its `outages` correspond to {@link listReportedOutages}. */
+export function collectLogFindings(analysis: LogAnalysis): LogFindings {
+  const { history, leader, formatNames } = analysis;
+  return {
+    leader: leader.member === null ? null : formatNames([leader.member]),
+    end: describeEnd(analysis),
+    files: history.sources.map(({ file }) => file),
+    members: history.members.map(({ name, id, version }) => ({ name, id, version })),
+    outages: listReportedOutages(analysis).map((outage) => describeOutage(outage, analysis)),
+    downtimes: analysis.downtimes.map((downtime) => ({
+      message: describeDowntime(downtime, true, analysis),
+      evidence: listDowntimeLines(downtime).map((line) => citeLine(line, analysis)),
+      member: formatNames([downtime.member]),
+      exit: downtime.exit,
+      ongoing: isIntervalOngoing(downtime),
+    })),
+    violations: findInvariantViolationsInLogs(history).map(({ check, message, evidence }) => ({
+      invariant: check,
+      message: `${check} is violated: ${message}. ${serverLogInvariantDescriptions[check]}`,
+      evidence: evidence.map((line) => ({
+        ...line,
+        message: replaceIdsWithNames(line.message, analysis),
+      })),
+    })),
+    notes: listNotes(analysis),
+  };
+}
+
+/**
+ * Returns the outages for which a log shows that a member had no leader. The time before a new
+ * cluster elects its first leader is not an outage.
+ */
+export const listReportedOutages = (analysis: LogAnalysis): LeaderOutage[] =>
+  analysis.outages.filter(
+    (outage) =>
+      !(outage.isBootstrap && outage.next !== null) &&
+      (outage.isClusterWide || listWitnesses(outage, analysis).length > 0),
+  );
+
+/** Some log formats have timestamps in whole seconds, so smaller differences mean nothing. */
+const coarsestResolutionMs = 1000;
+
+/**
+ * Returns the longest outage. Those of the whole cluster are preferred, unless the longest of them is
+ * a leadership transfer, which is routine.
+ */
+export function findLongestOutage({ outages }: LogFindings): LoggedOutage | undefined {
+  const findLongest = (candidates: readonly LoggedOutage[]) =>
+    maxBy(candidates, ({ durationMs }) => durationMs);
+  const ofCluster = findLongest(outages.filter(({ clusterWide }) => clusterWide));
+  if (ofCluster === undefined) return findLongest(outages);
+  if (ofCluster.cause.kind !== "transfer") return ofCluster;
+  const minMs = ofCluster.durationMs + coarsestResolutionMs;
+  return findLongest(outages.filter(({ durationMs }) => durationMs > minMs)) ?? ofCluster;
+}
+
+function describeEnd(analysis: LogAnalysis): LogFindings["end"] {
+  const { leader, tenures, formatNames } = analysis;
+  const { state, term } = leader;
+  if (leader.member === null) {
+    const message =
+      state === "none"
+        ? "There is no leader at the end of the logs."
+        : "The logs do not show who leads at their end.";
+    return { state, term, message, evidence: [] };
+  }
+  const suffix = term === null ? "" : ` (term ${term})`;
+  const message = `${formatNames([leader.member])} is the leader at the end of the logs${suffix}.`;
+  return { state, term, message, evidence: [citeLine(tenures.at(-1)!.first, analysis)] };
+}
+
+type OutageLength = Pick<LoggedOutage, "durationMs" | "maxDurationMs" | "ongoing">;
+
+export function measureOutage(
+  outage: LeaderOutage,
+  { lastMs, leader, leaderless }: LogAnalysis,
+): OutageLength {
+  const ongoing = isIntervalOngoing(outage);
+  // If the outage is ongoing but the current leader is unknown, an election may be missing from the
+  // logs. In that case, measure the outage only up to the last time that any member reports having
+  // no leader.
+  const provedMs =
+    ongoing && leader.state === "unknown"
+      ? leaderless.reduce((latest, { endMs }) => Math.max(latest, endMs), outage.startMs)
+      : Infinity;
+  const endMs = Math.max(outage.startMs, Math.min(outage.endMs, lastMs, provedMs));
+  const maxMs = Math.round(endMs - outage.earliestStartMs);
+  return {
+    durationMs: Math.round(endMs - outage.startMs),
+    maxDurationMs: ongoing || maxMs === Infinity ? null : maxMs,
+    ongoing,
+  };
+}
+
+function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): LoggedOutage {
+  const { startMs, previous, next, isClusterWide } = outage;
+  const { formatNames } = analysis;
+  const measured = measureOutage(outage, analysis);
+  const began = findLogEventAtOrAfter(analysis, startMs);
+  const [from = null, to] = [startMs, startMs + measured.durationMs].map((timeMs) =>
+    formatLogTimeOfDay(analysis, timeMs, startMs),
+  );
+  const resolutionMs = began.line.timestamp?.resolutionMs;
+  // A member that moves straight from one leader to the next does not show how long the change took.
+  const isMeasured = resolutionMs !== undefined && (isClusterWide || measured.durationMs > 0);
+  const length = !isMeasured ? null : formatLength(measured, resolutionMs, analysis.electionMs);
+
+  let message = isClusterWide
+    ? "No stable leader"
+    : `${formatNames(listWitnesses(outage, analysis))} had no stable leader`;
+  if (length !== null) message += ` for ${length}`;
+  if (from !== null && hasUnknownStart(measured, analysis.electionMs)) message += ` (until ${to})`;
+  else if (from !== null) message += from === to ? ` (at ${from})` : ` (${from} to ${to})`;
+  return {
+    message: `${message}.`,
+    evidence: [began, ...(next === null ? [] : [next.first])].map((line) =>
+      citeLine(line, analysis),
+    ),
+    began: began.line.location,
+    time: from,
+    previousLeader: previous === null ? null : formatNames([previous.leader]),
+    nextLeader: next === null ? null : formatNames([next.leader]),
+    ...measured,
+    length,
+    clusterWide: isClusterWide,
+    ...describeOutageCourse(outage, analysis),
+  };
+}
+
+const hasUnknownStart = (
+  { durationMs, maxDurationMs }: OutageLength,
+  electionMs: number,
+): boolean => maxDurationMs !== null && maxDurationMs - durationMs > 2 * electionMs;
+
+/** Formats the length of an outage with no more precision than its timestamps have. */
+function formatLength(
+  length: OutageLength,
+  resolutionMs: number,
+  electionMs: number,
+): string | null {
+  const { durationMs, maxDurationMs } = length;
+  const format = (ms: number): string =>
+    formatDuration(ms).replace(resolutionMs < 1000 ? "" : ".0", "");
+  if (hasUnknownStart(length, electionMs))
+    return `between ${format(durationMs)} and ${format(maxDurationMs!)}`;
+  if (durationMs < resolutionMs)
+    return maxDurationMs === null ? null : `less than ${format(resolutionMs)}`;
+  return `${maxDurationMs === null ? "at least " : ""}${format(durationMs)}`;
+}
+
+/** Returns the members whose logs show that they had no leader for the length of the outage. */
+function listWitnesses(outage: LeaderOutage, analysis: LogAnalysis): string[] {
+  const { startMs } = outage;
+  const period = { startMs, endMs: startMs + measureOutage(outage, analysis).durationMs };
+  return outage.witnesses.filter((id) => coversPeriod(id, period, analysis));
+}
+
+/** A log covers a period if it misses at most this many election timeouts at either end. */
+const coverageSlackTimeouts = 10;
+
+function coversPeriod(member: string, period: TimeInterval, analysis: LogAnalysis): boolean {
+  const events = listEventsLoggedBy(analysis, member);
+  const slackMs = coverageSlackTimeouts * analysis.electionMs;
+  return (
+    events[0]!.timeMs <= period.startMs + slackMs && events.at(-1)!.timeMs >= period.endMs - slackMs
+  );
+}
+
+/** Smaller clock offsets can be an effect of timestamps with a resolution of one second. */
+const minNotedOffsetMs = 1000;
+
+function listNotes({ history, order, formatNames }: LogAnalysis): string[] {
+  const { absent, otherClusterMembers = [], sources } = history;
+  const notes: string[] = [];
+  if (absent.length > 0)
+    notes.push(`No log was given for ${formatNames(absent.map(({ id }) => id))}.`);
+  if (otherClusterMembers.length > 0)
+    notes.push(
+      `The logs of ${formatList(otherClusterMembers)} belong to another cluster and were ignored.`,
+    );
+  for (const { member, reference, offsetMs, skew } of order.clocks.offsets) {
+    if (skew !== "detected" || offsetMs === null || Math.abs(offsetMs) < minNotedOffsetMs) continue;
+    const offset = `${formatDuration(Math.abs(offsetMs))} ${offsetMs > 0 ? "behind" : "ahead of"}`;
+    notes.push(
+      `The clock of ${formatNames([member])} is about ${offset} that of ${formatNames([reference])}.`,
+    );
+  }
+  for (const { file, warnings, unknown, unknownCount } of sources) {
+    for (const warning of warnings) notes.push(`${file}: ${warning}.`);
+    if (unknown[0] !== undefined)
+      notes.push(
+        `${file}: ${formatCountWithNoun(unknownCount, "Raft line")} in an unknown format, starting with line ${unknown[0].line}.`,
+      );
+  }
+  return notes;
+}

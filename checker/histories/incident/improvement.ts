@@ -1,0 +1,451 @@
+/**
+ * Answers "could it be improved?" for an outage: checks the model from the state at its start, with
+ * the cluster's own version, size and timers, as it was and with PreVote.
+ */
+
+import { sumBy } from "es-toolkit";
+
+import { quorumSize } from "../../../model/raft/node.ts";
+import type { PropertyResult, ScenarioFile, Trace } from "../../../traces/format/documents.ts";
+import type {
+  ComparisonCell,
+  IncidentImprovement,
+  LoggedOutage,
+} from "../../../traces/format/incident.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
+import { formatDuration, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
+import type { Question } from "../../check/methods/method.ts";
+import { resolveQuestions } from "../../check/questions.ts";
+import type { CheckResult } from "../../check/results.ts";
+import { buildModel, resolveVariant } from "../../options/setup.ts";
+import { resolveProperties } from "../../options/user-files.ts";
+import { safetyProperties } from "../../properties/properties.ts";
+
+/** Calls `check` with a time limit, on this thread or on another. */
+export type CheckRunner = (
+  questions: readonly Question[],
+  maxSeconds: number,
+) => Promise<CheckResult>;
+
+export interface ImprovementRequest {
+  readonly outage: LoggedOutage;
+  /** Whether the first campaign of the outage elected the next stable leader. */
+  readonly hadOneRound: boolean;
+  readonly scenario: ScenarioFile;
+  /** The variant that matches the logs, and its name for display, such as "etcd 3.1.12". */
+  readonly variant: string;
+  readonly release: string;
+  /** Each runner is given one check at a time. */
+  readonly runners: readonly CheckRunner[];
+  /** Returns the time that is left for all checks together. */
+  readonly getRemainingSeconds: () => number;
+}
+
+export interface ImprovementResult {
+  readonly improvement: IncidentImprovement;
+  /** An execution of the cluster as it was that never reaches a stable leader. */
+  readonly livelock: Trace | undefined;
+  /** The slowest recovery with PreVote. */
+  readonly worstWithPreVote: Trace | undefined;
+}
+
+const liveness = "EventuallyStableLeader";
+
+/**
+ * The conditions under which a fix is checked again, each as a row label and the options for the
+ * check. The options are null if the condition does not apply to the scenario.
+ */
+const harderConditions: readonly {
+  readonly label: string;
+  readonly getOptions: (scenario: ScenarioFile) => ModelOptions | null;
+}[] = [
+  {
+    label: "  with five members",
+    getOptions: (scenario) =>
+      scenario.cluster!.length < 5 ? { scenario: addFollowers(scenario, 5) } : null,
+  },
+  { label: "  with one lost message", getOptions: (scenario) => ({ scenario, loss: 1 }) },
+];
+
+/** The share of the time for the checks on which the conclusion depends. */
+const firstShare = 0.7;
+
+/** Runs the checks, and states whether PreVote would have helped. */
+export async function checkImprovement(request: ImprovementRequest): Promise<ImprovementResult> {
+  const { outage, scenario } = request;
+  const columns = listColumns(request);
+  if (countRunning(scenario) === 0) {
+    const conclusion = "PreVote would not have helped: every member was down.";
+    const improvement = {
+      preVote: "doesNotHelp",
+      conclusion,
+      columns,
+      rows: [],
+      bounds: describeBounds(scenario),
+    } as const;
+    return { improvement, livelock: undefined, worstWithPreVote: undefined };
+  }
+  const rows = listRows(request);
+  const ask = (variant: string, options: ModelOptions, names: readonly string[]) =>
+    resolveQuestions(variant, options, resolveProperties(names));
+  const askEachColumn = (options: ModelOptions, names: readonly string[]) =>
+    columns.map(({ variant }) => ask(variant, options, names));
+
+  const first = askEachColumn(
+    { scenario },
+    rows.flatMap((row) => row.properties),
+  );
+  if (outage.cause.kind === "higherTerm" && columns.length > 1)
+    first.push(
+      ask(columns.at(-1)!.variant, createPreventionOptions(scenario), preventionProperties),
+    );
+  const progress = await runChecks(first, firstShare, request);
+  const [prevention = null] = progress.splice(columns.length);
+  const [asItWas, withPreVote] = [progress[0]!, progress.at(-1)!];
+
+  const isFixed = verdictOf(asItWas) === "violated" && verdictOf(withPreVote) === "holds";
+  const conditions = (isFixed ? harderConditions : []).flatMap(({ label, getOptions }) => {
+    const options = getOptions(scenario);
+    return options === null ? [] : [{ label, options }];
+  });
+  const further = await runChecks(
+    [
+      ...askEachColumn({ scenario }, ["safety"]),
+      ...conditions.flatMap(({ options }) => askEachColumn(options, [liveness])),
+    ],
+    1,
+    request,
+  );
+  const checked = progress.map((result) => mergeResults(result, further.shift()!));
+  const harderRows = conditions.map(({ label }) => ({
+    label,
+    cells: further.splice(0, columns.length).map((result) => formatVerdicts(result, [liveness])),
+  }));
+
+  const livelock = asItWas.traces["StepDowns"]?.kind === "lasso" ? "StepDowns" : liveness;
+  return {
+    improvement: {
+      ...drawConclusion(request, checked, prevention),
+      columns,
+      rows: rows.flatMap(({ label, format, properties }) => [
+        { label, cells: checked.map(format) },
+        ...(properties.includes(liveness) ? harderRows : []),
+      ]),
+      bounds: describeBounds(scenario),
+    },
+    livelock: hasQuorum(scenario) ? asItWas.traces[livelock] : undefined,
+    worstWithPreVote:
+      columns.length > 1 && verdictOf(withPreVote) === "holds"
+        ? withPreVote.traces["TimeToStableLeader"]
+        : undefined,
+  };
+}
+
+/**
+ * Returns the variants to compare. No etcd server before 3.4 can enable PreVote, and the PreVote of
+ * the 3.1 library can deadlock (etcd#9586), so the fix for those versions includes an upgrade.
+ */
+function listColumns({ variant, release }: ImprovementRequest): IncidentImprovement["columns"] {
+  const asItWas = { title: release, variant };
+  const { rules } = resolveVariant(variant);
+  if (rules.preVote) return [asItWas];
+  if (rules.wording !== "3.1") {
+    const withPreVote = buildModel(variant, { preVote: true }).variant.name;
+    return [asItWas, { title: "with PreVote", variant: withPreVote }];
+  }
+  return [
+    asItWas,
+    { title: "etcd 3.4", variant: "etcd-3.4" },
+    { title: "3.4 + PreVote", variant: "etcd-3.4+prevote" },
+  ];
+}
+
+const mergeResults = (first: CheckResult, second: CheckResult): CheckResult => ({
+  ...first,
+  results: [...first.results, ...second.results],
+  explorations: [...first.explorations, ...second.explorations],
+});
+
+/**
+ * Runs checks in order, on all runners, within `share` of the remaining time. Most checks end long
+ * before their limit, so each may use half of that time, and the last on a runner all of it.
+ */
+async function runChecks(
+  checks: readonly (readonly Question[])[],
+  share: number,
+  { runners, getRemainingSeconds }: ImprovementRequest,
+): Promise<CheckResult[]> {
+  const reservedSeconds = (1 - share) * getRemainingSeconds();
+  const results: CheckResult[] = [];
+  let next = 0;
+  await Promise.all(
+    runners.map(async (run) => {
+      while (next < checks.length) {
+        const i = next++;
+        const seconds = Math.max(0.001, getRemainingSeconds() - reservedSeconds);
+        const isLast = checks.length - i <= runners.length;
+        results[i] = await run(checks[i]!, isLast ? seconds : seconds / 2);
+      }
+    }),
+  );
+  return results;
+}
+
+/** Enlarges a cluster with copies of its most up-to-date running member, as followers. */
+function addFollowers(scenario: ScenarioFile, size: number): ScenarioFile {
+  const cluster = [...scenario.cluster!];
+  const running = cluster.filter(({ condition }) => condition !== "down");
+  const model = running.find(({ role }) => role === "leader") ?? running[0]!;
+  const { id, progress, ...state } = model;
+  while (cluster.length < size)
+    cluster.push({ ...state, name: `(added member ${cluster.length + 1})`, role: "follower" });
+  return { ...scenario, cluster };
+}
+
+const countRunning = ({ cluster = [] }: ScenarioFile): number =>
+  cluster.filter(({ condition }) => condition !== "down").length;
+
+const hasQuorum = (scenario: ScenarioFile): boolean =>
+  countRunning(scenario) >= quorumSize(scenario.cluster!.length);
+
+/* The table. */
+
+interface Row {
+  readonly label: string;
+  /** The properties that are checked for this row. Safety is checked later, on its own. */
+  readonly properties: readonly string[];
+  readonly format: (checked: CheckResult) => ComparisonCell;
+}
+
+/** Times need the exact search, which takes minutes for more running members than this. */
+const maxMembersForTimes = 3;
+
+function listRows({ scenario, outage }: ImprovementRequest): Row[] {
+  const formatTicks = (ticks: number): string => formatSeconds(ticks * scenario.tickMs!);
+  const safety = safetyProperties.map(({ name }) => name);
+  const rows: Row[] = [
+    {
+      label: `Safety (${safety.length} invariants)`,
+      properties: [],
+      format: (checked) => formatVerdicts(checked, safety),
+    },
+    {
+      label: "Liveness (a stable leader)",
+      // The lasso of StepDowns shows a livelock best, because leaders keep stepping down in it.
+      properties: [liveness, "StepDowns"],
+      format: (checked) => formatVerdicts(checked, [liveness], hasQuorum(scenario)),
+    },
+  ];
+  if (hasQuorum(scenario)) {
+    rows.push({
+      label: "Election rounds, worst case",
+      properties: ["ElectionRounds"],
+      format: (checked) => formatWorstCase(findResult(checked, "ElectionRounds"), String),
+    });
+  }
+  const hasTimes = hasQuorum(scenario) && countRunning(scenario) <= maxMembersForTimes;
+  if (hasTimes) {
+    rows.push({
+      label: "Recovery time, worst case",
+      properties: ["TimeToStableLeader"],
+      format: (checked) => formatWorstCase(findResult(checked, "TimeToStableLeader"), formatTicks),
+    });
+  }
+  // The model assigns no probability to the time of a transfer.
+  if (hasTimes && scenario.budgets === undefined) {
+    const seconds = Math.max(1, Math.round(outage.durationMs / 100)) / 10;
+    rows.push(
+      {
+        label: "Recovery time, mean",
+        properties: [`RecoveryTime:${seconds}s`],
+        format: (checked) => formatIfKnown(findOdds(checked)?.meanTicks, formatTicks),
+      },
+      {
+        label: `Chance of ${seconds} s or more`,
+        properties: [],
+        format: (checked) =>
+          formatIfKnown(findOdds(checked)?.atLeast[0]?.probability, formatChance),
+      },
+    );
+  }
+  rows.push({
+    label: "States explored",
+    properties: [],
+    format: (checked) => ({ text: formatStates(checked) }),
+  });
+  return rows;
+}
+
+const unknown: ComparisonCell = { text: "unknown", status: "unknown" };
+
+const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+
+function formatChance(probability: number): string {
+  if (probability === 0) return "never";
+  if (probability >= 0.1) return `${Math.round(100 * probability)} %`;
+  if (probability < 1e-6) return "under 1 in 10^6";
+  return `1 in ${formatWithThousandsSeparators(Number((1 / probability).toPrecision(2)))}`;
+}
+
+const formatStates = ({ explorations }: CheckResult): string =>
+  formatWithThousandsSeparators(
+    sumBy(explorations, ({ method, states }) => (method === "markov-chain" ? 0 : states)),
+  );
+
+const formatIfKnown = (
+  value: number | null | undefined,
+  format: (value: number) => string,
+): ComparisonCell => (value == null ? unknown : { text: format(value) });
+
+function findResult({ results }: CheckResult, property: string): PropertyResult {
+  const result = results.find((candidate) => candidate.property === property);
+  if (result === undefined) throw new Error(`${property} was not checked`);
+  return result;
+}
+
+const verdictOf = (checked: CheckResult) => findResult(checked, liveness).verdict;
+
+/** Returns the distribution of the recovery time, if it was computed exactly. */
+const findOdds = ({ results }: CheckResult): PropertyResult["recovery"] =>
+  results.find(({ verdict, recovery }) => verdict === "holds" && recovery !== undefined)?.recovery;
+
+function formatVerdicts(
+  checked: CheckResult,
+  properties: readonly string[],
+  hasQuorum = true,
+): ComparisonCell {
+  const verdicts = properties.map((property) => findResult(checked, property).verdict);
+  if (verdicts.includes("violated")) {
+    if (!properties.includes(liveness)) return { text: "FAIL", status: "fail" };
+    return { text: hasQuorum ? "FAIL (livelock)" : "no quorum", status: "fail" };
+  }
+  // An invariant is vacuous if the scenario never exercises it, such as one about writes.
+  return verdicts.includes("holds") && !verdicts.includes("unknown")
+    ? { text: "pass", status: "pass" }
+    : unknown;
+}
+
+function formatWorstCase(
+  { worst, upperBound, verdict }: PropertyResult,
+  format: (worst: number) => string,
+): ComparisonCell {
+  if (upperBound !== undefined) return { text: `at most ${format(upperBound)}`, status: "pass" };
+  if (worst === undefined || verdict === "unknown") return unknown;
+  return worst === "unbounded"
+    ? { text: worst, status: "fail" }
+    : { text: format(worst), status: "pass" };
+}
+
+function describeBounds(scenario: ScenarioFile): string {
+  const { cluster = [], tickMs, electionTick, budgets } = scenario;
+  const down = cluster.length - countRunning(scenario);
+  return (
+    `${cluster.length} members${down > 0 ? `, ${down} of them down` : ""}, synchronous network, ` +
+    `${budgets === undefined ? "" : "1 transfer, "}no further faults or writes, ` +
+    `heartbeat ${tickMs} ms, election timeout ${formatDuration(tickMs! * electionTick!)}`
+  );
+}
+
+/* The conclusion. */
+
+const preventionProperties = [liveness, "ElectionRounds", "StepDowns"];
+
+/**
+ * Returns the options for a healthy cluster in which one member is cut off, may reboot, and returns.
+ * A write that it misses and delayed messages are affordable only with three members.
+ */
+function createPreventionOptions({ cluster, tickMs, electionTick }: ScenarioFile): ModelOptions {
+  const options = { scenario: "partition", tickMs: tickMs!, electionTick: electionTick! };
+  return cluster!.length >= 5 ? { ...options, members: 5 } : { ...options, proposals: 1, delay: 1 };
+}
+
+/** PreVote counts as shortening a recovery if it cuts the mean time to at most this fraction. */
+const helpfulFraction = 0.8;
+
+/**
+ * @param checked - The results of the columns.
+ * @param prevention - The result with PreVote enabled before a rejoin, or null if none caused the
+ *   outage.
+ */
+function drawConclusion(
+  { scenario, hadOneRound }: ImprovementRequest,
+  checked: readonly CheckResult[],
+  prevention: CheckResult | null,
+): Pick<IncidentImprovement, "preVote" | "conclusion"> {
+  if (checked.length === 1) return { preVote: "alreadyOn", conclusion: "PreVote is already on." };
+  const [asItWas, withPreVote] = [checked[0]!, checked.at(-1)!];
+  const [before, after] = [verdictOf(asItWas), verdictOf(withPreVote)];
+  if (!hasQuorum(scenario)) {
+    const size = scenario.cluster!.length;
+    const down = `${size - countRunning(scenario)} of ${size} members`;
+    const conclusion = `PreVote would not have helped: no leader can be elected while ${down} are down.`;
+    return { preVote: "doesNotHelp", conclusion };
+  }
+
+  const isPrevented = prevention?.results.every(
+    ({ verdict, worst = 0 }) => verdict === "holds" && worst === 0,
+  );
+  if (isPrevented === true || (before === "violated" && after === "holds")) {
+    const needsUpgrade = checked.length === 3;
+    let conclusion = needsUpgrade
+      ? "Yes. Run etcd 3.4 or later with --pre-vote"
+      : "Yes. Enable --pre-vote";
+    conclusion +=
+      needsUpgrade && verdictOf(checked[1]!) === "violated"
+        ? "; the upgrade alone does not help."
+        : ".";
+    if (isPrevented === true) conclusion += ` ${describePrevention(prevention!)}`;
+    return { preVote: "helps", conclusion };
+  }
+  if (after === "violated") {
+    const conclusion =
+      "PreVote would not have helped: with it, a stable leader may never be elected.";
+    return { preVote: "doesNotHelp", conclusion };
+  }
+  if ((before !== "holds" || after !== "holds") && hadOneRound && prevention === null) {
+    const conclusion =
+      "PreVote would not have helped: the cluster needed an election, and the first one succeeded.";
+    return { preVote: "doesNotHelp", conclusion };
+  }
+  if (after !== "holds" || prevention !== null) {
+    const conclusion = "Unknown: a search was incomplete. Raise --max-seconds.";
+    return { preVote: "unknown", conclusion };
+  }
+  if (before !== "holds") {
+    const conclusion =
+      "PreVote would not have prevented this outage: the cluster needs an election with or without it. " +
+      "The search without PreVote was incomplete, so the recovery times are not compared.";
+    return { preVote: "doesNotPrevent", conclusion };
+  }
+
+  const [slow, fast] = [findOdds(asItWas)?.meanTicks, findOdds(withPreVote)?.meanTicks];
+  if (slow != null && fast != null && fast <= helpfulFraction * slow) {
+    const conclusion =
+      "PreVote would not have prevented this outage, but it shortens the recovery.";
+    return { preVote: "doesNotPrevent", conclusion };
+  }
+  let conclusion =
+    "PreVote would not have helped: with or without it, the cluster needs an election and always ends up with a stable leader.";
+  const [worstBefore, worstAfter] = [asItWas, withPreVote].map(
+    ({ results }) => results.find(({ property }) => property === "TimeToStableLeader")?.worst,
+  );
+  if (typeof worstBefore === "number" && typeof worstAfter === "number" && worstAfter < worstBefore)
+    conclusion += " With PreVote, the slowest such election ends sooner.";
+  return { preVote: "doesNotHelp", conclusion };
+}
+
+function describePrevention(prevention: CheckResult): string {
+  const { scenarioSettings, network } = prevention.checks[0]!;
+  const { partitions, restarts, proposals } = scenarioSettings.budgets;
+  const faults = prevention.results.every(({ method }) => method === "absent-member")
+    ? "any number of partitions and reboots of one member"
+    : `${partitions} partition, ${restarts} reboot`;
+  const conditions =
+    network.delay === "sync"
+      ? "synchronous network"
+      : `${proposals} write, delays up to ${network.delay} tick`;
+  return (
+    "If PreVote is on beforehand, a rejoin causes no election and no step-down " +
+    `(${scenarioSettings.members} members, ${faults}, ${conditions}; ${formatStates(prevention)} states).`
+  );
+}

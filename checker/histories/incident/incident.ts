@@ -1,0 +1,169 @@
+/**
+ * Analyzes the logs of an incident in four parts: what happened, why, the trace that matches the
+ * logs, and whether PreVote would have helped. It neither prints nor writes files.
+ */
+
+import type { ScenarioFile } from "../../../traces/format/documents.ts";
+import type { LogFindings } from "../../../traces/format/incident.ts";
+import { listOutageEvents } from "./causes.ts";
+import { collectLogFindings, findLongestOutage, listReportedOutages } from "./findings.ts";
+import { analyzeLogHistory } from "./analysis.ts";
+import type { LogAnalysis } from "./analysis.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
+import type { LeaderOutage } from "./leadership.ts";
+import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import type { SearchContext } from "../../explore/search-context.ts";
+import { UsageError } from "../../usage-error.ts";
+import { checkImprovement } from "./improvement.ts";
+import type { CheckRunner, ImprovementResult } from "./improvement.ts";
+import { createOutageScenario } from "./outage-scenario.ts";
+import { OutageTraceFinder } from "./outage-trace.ts";
+import type { OutageReproduction } from "./outage-trace.ts";
+import { resolveTimers } from "../reproduction/timers.ts";
+
+export interface IncidentOptions {
+  /** The one-based number of the outage to analyze. The default is the longest. */
+  readonly outage?: number;
+  readonly heartbeatInterval?: number;
+  readonly electionTick?: number;
+  /** The time limit of all searches together. */
+  readonly maxSeconds: number;
+}
+
+export interface IncidentAnalysis {
+  readonly title: string;
+  readonly logs: LogAnalysis;
+  readonly findings: LogFindings;
+  /** The index of the analyzed outage in `findings.outages`, or null if there is no outage. */
+  readonly analyzed: number | null;
+  /** The result for each outage, by index. An outage has none if no time was left for it. */
+  readonly reproductions: ReadonlyMap<number, OutageReproduction>;
+  /** It is null unless the analyzed outage has a trace. */
+  readonly model: (ImprovementResult & { readonly scenario: ScenarioFile }) | null;
+}
+
+/** The shares of the time limit for the trace of the analyzed outage, and for all other traces. */
+const timeShares = { analyzed: 0.6, others: 0.15 };
+
+/** The maximum number of outages for which a trace is searched, starting with the longest. */
+const maxReproducedOutages = 20;
+
+/**
+ * Derives the parts that need only the logs: what happened, and why.
+ *
+ * @throws UsageError if the selected outage does not exist.
+ */
+export function describeIncident(history: LogHistory, options: IncidentOptions): IncidentAnalysis {
+  const logs = analyzeLogHistory(history);
+  const findings = collectLogFindings(logs);
+  const analyzed = selectOutage(findings, options.outage);
+  const title = formatTitle(findings, analyzed);
+  return { title, logs, findings, analyzed, reproductions: new Map(), model: null };
+}
+
+/** Adds the parts that need the model: the traces, and the checks with and without PreVote. */
+export async function checkIncident(
+  described: IncidentAnalysis,
+  options: IncidentOptions,
+  runners: readonly CheckRunner[],
+  { nowMs, isInterrupted, progress }: SearchContext,
+): Promise<IncidentAnalysis> {
+  const { logs, findings, analyzed } = described;
+  if (analyzed === null) return described;
+  const { history } = logs;
+  const reproductions = new Map<number, OutageReproduction>();
+  const result = { ...described, reproductions };
+  const deadlineMs = nowMs() + 1000 * options.maxSeconds;
+  const limitTo = (share: number): (() => boolean) => {
+    const endMs = nowMs() + 1000 * share * options.maxSeconds;
+    return () => nowMs() > endMs || isInterrupted();
+  };
+  progress.note("Reproducing the logs");
+  const timers = resolveTimers(history, options);
+  const finder = new OutageTraceFinder(logs, timers);
+  const periods = listReportedOutages(logs);
+  const reproduction = finder.find(periods[analyzed]!, limitTo(timeShares.analyzed));
+  reproductions.set(analyzed, reproduction);
+  const isTimeUp = limitTo(timeShares.others);
+  const longestFirst = [...periods.keys()].sort(
+    (a, b) => findings.outages[b]!.durationMs - findings.outages[a]!.durationMs,
+  );
+  for (const i of longestFirst.slice(0, maxReproducedOutages))
+    if (i !== analyzed && !isTimeUp()) reproductions.set(i, finder.find(periods[i]!, isTimeUp));
+  const { trace } = reproduction;
+  if (trace === null) return result;
+
+  const outage = findings.outages[analyzed]!;
+  const scenario = createOutageScenario(trace, outage, periods[analyzed]!, logs);
+  const release = findLoggedRelease(history);
+  const checked = await checkImprovement({
+    outage,
+    hadOneRound: hadOneRound(periods[analyzed]!, logs),
+    scenario,
+    variant: trace.variant,
+    release: release ?? trace.variant,
+    runners,
+    getRemainingSeconds: () => (deadlineMs - nowMs()) / 1000,
+  }).catch((error: unknown) => {
+    // Logs can describe a cluster that `check` does not accept, such as one with extreme timers.
+    if (error instanceof UsageError) return error.message;
+    throw error;
+  });
+  if (typeof checked === "string") {
+    const note = `The state at the start of the outage cannot be checked: ${checked}`;
+    return { ...result, findings: { ...findings, notes: [...findings.notes, note] } };
+  }
+  const timerSource = timers.source.split(";")[0]!;
+  let bounds = `${checked.improvement.bounds} (${timerSource}).`;
+  if (release === undefined)
+    bounds += ` The logs do not state the version; ${trace.variant} is one that matches them.`;
+  const improvement = { ...checked.improvement, bounds };
+  if (improvement.preVote === "alreadyOn" && release === undefined && !showsPreVote(history)) {
+    improvement.preVote = "unknown";
+    improvement.conclusion = "Unknown: the logs do not show whether PreVote is on.";
+  }
+  return { ...result, model: { ...checked, improvement, scenario } };
+}
+
+/** Comparing the terms rules out campaigns of members whose logs are missing. */
+function hadOneRound(outage: LeaderOutage, logs: LogAnalysis): boolean {
+  const { previous, next } = outage;
+  const campaigns = filterElectionEventsByKind("campaign", listOutageEvents(outage, logs));
+  return campaigns.length === 1 && previous?.term != null && next?.term === previous.term + 1;
+}
+
+const showsPreVote = ({ members }: LogHistory): boolean =>
+  members.some(
+    ({ settings, raft }) =>
+      settings.preVote === true ||
+      raft.some(({ parsed: { fields } }) => "type" in fields && fields.type === "MsgPreVote"),
+  );
+
+function selectOutage(findings: LogFindings, number: number | undefined): number | null {
+  const { outages } = findings;
+  if (number === undefined) {
+    const longest = findLongestOutage(findings);
+    return longest === undefined ? null : outages.indexOf(longest);
+  }
+  if (number <= outages.length) return number - 1;
+  throw new UsageError(
+    `--outage ${number}: the logs contain ${formatCountWithNoun(outages.length, "outage")}. Omit the option to list them.`,
+  );
+}
+
+/** Returns a name such as "etcd 3.1.4" if a log states a well-formed version. */
+function findLoggedRelease({ members }: Pick<LogFindings, "members">): string | undefined {
+  const stated = members.find(({ version }) => /^\d\.\d{1,2}\.\d{1,3}$/.test(version ?? ""));
+  return stated && `etcd ${stated.version}`;
+}
+
+function formatTitle(findings: LogFindings, analyzed: number | null): string {
+  const release = findLoggedRelease(findings) ?? "etcd";
+  if (analyzed === null) return `${release}: the logs show no outage`;
+  const { length, cause, clusterWide } = findings.outages[analyzed]!;
+  const words = [`${release}:`, clusterWide ? "no stable leader" : "a member had no stable leader"];
+  words.push(`for ${length ?? "an unknown time"}`);
+  if (cause.clause !== null) words.push(`after ${cause.clause}`);
+  return words.join(" ");
+}

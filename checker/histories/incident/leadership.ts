@@ -1,0 +1,438 @@
+/**
+ * Derives leader tenures, outages and the final leader. The inputs are the members' downtimes
+ * and the leader claims. A claim is a log line that names a leader (see {@link LoggedLeaderClaim}).
+ */
+
+import { causalOrderTimeIncrementMs } from "../../../traces/logs/history/causal-order.ts";
+import type { HistoryEvent } from "../../../traces/logs/history/causal-order.ts";
+import { findClosedConnection } from "./lifecycle.ts";
+import type { MemberDowntime } from "./lifecycle.ts";
+import {
+  containsTime,
+  isIntervalOngoing,
+  findFirstAfterTime,
+  findLastUpToTime,
+  intervalsOverlap,
+  sliceByTime,
+} from "../../../traces/logs/history/intervals.ts";
+import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
+import type {
+  LoggedLeaderClaim,
+  MemberLeaderlessInterval,
+} from "../../../traces/logs/history/member-summary.ts";
+import {
+  filterElectionEventsByKind,
+  beginsWithFirstStart,
+  listEventsLoggedBy,
+} from "../../../traces/logs/history/observations.ts";
+import type { LogObservations } from "../../../traces/logs/history/observations.ts";
+import { toComparableVersion } from "../../../traces/logs/history/versions.ts";
+import { quorumSize } from "../../../model/raft/node.ts";
+
+/**
+ * A period in which a leader could serve. It ends when the leader fails, not when the other members
+ * notice.
+ */
+export interface LeaderTenure extends TimeInterval {
+  readonly leader: string;
+  readonly term: number | null;
+  readonly first: HistoryEvent;
+}
+
+/** A period without a stable leader. */
+export interface LeaderOutage extends TimeInterval {
+  /**
+   * The earliest time at which the outage may have begun, or -Infinity if there is no bound. It is
+   * earlier than `startMs` if no log shows when the outage began.
+   */
+  readonly earliestStartMs: number;
+  readonly previous: LeaderTenure | null;
+  readonly next: LeaderTenure | null;
+  /** True for the period from the first start of a new cluster to its first election. */
+  readonly isBootstrap: boolean;
+  /** The members that logged that they had no leader. */
+  readonly witnesses: readonly string[];
+  /**
+   * Whether the logs prove that the whole cluster had no leader. It is false if members whose logs
+   * are missing could have had a leader.
+   */
+  readonly isClusterWide: boolean;
+}
+
+/**
+ * The cluster's leader at the end of the logs. `member` is null unless the state is "leads".
+ */
+export interface FinalLeaderStatus {
+  readonly state: "leads" | "none" | "unknown";
+  readonly member: string | null;
+  readonly term: number | null;
+}
+
+/** A leader that has lost its quorum steps down after one to two election timeouts (CheckQuorum). */
+const meanStepDownTimeouts = 1.5;
+/** An outage is over once a new leader has lasted for this many election timeouts. */
+const stableLeaderTimeouts = 2;
+
+/** If the first election succeeds, it ends within this many election timeouts of the failure. */
+const maxFailoverTimeouts = 3;
+
+/** A new etcd cluster starts in term 1, so no leader precedes one of this term. */
+const firstLeaderTerm = 2;
+
+/** Returns the leader tenures in chronological order. They do not overlap. */
+export function findLeaderTenures(
+  observations: LogObservations,
+  downtimes: readonly MemberDowntime[],
+): LeaderTenure[] {
+  const starts: LeaderTenure[] = [];
+  for (const claim of observations.claims) {
+    if (!beginsTenure(claim, starts, observations)) continue;
+    const { leader, term, event, kind } = claim;
+    let startMs = event.timeMs;
+    if (kind === "initial")
+      startMs = starts.length === 0 ? -Infinity : startMs - causalOrderTimeIncrementMs / 2;
+    starts.push({ leader, term, first: event, startMs, endMs: Infinity });
+  }
+  return starts.map((tenure, i) => {
+    const endMs = findTenureEnd(
+      { ...tenure, endMs: starts[i + 1]?.startMs ?? Infinity },
+      observations,
+      downtimes,
+    );
+    return {
+      ...tenure,
+      startMs: findServiceStart({ ...tenure, endMs }, observations),
+      endMs: Math.max(tenure.startMs, endMs),
+    };
+  });
+}
+
+/** Returns when a leader began to serve, which is once its followers had accepted it. */
+function findServiceStart(
+  { leader, startMs, endMs, first }: LeaderTenure,
+  { electionEvents, electionMs }: LogObservations,
+): number {
+  if (startMs === -Infinity || first.member.id !== leader) return startMs;
+  const window = {
+    startMs,
+    endMs: Math.min(
+      endMs,
+      startMs + Math.max(electionMs / 10, (first.line.timestamp?.resolutionMs ?? 0) * 0.6),
+    ),
+  };
+  const accepted = filterElectionEventsByKind(
+    "follows",
+    sliceByTime(electionEvents, window.startMs, window.endMs),
+  ).findLast(({ lead }) => lead === leader);
+  return accepted?.event.timeMs ?? startMs;
+}
+
+/** Tests whether a claim begins a new tenure, as opposed to referring to an earlier one. */
+function beginsTenure(
+  { leader, term, event, kind }: LoggedLeaderClaim,
+  earlier: readonly LeaderTenure[],
+  observations: LogObservations,
+): boolean {
+  const current = earlier.at(-1);
+  if (current === undefined) return true;
+  // A member that restarted from a snapshot or from old data can be elected in a lower term.
+  const start = observations.summaries
+    .get(leader)
+    ?.leaderless.findLast(({ isStart, startMs }) => isStart && startMs < event.timeMs);
+  if (
+    kind === "elected" &&
+    start !== undefined &&
+    start.startMs > current.startMs + observations.electionMs
+  )
+    return true;
+  if (term !== null && current.term !== null)
+    return term > current.term && (kind !== "initial" || leader !== current.leader);
+  return kind === "elected" || (kind === "followed" && leader !== current.leader);
+}
+
+/** Returns when a tenure ended. On entry, `tenure.endMs` is the start of the next tenure. */
+function findTenureEnd(
+  tenure: LeaderTenure,
+  observations: LogObservations,
+  downtimes: readonly MemberDowntime[],
+): number {
+  const { electionMs, summaries } = observations;
+  const { leader } = tenure;
+  const losses = observations.leaderless.filter(
+    ({ startMs }) => startMs > tenure.startMs && startMs <= tenure.endMs,
+  );
+  const stepDown = losses.find(({ member }) => member === leader);
+  let endMs = stepDown?.startMs ?? tenure.endMs;
+  const lostQuorum = sliceByTime(observations.electionEvents, endMs, endMs).some(
+    ({ kind }) => kind === "lostQuorum",
+  );
+  if (lostQuorum) endMs -= meanStepDownTimeouts * electionMs;
+
+  // Use the exit time, because a leader that is shutting down keeps serving while it tries to
+  // transfer leadership.
+  for (const { member, startMs, exitMs } of downtimes)
+    if (member === leader && startMs >= tenure.startMs) endMs = Math.min(endMs, exitMs);
+  // A leader that a message deposed before its successor was elected was still reachable, so its
+  // tenure lasts until it stepped down, unless it had no quorum of followers left.
+  if (stepDown !== undefined && !stepDown.isStart && !lostQuorum) {
+    const deserters = losses.filter(
+      (loss) =>
+        loss.member !== leader &&
+        loss.campaigns[0] === loss.first &&
+        loss.startMs < endMs - electionMs / 2 &&
+        loss.endMs >= endMs,
+    );
+    const decisive = deserters.find(({ startMs }, i) => {
+      const down = downtimes.filter((downtime) => containsTime(downtime, startMs));
+      const unavailable = [...down, ...deserters.slice(0, i + 1)].map(({ member }) => member);
+      return leavesNoQuorum(unavailable, observations, startMs);
+    });
+    return decisive === undefined ? endMs : decisive.startMs - electionMs;
+  }
+
+  // If no line shows when the leader failed, infer the time from a follower's election timeout.
+  const lastSignMs =
+    findLastUpToTime(summaries.get(leader)?.events ?? [], endMs - (stepDown?.isStart ? 1 : 0))
+      ?.timeMs ?? -Infinity;
+  const timeout = losses.find((loss) => {
+    if (loss.member === leader || loss.isStart || loss.startMs < lastSignMs - 2 * electionMs)
+      return false;
+    // A member that is cut off, such as the previous leader, may never have followed this one.
+    if ((loss.lostLeader ?? leader) !== leader) return false;
+    // Because of clock skew, the loss of the previous leader may be timestamped after this
+    // election.
+    if (loss.startMs < tenure.startMs + electionMs / 2 && loss.lostLeader !== leader) return false;
+    if (loss.endMs === loss.startMs && loss.next !== null) return false;
+    // A follower was partitioned itself if it returns to the same leader, or if another follower
+    // keeps that leader for longer than any election timeout.
+    if (loss.next?.leader === leader && loss.endMs < tenure.endMs) return false;
+    return !losses.some(
+      (other) =>
+        other.member !== loss.member &&
+        other.member !== leader &&
+        !other.isStart &&
+        other.lostLeader === leader &&
+        other.startMs > loss.startMs + 3 * electionMs,
+    );
+  });
+  // A leader whose log is missing was last heard when its connection closed.
+  const findDisconnectionTime = (noticedMs: number): number => {
+    if (summaries.has(leader)) return noticedMs;
+    const startMs = Math.max(tenure.startMs, noticedMs - maxFailoverTimeouts * electionMs);
+    const period = { startMs, endMs: noticedMs };
+    return findClosedConnection(leader, period, observations)?.timeMs ?? noticedMs;
+  };
+  if (timeout === undefined) {
+    if (endMs < tenure.endMs || endMs === Infinity) return endMs;
+    const restarts = listBlindRestarts(tenure, endMs, observations);
+    if (restarts.length > 0) return Math.max(lastSignMs, ...restarts.map(({ startMs }) => startMs));
+    return findDisconnectionTime(endMs);
+  }
+  if (timeout.startMs > endMs + electionMs / 2) return endMs;
+  const isTransfer =
+    sliceByTime(
+      observations.raftEvents("startedElectionForTransfer"),
+      timeout.startMs - electionMs,
+      timeout.startMs,
+    ).length > 0;
+  const hasWaited = timeout.campaigns[0] === timeout.first && !isTransfer;
+  return Math.min(
+    endMs,
+    hasWaited ? timeout.startMs - electionMs : findDisconnectionTime(timeout.startMs),
+  );
+}
+
+/**
+ * Tests whether no log can show how a tenure ended, because every follower with a log restarted and
+ * did not hear from the leader again before `endMs`. If so, returns the followers' periods without a
+ * leader. Otherwise, returns none.
+ */
+function listBlindRestarts(
+  { leader, startMs }: LeaderTenure,
+  endMs: number,
+  { summaries, electionMs }: LogObservations,
+): MemberLeaderlessInterval[] {
+  const restarts: MemberLeaderlessInterval[] = [];
+  for (const [member, { leaderless }] of summaries) {
+    if (member === leader) continue;
+    const last = leaderless.findLast((interval) => interval.startMs <= endMs);
+    if (!last?.isStart || last.startMs <= startMs || last.next?.leader === leader) return [];
+    if (last.endMs < endMs - electionMs / 2) return [];
+    restarts.push(last);
+  }
+  return restarts;
+}
+
+/** Returns the gaps between stable tenures, in order. */
+export function findLeaderOutages(
+  observations: LogObservations,
+  downtimes: readonly MemberDowntime[],
+  tenures: readonly LeaderTenure[],
+): LeaderOutage[] {
+  const { electionMs } = observations;
+  const firstLoss = observations.leaderless.find(({ endedSilently }) => !endedSilently);
+  const isBootstrap =
+    firstLoss !== undefined && firstLoss.isStart && beginsWithFirstStart(firstLoss.first.member);
+  const outages: LeaderOutage[] = [];
+  let previous: LeaderTenure | null = null;
+  for (const next of [...tenures, null]) {
+    const startMs: number = previous?.endMs ?? firstLoss?.startMs ?? Infinity;
+    const endMs = next?.startMs ?? Infinity;
+    const isGap =
+      startMs !== Infinity &&
+      startMs <= (previous === null && next !== null ? Math.min(endMs, next.first.timeMs) : endMs);
+    if (
+      isGap &&
+      next !== null &&
+      next.endMs - next.startMs < stableLeaderTimeouts * electionMs &&
+      (previous !== null || !isBootstrap)
+    )
+      continue;
+    if (isGap)
+      outages.push(
+        describeOutage(
+          {
+            startMs,
+            endMs,
+            previous,
+            next,
+            isBootstrap: previous === null && (isBootstrap || next?.term === firstLeaderTerm),
+          },
+          observations,
+          downtimes,
+        ),
+      );
+    previous = next;
+  }
+  return outages;
+}
+
+function describeOutage(
+  gap: Pick<LeaderOutage, "startMs" | "endMs" | "previous" | "next" | "isBootstrap">,
+  observations: LogObservations,
+  downtimes: readonly MemberDowntime[],
+): LeaderOutage {
+  const { electionMs, leaderless } = observations;
+  const { next, startMs } = gap;
+  const listLeaderless = (period: TimeInterval): string[] =>
+    leaderless
+      .filter((interval) => !interval.endedSilently && intervalsOverlap(interval, period))
+      .map(({ member }) => member);
+  // If the winner's own log shows the election, treat the outage as cluster-wide. The winner holds
+  // every committed entry, so a leader that is missing from the logs cannot have committed anything
+  // without the winner.
+  const isElectionLogged = next !== null && next.first.member.id === next.leader;
+  // Count only members that had no leader near the start of the outage. If members had no leader at
+  // different times, a quorum may still have existed throughout.
+  const onset = { startMs, endMs: Math.min(gap.endMs, startMs + staleLogTimeouts * electionMs) };
+  const unavailable = [
+    ...listLeaderless(onset),
+    ...downtimes.filter((downtime) => intervalsOverlap(downtime, gap)).map(({ member }) => member),
+  ];
+  return {
+    ...gap,
+    earliestStartMs: findEarliestStart(gap, observations, downtimes),
+    witnesses: [...new Set(listLeaderless(gap))],
+    isClusterWide: isElectionLogged || leavesNoQuorum(unavailable, observations, onset.endMs),
+  };
+}
+
+/** Returns the earliest time at which the previous leader may have stopped serving. */
+function findEarliestStart(
+  gap: Pick<LeaderOutage, "startMs" | "endMs" | "previous">,
+  observations: LogObservations,
+  downtimes: readonly MemberDowntime[],
+): number {
+  const { summaries, leaderless } = observations;
+  const { previous, startMs } = gap;
+  if (previous === null) return -Infinity;
+  const downtime = downtimes.find(
+    ({ member, earliestStartMs, endMs }) =>
+      member === previous.leader && earliestStartMs <= startMs && startMs <= endMs,
+  );
+  if (downtime === undefined) {
+    // If all followers were down, a leader that logged nothing since may have failed with them.
+    const leaderLines = summaries.get(previous.leader)?.events ?? [];
+    if (findFirstAfterTime(leaderLines, startMs - causalOrderTimeIncrementMs) !== undefined)
+      return startMs;
+    const exits = listBlindRestarts(previous, startMs, observations).map(
+      ({ member, startMs: restartMs }) =>
+        downtimes.findLast((down) => down.member === member && down.startMs <= restartMs)
+          ?.earliestStartMs ?? -Infinity,
+    );
+    return Math.max(previous.startMs, Math.min(startMs, ...exits));
+  }
+  if (downtime.exit === "stopped") {
+    // A leader that is shutting down remains leader if it fails to transfer leadership. In etcd 3.3
+    // and later, however, it rejects client requests during the shutdown.
+    const { version } = summaries.get(downtime.member)!.member;
+    return (toComparableVersion(version) ?? 0) >= 303 ? downtime.startMs : startMs;
+  }
+  // Unless a follower timed out, the leader may have exited right after writing its last line.
+  const wasNoticed = leaderless.some(
+    (loss) =>
+      !loss.isStart && loss.lostLeader === previous.leader && containsTime(gap, loss.startMs),
+  );
+  return wasNoticed ? startMs : downtime.earliestStartMs;
+}
+
+/**
+ * Returns true if the voters other than `unavailable` are too few to elect a leader at the given
+ * time.
+ */
+export function leavesNoQuorum(
+  unavailable: readonly string[],
+  { history, summaries, serverEvents }: LogObservations,
+  timeMs = Infinity,
+): boolean {
+  if (history.clusterSize === null) return false;
+  const removals = serverEvents("removed");
+  const removed = new Set(
+    sliceByTime(removals, -Infinity, timeMs).map(
+      ({ member, line }) => line.event.member ?? member.id,
+    ),
+  );
+  const isVoter = (id: string): boolean => !removed.has(id) && summaries.get(id)?.isVoter !== false;
+  const known = [...history.members, ...history.absent].filter(({ id }) => isVoter(id)).length;
+  const size =
+    removals.length > 0 ? Math.max(known, history.clusterSize - removed.size) : history.clusterSize;
+  return size - new Set(unavailable.filter(isVoter)).size < quorumSize(size);
+}
+
+/**
+ * A log that ends this many election timeouts before the others is not used to determine the final
+ * state.
+ */
+const staleLogTimeouts = 10;
+
+/** Determines which member, if any, is the leader at the time of the last log line. */
+export function findFinalLeader(
+  observations: LogObservations,
+  downtimes: readonly MemberDowntime[],
+  tenures: readonly LeaderTenure[],
+): FinalLeaderStatus {
+  const { summaries, leaderless, lastMs, electionMs, raftEvents } = observations;
+  const down = downtimes.filter(isIntervalOngoing);
+  const unavailable = down.map(({ member }) => member);
+  // A leader that has just lost its quorum has not stepped down yet, but no longer counts as
+  // leader.
+  const hasJustLostQuorum =
+    leavesNoQuorum(unavailable, observations) &&
+    down.some(({ startMs }) => startMs > lastMs - 2 * electionMs);
+  for (const { member } of leaderless.filter(isIntervalOngoing)) {
+    const lastLineMs = listEventsLoggedBy(observations, member).at(-1)!.timeMs;
+    if (lastLineMs > lastMs - staleLogTimeouts * electionMs) unavailable.push(member);
+  }
+  const last = tenures.at(-1);
+  const hasFollower = [...summaries.keys()].some((id) => !unavailable.includes(id));
+  if (last !== undefined && isIntervalOngoing(last) && hasFollower && !hasJustLostQuorum)
+    return { state: "leads", member: last.leader, term: last.term };
+
+  // A log that ends just after a vote may end in the middle of a successful election.
+  const vote = raftEvents("receivedVote").findLast(
+    ({ member, line }) => line.parsed.fields.from !== member.id,
+  );
+  const mayBeElecting = vote !== undefined && vote.timeMs >= lastMs - 1 && down.length === 0;
+  const isLeaderless = !mayBeElecting && leavesNoQuorum(unavailable, observations);
+  return { state: isLeaderless ? "none" : "unknown", member: null, term: null };
+}

@@ -1,0 +1,153 @@
+/** Finds the periods in which a member's process was not running. */
+
+import { groupToMap } from "../../../traces/util/group.ts";
+import { isRaftHistoryEvent } from "../../../traces/logs/history/causal-order.ts";
+import type {
+  HistoryEvent,
+  ServerHistoryEvent,
+} from "../../../traces/logs/history/causal-order.ts";
+import {
+  compareByStartTime,
+  findFirstAfterTime,
+  findLastUpToTime,
+  sliceByTime,
+} from "../../../traces/logs/history/intervals.ts";
+import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
+import type { MemberLogSummary } from "../../../traces/logs/history/member-summary.ts";
+import { beginsWithFirstStart } from "../../../traces/logs/history/observations.ts";
+import type { LogObservations } from "../../../traces/logs/history/observations.ts";
+
+/**
+ * How a process ended. It is "unlogged" if the member's log does not show that, as after SIGKILL.
+ */
+export type ProcessExitKind =
+  "stopped" | "crashed" | "reportedByHost" | "rebooted" | "removed" | "unlogged";
+
+/** The period from the exit of a member's process to its next start. */
+export interface MemberDowntime extends TimeInterval {
+  readonly member: string;
+  readonly exit: ProcessExitKind;
+  /**
+   * The earliest possible time of the exit. It is earlier than `startMs` if neither the member nor
+   * a peer logged the exit.
+   */
+  readonly earliestStartMs: number;
+  /** The time until which the member took part in Raft. A shutdown lasts from `startMs` to then. */
+  readonly exitMs: number;
+  /** The line that shows the exit, or null if only the restart shows it. */
+  readonly exitLine: HistoryEvent | null;
+  /** The first line of the next process, or null if the member did not start again. */
+  readonly restartLine: HistoryEvent | null;
+}
+
+/** Returns the downtimes of all members that have a log, sorted by start time. */
+export const findMemberDowntimes = (observations: LogObservations): MemberDowntime[] =>
+  [...observations.summaries.values()]
+    .flatMap((summary) => findDowntimesOfMember(summary, observations))
+    .sort(compareByStartTime);
+
+function findDowntimesOfMember(
+  { member, events }: MemberLogSummary,
+  observations: LogObservations,
+): MemberDowntime[] {
+  const processes = [...groupToMap(events, ({ line }) => line.process).values()];
+  // If the log begins with a restart, the previous process is known to exist but has no lines.
+  const beginsWithRestart =
+    member.processes[0]?.begins &&
+    !beginsWithFirstStart(member) &&
+    processes[0]?.some(showsExistingData);
+  if (beginsWithRestart) processes.unshift([]);
+
+  const downtimes: MemberDowntime[] = [];
+  for (const [i, lines] of processes.entries()) {
+    const restartLine = processes[i + 1]?.[0] ?? null;
+    const lastLineMs = lines.at(-1)?.timeMs ?? -Infinity;
+    const endMs = restartLine?.timeMs ?? Infinity;
+    // If the member logs on after its host reports an exit, the report is about another process.
+    const lastOwn = lines.findLastIndex((event) => classifyExit(event, member.id) === null);
+    const ownLine = lines.find((event, j) => {
+      const exit = classifyExit(event, member.id);
+      return exit !== null && (exit !== "reportedByHost" || j > lastOwn);
+    });
+    const peerLine = findClosedConnection(member.id, { startMs: lastLineMs, endMs }, observations);
+    const exitLine = ownLine ?? peerLine ?? null;
+    if (exitLine === null && restartLine === null) continue;
+    // A filtered log can make the first lines of a startup look like a process of their own.
+    const isFragment = i === 0 && !lines.some(isRaftHistoryEvent) && ownLine === undefined;
+    if (isFragment && restartLine !== null && !processes[1]!.some(showsExistingData)) continue;
+
+    // Panics and reboot markers have no timestamp, so use the time at which a peer noticed the exit.
+    const timedLine = ownLine?.ms == null ? peerLine : ownLine;
+    const startMs = (timedLine ?? restartLine ?? exitLine)!.timeMs;
+    downtimes.push({
+      member: member.id,
+      exit: (ownLine && classifyExit(ownLine, member.id)) ?? "unlogged",
+      earliestStartMs: timedLine === undefined ? lastLineMs : startMs,
+      startMs,
+      exitMs: Math.max(startMs, lastLineMs),
+      endMs,
+      exitLine,
+      restartLine,
+    });
+  }
+  return downtimes;
+}
+
+/** Returns the kind of exit that a line of `member` announces, or null. */
+function classifyExit({ line }: HistoryEvent, member: string): ProcessExitKind | null {
+  if (line.source === "raft") return line.parsed.kind === "commitOutOfRange" ? "crashed" : null;
+  switch (line.event.kind) {
+    case "stopping":
+      return "stopped";
+    case "panic":
+      return "crashed";
+    case "exitReport":
+      return "reportedByHost";
+    case "rebooted":
+      return "rebooted";
+    case "removed":
+      return (line.event.member ?? member) === member ? "removed" : null;
+    default:
+      return null;
+  }
+}
+
+function showsExistingData({ line }: HistoryEvent): boolean {
+  if (line.source === "raft")
+    return line.parsed.kind === "newRaft" && line.parsed.fields.lastIndex > 0;
+  return line.event.kind === "started" && line.event.mode === "restart";
+}
+
+/** etcd's prober reports its latest result, which can be this old and predate a reconnection. */
+const maxProbeAgeMs = 6000;
+
+/**
+ * Returns the first line in which a peer reports that `member` closed or refused a connection while
+ * its own log was silent. A report is ignored if the peer heard from the member again in that time.
+ */
+export function findClosedConnection(
+  member: string,
+  silence: TimeInterval,
+  { order, summaries, serverEvents }: LogObservations,
+): HistoryEvent | undefined {
+  // Running members close their connections to a member that they remove.
+  const removed = new Set(
+    serverEvents("removed").map((event) => event.line.event.member ?? event.member.id),
+  );
+  return sliceByTime(order.all, silence.startMs, silence.endMs).find((report) => {
+    if (!isClosedConnection(report) || report.line.event.peer !== member) return false;
+    if (removed.has(report.member.id)) return false;
+    const contacts = summaries.get(report.member.id)!.contacts.get(member) ?? [];
+    const sinceContactMs =
+      report.timeMs - (findLastUpToTime(contacts, report.timeMs)?.timeMs ?? -Infinity);
+    if (report.line.event.kind === "peerUnhealthy" && sinceContactMs < maxProbeAgeMs) return false;
+    return (findFirstAfterTime(contacts, report.timeMs)?.timeMs ?? Infinity) >= silence.endMs;
+  });
+}
+
+const isClosedConnection = (
+  event: HistoryEvent,
+): event is ServerHistoryEvent<"peerInactive" | "streamLost" | "peerUnhealthy"> =>
+  event.line.source === "server" &&
+  "isClosedByPeer" in event.line.event &&
+  event.line.event.isClosedByPeer;

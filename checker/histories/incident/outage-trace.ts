@@ -1,0 +1,150 @@
+/**
+ * Finds the trace that matches an outage, which is a period without a stable leader. The trace is
+ * that of an episode (see episodes.ts), which may begin earlier or end later than the outage.
+ */
+
+import { basename } from "node:path";
+
+import { maxBy, uniq } from "es-toolkit";
+
+import type { Trace } from "../../../traces/format/documents.ts";
+import { maxClusterSize } from "../../../traces/format/model-schema.ts";
+import { listOutageEvents } from "./causes.ts";
+import type { LogAnalysis } from "./analysis.ts";
+import type { SourceLocation } from "../../../traces/logs/history/history.ts";
+import type { LeaderOutage } from "./leadership.ts";
+import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
+import { formatCountWithNoun, formatList } from "../../../traces/util/format.ts";
+import { resolveVariant } from "../../options/setup.ts";
+import { listEpisodeLines, minTraceMembers, splitIntoEpisodes } from "../reproduction/episodes.ts";
+import type { LogEpisode } from "../reproduction/episodes.ts";
+import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../reproduction/reproduce.ts";
+import type { EpisodeReproduction, TimerSettings } from "../reproduction/reproduce.ts";
+import { validateLogsAgainstVariants } from "../conformance/select-variant.ts";
+import { rankLikelyVariants } from "../conformance/validate.ts";
+
+/** The result of the search for an outage's trace. */
+export interface OutageReproduction {
+  /** Sentences that state how the trace matches the logs, or what is missing. */
+  readonly message: string;
+  readonly trace: Trace | null;
+}
+
+/** Searches for the traces of the outages in one history. */
+export class OutageTraceFinder {
+  readonly #analysis: LogAnalysis;
+  readonly #timers: TimerSettings;
+  readonly #episodeByLine = new Map<object, LogEpisode>();
+  readonly #results = new Map<LogEpisode, EpisodeReproduction>();
+  #variant: string | undefined;
+
+  constructor(analysis: LogAnalysis, timers: TimerSettings) {
+    this.#analysis = analysis;
+    this.#timers = timers;
+    for (const episode of splitIntoEpisodes(analysis.history))
+      for (const { line } of listEpisodeLines(episode)) this.#episodeByLine.set(line, episode);
+  }
+
+  /** Reproduces the episode in which an outage ends or, if it is ongoing, its longest episode. */
+  find(outage: LeaderOutage, isTimeUp: () => boolean): OutageReproduction {
+    const { next } = outage;
+    const missing = (reason: string) => ({ message: `Not reproduced: ${reason}.`, trace: null });
+    const linesByEpisode = new Map<LogEpisode, number>();
+    const events = listOutageEvents(outage, this.#analysis);
+    for (const { event } of events) {
+      const episode = this.#episodeByLine.get(event.line);
+      if (episode !== undefined)
+        linesByEpisode.set(episode, (linesByEpisode.get(episode) ?? 0) + 1);
+    }
+    const episodes = [...linesByEpisode.keys()];
+    const episode =
+      (next && this.#episodeByLine.get(next.first.line)) ??
+      maxBy(episodes, (candidate) => linesByEpisode.get(candidate)!);
+    const campaigns = filterElectionEventsByKind("campaign", events);
+    if (episode === undefined) {
+      return missing(
+        outage.isBootstrap && campaigns.length > 0
+          ? "the search does not cover the first election of a new cluster"
+          : "the logs show no election in this outage",
+      );
+    }
+    const size = episode.members.length;
+    if (size < minTraceMembers || size > maxClusterSize)
+      return missing(
+        `the search needs ${minTraceMembers} to ${maxClusterSize} members, but the logs mention ${size}`,
+      );
+
+    const { match, trace } = this.#results.get(episode) ?? this.#reproduce(episode, isTimeUp);
+    if (match.stopReason !== null) return missing(describeFailure(match));
+    const sentences = [
+      `Reproduced: a trace of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
+    ];
+    if (campaigns.some(({ event }) => this.#episodeByLine.get(event.line) !== episode))
+      sentences.push(
+        `It covers only the part of the outage that begins at ${formatLocation(match.firstLine)}.`,
+      );
+    const assumptions = listAssumedFaults(trace);
+    if (assumptions.length > 0)
+      sentences.push(`It assumes that ${assumptions.join(", and that ")}.`);
+    const ownLines = new Set<object>(campaigns.map(({ event }) => event.line));
+    const isLonger = listEpisodeLines(episode).some(
+      ({ kind, line }) => kind === "becameCandidate" && !ownLines.has(line),
+    );
+    if (isLonger) sentences.push("It includes campaigns before or after the outage.");
+    else if (trace.kind === "counterexample") sentences.push(`It violates ${trace.property}.`);
+    return { message: sentences.join(" "), trace };
+  }
+
+  #reproduce(episode: LogEpisode, isTimeUp: () => boolean): EpisodeReproduction {
+    const variant = resolveVariant((this.#variant ??= this.#selectVariant(isTimeUp)));
+    const limits = { maxStates: defaultMaxStatesPerEpisode, isTimeUp };
+    const result = reproduceEpisode(episode, variant, this.#timers, limits);
+    this.#results.set(episode, result);
+    return result;
+  }
+
+  /** Returns the variant of the logged version or, without one, the variant that matches best. */
+  #selectVariant(isTimeUp: () => boolean): string {
+    const { history } = this.#analysis;
+    const likely = rankLikelyVariants(history);
+    if (likely.length === 1) return likely[0]!;
+    const options = { variant: "auto", electionTick: this.#timers.electionTick };
+    return validateLogsAgainstVariants(history, options, isTimeUp).variant;
+  }
+}
+
+const formatLocation = ({ file, line }: SourceLocation): string => `${basename(file)}:${line}`;
+
+function describeFailure(match: EpisodeReproduction["match"]): string {
+  const { stopReason, matchedLines, lines, blockingLine } = match;
+  const reason = {
+    time: "the search reached --max-seconds",
+    states: "the search reached its state limit",
+    exhausted: "the search found no matching execution",
+  }[stopReason!];
+  if (matchedLines === 0 && blockingLine !== null)
+    return `${reason}. No trace was found for the first election line, ${formatLocation(blockingLine)}`;
+  const prefix = `${reason}. The best trace matches ${matchedLines} of ${formatCountWithNoun(lines, "election line")}`;
+  return blockingLine === null ? prefix : `${prefix}, but not ${formatLocation(blockingLine)}`;
+}
+
+/** The faults that a trace may assume, with the predicates for one member and for several. */
+const faultPhrases = [
+  ["crash", "stops", "stop"],
+  ["isolate", "is cut off", "are cut off"],
+  ["pause", "is paused", "are paused"],
+] as const;
+
+function listAssumedFaults({ steps }: Trace): string[] {
+  const faults = faultPhrases.flatMap(([kind, singular, plural]) => {
+    const members = uniq(
+      steps.filter(({ action }) => action.kind === kind).map(({ member }) => member),
+    );
+    if (members.length === 0) return [];
+    return `${formatList(members.sort())} ${members.length === 1 ? singular : plural}`;
+  });
+  const losses = steps.filter(({ action }) => action.kind === "lose").length;
+  if (losses > 0)
+    faults.push(`${formatCountWithNoun(losses, "message")} ${losses === 1 ? "is" : "are"} lost`);
+  return faults;
+}

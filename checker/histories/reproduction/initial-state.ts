@@ -1,0 +1,268 @@
+/**
+ * Derives the cluster's state at the start of an episode, which is the period from a restart or
+ * disruption until the members agree on a leader again (see episodes.ts). Fields that the server
+ * logs do not show default to those of a healthy cluster, in which every member follows the leader
+ * and has the leader's Raft log. A wrong default can make the search fail, but cannot cause a false
+ * match.
+ */
+
+import type { InitialMemberSpec, Scenario } from "../../../model/cluster/scenarios.ts";
+import { quorumSize } from "../../../model/raft/node.ts";
+import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
+import { getNumericLogField, getStringLogField } from "../conformance/expected-lines.ts";
+import type { LogLineToReproduce } from "../conformance/expected-lines.ts";
+import { findMemberRestartedInEpisode, findVoterIds, listEpisodeLines } from "./episodes.ts";
+import type { EpisodeLine, EpisodeMember, LogEpisode, LoggedMemberState } from "./episodes.ts";
+
+/** The term and index of the last entry of a Raft log. */
+interface LogEnd {
+  readonly term: number;
+  readonly last: number;
+}
+
+/**
+ * Returns the initial state of each member, in the order of `episode.members`. A member is down if
+ * it logs nothing where a running one would.
+ *
+ * @param electionMs - The election timeout.
+ */
+export function deriveEpisodeInitialState(
+  episode: LogEpisode,
+  electionMs = 1000,
+): InitialMemberSpec[] {
+  const { members } = episode;
+  const states = members.map((member) => ({
+    ...member.stateBefore,
+    ...inferFromLaterLines(member),
+    ...inferFromFirstReply(member, episode),
+  }));
+  const following = states.filter(
+    ({ lead = "0", isLeadMistaken }) => lead !== "0" && isLeadMistaken !== true,
+  );
+  const latest = (following.length > 0 ? following : states).reduce((a, b) =>
+    (b.term ?? 0) > (a.term ?? 0) ? b : a,
+  );
+  const leaderTerm = latest.term ?? 1;
+  const leaderId = following.length > 0 ? latest.lead! : "0";
+  const terms = states.map(({ term }) => term ?? leaderTerm);
+
+  // If the leader of a term is elected during the episode, no entries of that term exist yet.
+  const maxEntryTerm = leaderId === "0" ? Math.max(...terms) : leaderTerm;
+  const logged = listLoggedLastEntries(episode).filter(({ term }) => term <= maxEntryTerm);
+  const knownEnds = findInitialLogEnds(episode, logged, leaderId, electionMs);
+  const known = knownEnds
+    .filter((end) => end !== undefined)
+    .sort((a, b) => a.term - b.term || a.last - b.last);
+  let newest: LogEnd = known.at(-1) ?? { term: leaderTerm, last: 1 };
+  if (leaderId !== "0" && newest.term < leaderTerm)
+    newest = { term: leaderTerm, last: newest.last + 1 };
+
+  const newestLog = buildLog(newest, known);
+  const logs = knownEnds.map((end, i) =>
+    end === undefined ? newestLog.filter(({ term }) => term <= terms[i]!) : buildLog(end, known),
+  );
+  const replicated = logs.map((log) => {
+    const end = log.at(-1);
+    return Math.min(end?.last ?? 0, newestLog.find(({ term }) => term === end?.term)?.last ?? 0);
+  });
+  const committed = replicated.toSorted((a, b) => b - a)[quorumSize(members.length) - 1]!;
+  const numberOf = (id: string): number => members.findIndex((member) => member.id === id) + 1;
+
+  const voters = findVoterIds(members);
+  const isSilent = ({ lines, followedBy }: EpisodeMember): boolean =>
+    lines !== null &&
+    (lines.length === 0 ? followedBy !== "lines" : lines[0]!.restart !== undefined);
+  const isLeaderless = !members.some(
+    ({ id, restartLines }, i) =>
+      id === leaderId && restartLines.length === 0 && (states[i]!.lead ?? id) === id,
+  );
+  const findCondition = (member: EpisodeMember, i: number): InitialMemberSpec["condition"] => {
+    if (member.restartLines.length > 0) return "restarted";
+    const wasRemoved = voters?.has(member.id) === false && (member.lines ?? []).length === 0;
+    const isBehind = terms[i]! < leaderTerm || states[i]!.lead === "0";
+    const hasStopped = isSilent(member) && (isLeaderless || isBehind);
+    return wasRemoved || hasStopped ? "down" : "up";
+  };
+
+  return members.map((member, i) => {
+    const condition = findCondition(member, i);
+    const term = Math.max(terms[i]!, logs[i]!.at(-1)?.term ?? 0);
+    const defaultLeader = term === leaderTerm ? leaderId : "0";
+    const { lead = defaultLeader, vote = defaultLeader } = states[i]!;
+    const isLeader = lead === member.id && condition === "up";
+    return {
+      name: member.name,
+      id: member.id,
+      condition,
+      role: isLeader ? "leader" : "follower",
+      term,
+      vote: numberOf(isLeader ? member.id : vote),
+      lead: condition === "down" ? 0 : numberOf(lead),
+      commit: Math.min(committed, replicated[i]!),
+      log: logs[i]!,
+    };
+  });
+}
+
+/**
+ * Rewinds the cluster to before the leader's latest client writes, so that the search can replay
+ * them and have them in flight during the episode. The leader and the running followers whose last
+ * entry is from the leader's term are all truncated to the same index. Returns `cluster` unchanged
+ * if it cannot be rewound.
+ */
+export function rewindBeforeLatestClientWrites(
+  cluster: readonly InitialMemberSpec[],
+): readonly InitialMemberSpec[] {
+  const leaderTerm = cluster.find(({ role }) => role === "leader")?.term;
+  const current = cluster.filter(({ log }) => log.length > 0 && log.at(-1)?.term === leaderTerm);
+  const running = current.filter(({ condition }) => condition === "up");
+  const last = Math.min(...running.map(({ log }) => log.at(-1)!.last)) - 1;
+  const canUndo = current.every((member) =>
+    running.includes(member)
+      ? (member.log.at(-2)?.last ?? 0) < last
+      : member.log.at(-1)!.last <= last,
+  );
+  if (leaderTerm === undefined || !canUndo) return cluster;
+  return cluster.map((member) =>
+    running.includes(member)
+      ? { ...member, commit: last, log: member.log.with(-1, { term: leaderTerm, last }) }
+      : member,
+  );
+}
+
+/** A mention of a member's last Raft entry. */
+export interface LoggedLastEntry extends LogEnd {
+  /** The ID of the member whose Raft log ends in the entry. */
+  readonly owner: string;
+  /** The line, or null for the restart that begins the episode. */
+  readonly line: EpisodeLine | null;
+}
+
+/** Lists every mention of a member's last Raft entry in an episode, in causal order. */
+export function listLoggedLastEntries(episode: LogEpisode): LoggedLastEntry[] {
+  const fieldNames = [
+    ["node", "lastTerm", "lastIndex"],
+    ["node", "logTerm", "index"],
+    ["from", "messageLogTerm", "messageIndex"],
+  ] as const;
+  const read = (source: LogLineToReproduce, line: EpisodeLine | null): LoggedLastEntry[] =>
+    fieldNames
+      .filter(([, term]) => term in source.fields)
+      .map(([owner, term, last]) => ({
+        owner: getStringLogField(source, owner),
+        term: getNumericLogField(source, term),
+        last: getNumericLogField(source, last),
+        line,
+      }));
+  return [
+    ...episode.members.flatMap(({ restartLines }) =>
+      restartLines.flatMap((line) => read(line, null)),
+    ),
+    ...listEpisodeLines(episode).flatMap((line) => read(line.restart ?? line, line)),
+  ];
+}
+
+/**
+ * Returns when an execution starts: `leadTicks` ticks before a member logs `line`. If a leader is
+ * about to fail, the execution starts early enough to include the failure.
+ */
+export function findEpisodeOrigin(
+  episode: LogEpisode,
+  { cluster = [], electionTick }: Scenario,
+): { member: number; line: LogLineToReproduce; leadTicks: number } {
+  const restarted = findMemberRestartedInEpisode(episode);
+  if (restarted !== undefined)
+    return { member: restarted.node - 1, line: restarted.restartLines.at(-1)!, leadTicks: 0 };
+  const line = listEpisodeLines(episode)[0]!;
+  const member = episode.members.findIndex(({ lines }) => lines?.[0] === line);
+  const leader = cluster.find(({ role }) => role === "leader");
+  const isHealthy = leader !== undefined && cluster.every(({ term }) => term <= leader.term);
+  const isSudden = line.kind === "startedElectionForTransfer" || !isHealthy;
+  return { member, line, leadTicks: isSudden ? 1 : 2 * electionTick - 2 };
+}
+
+/** The most client writes that an execution makes to reach a logged index. */
+export const maxReplayedWrites = 2000;
+
+/**
+ * Returns the last entry that each member is first seen with. An entry that was written well after
+ * the start is replaced with the newest one that is seen earlier, and the search replays the writes.
+ */
+function findInitialLogEnds(
+  episode: LogEpisode,
+  logged: readonly LoggedLastEntry[],
+  leaderId: string,
+  electionMs: number,
+): (LogEnd | undefined)[] {
+  const firsts = episode.members.map(({ id }) => logged.find(({ owner }) => owner === id));
+  const getMs = ({ line }: LoggedLastEntry): number => line?.line.timestamp?.ms ?? -Infinity;
+  // A leader that loses its followers goes on writing, so its own entries may be recent.
+  const isRejoin = findMemberRestartedInEpisode(episode) !== undefined;
+  const seen = logged.filter((end) => firsts.includes(end) && (isRejoin || end.owner !== leaderId));
+  const second = seen[1] ?? seen[0];
+  if (second === undefined) return firsts;
+  const early = seen.filter((end) => getMs(end) <= getMs(second) + electionMs);
+  const newest = early.reduce((a, b) => ((b.term - a.term || b.last - a.last) > 0 ? b : a));
+  return firsts.map((end) =>
+    end?.term === newest.term &&
+    end.last > newest.last &&
+    end.last <= newest.last + maxReplayedWrites
+      ? newest
+      : end,
+  );
+}
+
+/**
+ * Builds a Raft log that ends at `end` and shares as many entries as possible with the older Raft
+ * logs whose ends are listed in `sorted`.
+ */
+function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
+  const runs = [{ term: end.term, last: end.last }];
+  for (const { term, last } of sorted.toReversed()) {
+    if (term >= runs[0]!.term) continue;
+    const newer = [end, ...sorted].filter((logEnd) => logEnd.term > term);
+    runs.unshift({
+      term,
+      last: Math.min(last, runs[0]!.last - 1, ...newer.map((logEnd) => logEnd.last - 1)),
+    });
+  }
+  return runs.filter(({ last }) => last > 0);
+}
+
+/**
+ * Infers the state of a member whose server log is missing, if the first line of the episode shows a
+ * message from it that a follower of the known leader would not send.
+ */
+function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode): LoggedMemberState {
+  const first = listEpisodeLines(episode).find(({ restart }) => restart === undefined);
+  if (lines !== null || first === undefined) return {};
+  const isRejoin = findMemberRestartedInEpisode(episode) !== undefined;
+  const leads = (term: number): LoggedMemberState => ({ term, vote: id, lead: id });
+  if (first.kind === "electedLeader" && first.fields["lead"] === id && isRejoin)
+    return leads(getNumericLogField(first, "term"));
+  if (first.kind !== "higherTerm" || first.fields["from"] !== id) return {};
+  const [type, term] = [getStringLogField(first, "type"), getNumericLogField(first, "messageTerm")];
+  if (isLeaderMessageType(type)) return isRejoin ? leads(term) : {};
+  if (type !== "MsgVote") return { term, vote: id, lead: "0" };
+  const hasCampaigned = term > getNumericLogField(first, "term") + 1;
+  return hasCampaigned || isRejoin ? { term: term - 1, vote: "0", lead: "0" } : {};
+}
+
+/**
+ * Fills in the unknown fields of `member.stateBefore` from the first lines of the episode that
+ * reveal each field.
+ */
+function inferFromLaterLines({ lines, stateBefore }: EpisodeMember): LoggedMemberState {
+  let { term, vote, lead } = stateBefore;
+  for (const line of lines ?? []) {
+    if ("term" in line.fields) term ??= getNumericLogField(line, "term");
+    if ("vote" in line.fields && getNumericLogField(line, "term") === term)
+      vote ??= getStringLogField(line, "vote");
+    if (line.kind === "electedLeader") lead ??= "0";
+    if (line.kind === "changedLeader") lead ??= getStringLogField(line, "from");
+    if (line.kind === "lostLeader") lead ??= getStringLogField(line, "lead");
+  }
+  return Object.fromEntries(
+    Object.entries({ term, vote, lead }).filter(([, value]) => value !== undefined),
+  );
+}

@@ -1,0 +1,273 @@
+/**
+ * Finds traces of the model that print the same lines as real etcd logs. Each trace covers one
+ * episode, which is the period from a restart or disruption until the members agree on a leader
+ * (see episodes.ts).
+ */
+
+import type { ClusterAction } from "../../../model/cluster/actions.ts";
+import { zeroFaultBudgets, overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
+import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
+import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
+import type { Scenario } from "../../../model/cluster/scenarios.ts";
+import type { RaftVariant } from "../../../model/cluster/variants.ts";
+import type { EpisodeMatchSummary, Trace } from "../../../traces/format/documents.ts";
+import { isJsonEqual } from "../../../traces/util/json-diff.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
+import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
+import type { LogLineToReproduce } from "../conformance/expected-lines.ts";
+import { createUnreducedStateMachine, describeStepViolation } from "../../analysis/concretize.ts";
+import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { applyTransition } from "../../explore/successors.ts";
+import { findInvariant } from "../../properties/properties.ts";
+import { findVoterIds, listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
+import type { LogEpisode } from "./episodes.ts";
+import { createUncachedSteps, guidedSearchConfig, searchForExecution } from "./guided-search.ts";
+import type { GuidedSearchLimits } from "./guided-search.ts";
+import type { GuidedStep } from "./guided-execution.ts";
+import { deriveEpisodeInitialState } from "./initial-state.ts";
+import { computeToleranceMs } from "./timing.ts";
+
+/**
+ * The cluster's heartbeat interval (one tick) in milliseconds, and its election timeout in ticks.
+ */
+export type TimerSettings = Pick<Scenario, "tickMs" | "electionTick">;
+
+/** The default maximum number of states to explore for one episode. */
+export const defaultMaxStatesPerEpisode = 20_000;
+
+/** The result of searching for an execution that prints the lines of an episode. */
+export interface EpisodeReproduction {
+  readonly match: Omit<EpisodeMatchSummary, "trace">;
+  /**
+   * An execution that prints all lines of the episode. If none was found, this is the execution
+   * that prints the longest prefix of those lines.
+   */
+  readonly trace: Trace;
+}
+
+/** Searches for an execution of `variant` that prints an episode's lines at their timestamps. */
+export function reproduceEpisode(
+  episode: LogEpisode,
+  variant: RaftVariant,
+  timers: TimerSettings,
+  limits: GuidedSearchLimits,
+): EpisodeReproduction {
+  const scenario = deriveScenario(episode, timers);
+  const { best, states, stopReason } = searchForExecution(episode, variant, scenario, limits);
+  const { matchedLines } = best;
+
+  const steps: GuidedStep[] = [];
+  for (let step = best.lastStep; step !== null; step = step.previous) steps.push(step);
+  steps.reverse();
+  const actions = steps.map(({ action }) => action);
+  const history = {
+    matchedLines,
+    toleranceMs: computeToleranceMs(timers.tickMs),
+    ...best.context.timing.solve(best.time, steps),
+    lines: locateMatchedLines(episode, steps),
+  };
+  const lines = listEpisodeLines(episode);
+  const { setup, path } = findStrictestSetup(variant, best.scenario, actions);
+  const electionRounds = path.filter(({ events }) =>
+    events.some(({ kind }) => kind === "becameCandidate"),
+  ).length;
+  const summary = `the execution matches ${matchedLines} of the ${lines.length} election lines in the logs`;
+  const trace =
+    stopReason === null && electionRounds > 1
+      ? recordRoundsCounterexample(setup, actions, electionRounds)
+      : recordTrace(
+          { ...setup, kind: "walk", property: "MatchesLogs", reason: summary },
+          createUnreducedStateMachine(createTransitionSystemForSetup(setup)),
+          path,
+        );
+
+  const citeLine = ({ fields, line }: LogLineToReproduce): EpisodeMatchSummary["firstLine"] => ({
+    member: episode.members.find(({ id }) => id === fields["node"])?.name ?? "unknown",
+    ...line.location,
+    text: line.text,
+  });
+  const pending = episode.members.map((member, i) => member.lines?.[best.time.cursors[i]!]);
+  const blocking = lines.find((line) => pending.includes(line));
+  const restarted = findMemberRestartedInEpisode(episode);
+  const [leader] = best.state.localStates
+    .filter(({ up, isolated, paused }) => up && !isolated && paused === undefined)
+    .map(({ node }) => node)
+    .filter(({ role }) => role === "leader")
+    .sort((a, b) => b.term - a.term);
+  const electionStep = path.findLastIndex(
+    ({ action, events }) =>
+      action.member === leader?.id && events.some(({ kind }) => kind === "becameLeader"),
+  );
+  return {
+    trace: { ...trace, history },
+    match: {
+      restarted: restarted?.name ?? null,
+      membersWithoutLog: episode.members
+        .filter((member) => member.lines === null)
+        .map(({ name }) => name),
+      firstLine: citeLine(restarted?.restartLines[0] ?? lines[0]!),
+      lines: lines.length,
+      matchedLines,
+      blockingLine: blocking === undefined ? null : citeLine(blocking),
+      tickMs: timers.tickMs,
+      electionTick: timers.electionTick,
+      electionRounds,
+      durationMs: history.stepTimesMs[electionStep] ?? history.stepTimesMs.at(-1) ?? 0,
+      leader:
+        leader === undefined
+          ? null
+          : { member: episode.members[leader.id - 1]!.name, term: leader.term },
+      states,
+      stopReason,
+    },
+  };
+}
+
+function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSettings): Scenario {
+  const cluster = deriveEpisodeInitialState(episode, tickMs * electionTick);
+  const voterIds = findVoterIds(episode.members);
+  const voters = episode.members
+    .filter(({ id }) => voterIds?.has(id) ?? true)
+    .map(({ node }) => node);
+  const restarted = findMemberRestartedInEpisode(episode);
+  const when = restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
+  return {
+    name: "from-logs",
+    start: "rejoin",
+    description: `The state ${when}, derived from the logs.`,
+    members: cluster.length,
+    term: Math.max(...cluster.map(({ term }) => term)),
+    electionTick,
+    tickMs,
+    budgets: zeroFaultBudgets,
+    targets: [],
+    oneEntryPerAppend: false,
+    cluster,
+    ...(voters.length < cluster.length && { voters }),
+  };
+}
+
+function locateMatchedLines({ members }: LogEpisode, steps: readonly GuidedStep[]) {
+  return steps.flatMap(({ cursors, previous }, step) =>
+    members
+      .flatMap(({ lines }, i) => lines?.slice(previous?.cursors[i] ?? 0, cursors[i]) ?? [])
+      .map(({ line }) => ({ step, ...line.location })),
+  );
+}
+
+/**
+ * Returns the setup with the smallest fault budgets and the strictest network that allows
+ * `actions`, together with the steps that the actions produce in that setup.
+ */
+function findStrictestSetup(
+  variant: RaftVariant,
+  searchScenario: Scenario,
+  actions: readonly ClusterAction[],
+): { setup: ModelSetup; path: ClusterStepWithOutputs[] } {
+  const count = (kind: ClusterAction["kind"]): number =>
+    actions.filter((action) => action.kind === kind).length;
+  const faulty = actions
+    .filter(({ kind }) => ["crash", "restart", "isolate", "pause"].includes(kind))
+    .map(({ member }) => member);
+  const scenario: Scenario = {
+    ...searchScenario,
+    ...(count("pause") > 0 && { openEndedPauses: true }),
+    targets: [...new Set(faulty)],
+    budgets: {
+      ...zeroFaultBudgets,
+      crashes: count("crash"),
+      restarts: count("restart"),
+      partitions: count("isolate") + count("pause"),
+      heals: count("heal"),
+      proposals: count("propose"),
+      transfers: count("transfer"),
+    },
+  };
+  let searchConfig = overrideSearchConfig(guidedSearchConfig, {
+    order: "any",
+    loss: count("lose"),
+  });
+  let path = takeActions({ variant, scenario, searchConfig }, actions);
+  if (path === null) throw new Error("the execution that matches the logs cannot be replayed");
+  for (const choices of stricterNetworks) {
+    for (const overrides of choices) {
+      if (overrides.delay === "sync" && scenario.queuesWhileDown === true) continue;
+      const stricter = overrideSearchConfig(searchConfig, overrides);
+      const stricterPath = takeActions({ variant, scenario, searchConfig: stricter }, actions);
+      if (stricterPath === null) continue;
+      [searchConfig, path] = [stricter, stricterPath];
+      break;
+    }
+  }
+  return { setup: { variant, scenario, searchConfig }, path };
+}
+
+/** For each setting of the network, the values that are stricter than the search's, strictest first. */
+const stricterNetworks: readonly (readonly SearchConfigOverrides[])[] = [
+  [{ order: "fifo" }],
+  [{ skew: 1 }, { skew: 2 }],
+  [{ delay: "sync" }, { delay: 0 }, { delay: 1 }, { delay: 2 }, { delay: 3 }],
+];
+
+/**
+ * Applies the actions in order from the initial state. Returns the resulting steps, or null if an
+ * action is not enabled.
+ */
+function takeActions(
+  { variant, scenario, searchConfig }: ModelSetup,
+  actions: readonly ClusterAction[],
+): ClusterStepWithOutputs[] | null {
+  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
+  const steps = createUncachedSteps(rules);
+  const cluster = createUnreducedCluster(
+    variant.name,
+    rules,
+    scenario,
+    searchConfig,
+    undefined,
+    steps,
+  );
+  const path: ClusterStepWithOutputs[] = [];
+  for (const action of actions) {
+    const state = path.at(-1)?.after ?? cluster.initial[0];
+    const i = action.member - 1;
+    const transition = cluster
+      .transitions(i, state.localStates[i]!)
+      .transitions.find(
+        (enabled) => enabled.kind === action.kind && isJsonEqual(enabled.action, action),
+      );
+    if (transition === undefined) return null;
+    const [step] = applyTransition(cluster, state, i, transition, []);
+    if (step === undefined) return null;
+    path.push({ action, events: transition.events, sent: transition.sent, after: step.after });
+  }
+  return path;
+}
+
+/**
+ * Records an execution with `rounds` election rounds as a violation of `ElectionRounds:<rounds-1>`.
+ */
+function recordRoundsCounterexample(
+  baseSetup: ModelSetup,
+  actions: readonly ClusterAction[],
+  rounds: number,
+): Trace {
+  // The model counts campaigns only if `maxCampaigns` is set.
+  const setup = {
+    ...baseSetup,
+    searchConfig: overrideSearchConfig(baseSetup.searchConfig, { maxCampaigns: rounds }),
+  };
+  const property = findInvariant(`ElectionRounds:${rounds - 1}`)!;
+  const cluster = createTransitionSystemForSetup(setup);
+  const machine = createUnreducedStateMachine(cluster);
+  const path = takeActions(setup, actions) ?? [];
+  for (const [violatedAt, { after }] of path.entries()) {
+    const reason = describeStepViolation(cluster, property, after, after);
+    if (reason === null) continue;
+    const header = { ...setup, kind: "counterexample", property: property.name, reason } as const;
+    return { ...recordTrace(header, machine, path), violatedAt };
+  }
+  throw new Error(`an execution with ${rounds} election rounds does not violate ${property.name}`);
+}

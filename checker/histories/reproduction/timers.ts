@@ -1,0 +1,35 @@
+/** Chooses the timer settings with which the search for a trace runs. */
+
+import { estimateTimers, findLoggedTimers } from "../../../traces/logs/history/timers.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
+import { inferElectionTick } from "../conformance/validate.ts";
+import type { TimerSettings } from "./reproduce.ts";
+
+/**
+ * Determines the heartbeat interval and the election timeout. Each is taken from the first
+ * available source: the options, the startup lines in the logs, an estimate from the logs, or
+ * etcd's default.
+ */
+export function resolveTimers(
+  history: LogHistory,
+  options: { readonly heartbeatInterval?: number; readonly electionTick?: number },
+): TimerSettings & { source: string } {
+  const logged = findLoggedTimers(history);
+  const tickMs = options.heartbeatInterval ?? logged?.heartbeatMs;
+  const ticks = options.electionTick ?? logged?.electionTick;
+  if (tickMs !== undefined && ticks !== undefined) {
+    const isLogged = tickMs === logged?.heartbeatMs && ticks === logged.electionTick;
+    return {
+      tickMs,
+      electionTick: Math.max(2, ticks),
+      source: isLogged ? "from the logs" : "set or overridden by options",
+    };
+  }
+  const estimated = estimateTimers(history);
+  const guess = estimated === null ? "assumed to be etcd's defaults" : "estimated from the logs";
+  return {
+    tickMs: tickMs ?? estimated?.heartbeatMs ?? 100,
+    electionTick: ticks ?? estimated?.electionTick ?? inferElectionTick(history),
+    source: `${guess}; use --heartbeat-interval and --election-tick to set them`,
+  };
+}

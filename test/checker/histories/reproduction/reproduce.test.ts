@@ -1,0 +1,188 @@
+/**
+ * Tests the search for an execution of the model that reproduces the logs of real etcd servers. The
+ * members in the recorded logs are named mn-0, mn-1 and sn-2.
+ */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+import { splitIntoEpisodes } from "../../../../checker/histories/reproduction/episodes.ts";
+import { reproduceEpisode } from "../../../../checker/histories/reproduction/reproduce.ts";
+import type { EpisodeReproduction } from "../../../../checker/histories/reproduction/reproduce.ts";
+import type { LogHistory, RaftLogLine } from "../../../../traces/logs/history/history.ts";
+import { rankLikelyVariants } from "../../../../checker/histories/conformance/validate.ts";
+import { readIncidentCorpus } from "../../../integration/incidents/recording.ts";
+import { fastTest, slowTest } from "../../../support/suite.ts";
+import { runQuorate } from "../../commands/in-process.ts";
+import { readLogHistoryOrThrow, getVariantByName } from "../helpers.ts";
+import { assertTraceMatchesLogs } from "./matching.ts";
+
+const recording = (name: string): string =>
+  fileURLToPath(new URL(`rejoins/${name}`, import.meta.url));
+
+function reproduce(
+  history: LogHistory,
+  { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
+): EpisodeReproduction {
+  const limits = { maxStates, isTimeUp: () => false };
+  const result = reproduceEpisode(
+    splitIntoEpisodes(history)[episode]!,
+    getVariantByName(variant),
+    { tickMs, electionTick },
+    limits,
+  );
+  assertTraceMatchesLogs(result.trace, history);
+  return result;
+}
+
+const shiftTimestamps = (
+  history: LogHistory,
+  shiftMs: (member: string, line: RaftLogLine) => number,
+): LogHistory => ({
+  ...history,
+  members: history.members.map((member) => ({
+    ...member,
+    raft: member.raft.map((line) => ({
+      ...line,
+      timestamp: { ...line.timestamp!, ms: line.timestamp!.ms + shiftMs(member.name, line) },
+    })),
+  })),
+});
+
+fastTest(
+  "reproduces a 13-second recovery after a member rejoins, without assuming any faults",
+  async () => {
+    const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+    assert.equal(splitIntoEpisodes(history).length, 4);
+    const { match, trace } = reproduce(history, { episode: 3 });
+    assert.deepEqual([match.restarted, match.matchedLines, match.stopReason], ["sn-2", 148, null]);
+    assert.equal(Math.round(match.durationMs / 1000), 13);
+    const electedAt = trace.steps.findLastIndex(({ log }) => log.join().includes("became leader"));
+    assert.equal(match.durationMs, trace.history!.stepTimesMs[electedAt]);
+    assert.deepEqual([trace.network.delay, trace.scenarioSettings.targets], ["sync", []]);
+  },
+);
+
+for (const [name, variant, expected] of [
+  ["leader-partitioned", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
+  ["partitioned-16s-late-heal", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
+  ["etcd-3.1.16", "etcd-3.1.4+late-tick-advance", { delay: "sync", order: "any", partitions: 0 }],
+] as const) {
+  slowTest(`infers the network and faults of the recording ${name}`, async () => {
+    const { match, trace } = reproduce(await readLogHistoryOrThrow(recording(name)), { variant });
+    assert.equal(match.stopReason, null);
+    const { delay, order } = trace.network;
+    assert.deepEqual(
+      { delay, order, partitions: trace.scenarioSettings.budgets.partitions },
+      expected,
+    );
+  });
+}
+
+for (const [seed, episode, description, faults] of [
+  [1041, 0, "a paused leader", "pause resume"],
+  [1046, 1, "two of three members that are killed and restart", "crash crash restart restart"],
+  [1059, 5, "a vote request that waits for a restart", "crash crash restart restart"],
+  [7020, 0, "a pre-candidate that has lost both peers", "crash crash"],
+  [
+    7035,
+    0,
+    "three of five members that go down together",
+    "crash crash crash restart restart restart",
+  ],
+  [1057, 0, "the election after a leader was removed", ""],
+] as const) {
+  slowTest(`reproduces ${description}`, async () => {
+    const { logs, truth } = readIncidentCorpus().find((run) => run.truth.schedule.seed === seed)!;
+    const history = await readLogHistoryOrThrow(...logs);
+    const variant = rankLikelyVariants(history)[0]!;
+    const timers = { tickMs: truth.schedule.electionMs / 10, electionTick: 10 };
+    const { match, trace } = reproduce(history, { episode, variant, ...timers });
+    assert.equal(match.stopReason, null);
+    const kinds = trace.steps.map(({ action }) => action.kind);
+    const assumed = kinds.filter((kind) => /^(crash|restart|isolate|pause|resume)$/.test(kind));
+    assert.ok(assumed.join(" ").startsWith(faults), assumed.join(" "));
+  });
+}
+
+fastTest("validate --out exits with 0 if the logs contain no election", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const quiet = readIncidentCorpus().find(({ truth }) => truth.faults.length === 0)!;
+  for (const { name, text } of quiet.logs) writeFileSync(join(directory, name), text);
+  const { code, out } = await runQuorate("validate", directory, "--out", join(directory, "out"));
+  assert.match(out, /No trace was written/);
+  assert.equal(code, 0);
+});
+
+fastTest("infers a constant clock offset", async () => {
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+  const { match, trace } = reproduce(
+    shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
+  );
+  assert.equal(match.stopReason, null);
+  const clocks = trace.history!.clockStartMs;
+  assert.ok(Math.abs(clocks["mn-0"]! - clocks["sn-2"]! - 7000) < 50);
+});
+
+fastTest("finds no match if the heartbeat interval contradicts the timestamps", async () => {
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+  const maxStates = 1000;
+  assert.equal(reproduce(history, { maxStates }).match.stopReason, null);
+  assert.notEqual(reproduce(history, { maxStates, tickMs: 100 }).match.stopReason, null);
+  assert.notEqual(reproduce(history, { maxStates, tickMs: 600 }).match.stopReason, null);
+});
+
+fastTest("reproduces an election when one member's log is missing", async () => {
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+  const absent = history.members
+    .filter(({ name }) => name === "mn-1")
+    .map(({ name, id }) => ({ name, id }));
+  const members = history.members.filter(({ name }) => name !== "mn-1");
+  const { match } = reproduce({ ...history, members, absent });
+  assert.deepEqual([match.stopReason, match.membersWithoutLog], [null, ["mn-1"]]);
+});
+
+fastTest(
+  "validate reports the longest matching prefix and the first unmatched line, and exits with 3",
+  async (context) => {
+    const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+    context.after(() => rmSync(directory, { recursive: true }));
+    const { code, out } = await runQuorate(
+      "validate",
+      recording("leader-partitioned"),
+      "--out",
+      directory,
+      "--heartbeat-interval",
+      "900ms",
+      "--max-states",
+      "100",
+    );
+    assert.equal(code, 3);
+    assert.match(out, /matches \d+ of \d+ election lines\n +Unmatched +\S+, .*\.log\.gz:\d+\n/);
+    assert.deepEqual(readdirSync(directory).sort(), [
+      "episode-1.prefix.html",
+      "episode-1.prefix.trace.json",
+    ]);
+  },
+);
+
+fastTest("rejects --max-states without --out", async () => {
+  assert.equal(
+    (await runQuorate("validate", recording("leader-partitioned"), "--max-states", "5")).code,
+    2,
+  );
+});
+
+fastTest("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
+  const history = await readLogHistoryOrThrow(recording("prevote-leader-partitioned"));
+  const { match } = reproduce(history, {
+    variant: "etcd-3.4+prevote",
+    tickMs: 100,
+    electionTick: 10,
+  });
+  assert.deepEqual([match.matchedLines, match.stopReason], [43, null]);
+});

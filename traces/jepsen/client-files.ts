@@ -1,0 +1,118 @@
+/** Tells client histories from other files by their content, and reads them. */
+
+import { createReadStream, statSync } from "node:fs";
+import { Readable } from "node:stream";
+
+import { describeSystemError } from "../format/write.ts";
+import { err } from "../util/result.ts";
+import type { Result } from "../util/result.ts";
+import { selectEventParser } from "./client-events.ts";
+import { parseClientHistory } from "./client-history.ts";
+import type { ClientHistory } from "./client-history.ts";
+import { decompress } from "../logs/ingest/lines.ts";
+import type { FileChunks } from "../logs/ingest/lines.ts";
+import { listFilesRecursively } from "../logs/ingest/read-files.ts";
+import type { LogSource } from "../logs/ingest/read-files.ts";
+import type { StreamedLogFile } from "../logs/ingest/read-logs.ts";
+
+export interface ClassifiedFile extends StreamedLogFile {
+  readonly isHistory: boolean;
+  /** False if the file was found in a directory. */
+  readonly isNamed: boolean;
+}
+
+/** How much of a file is searched for an event. jepsen.log begins with the setup of the test. */
+const headBytes = 1 << 20;
+const maxHistoryBytes = 256 << 20;
+
+/** Lists the files of each source, without consuming them. The path "-" is standard input. */
+export async function classifyFiles(
+  sources: readonly LogSource[],
+): Promise<Result<ClassifiedFile[]>> {
+  const files: ClassifiedFile[] = [];
+  for (const source of sources) {
+    const sourceName = typeof source === "string" ? source : source.name;
+    try {
+      for await (const { name, head, chunks } of openSource(source)) {
+        const isHistory = selectEventParser(await decodeHead(head)) !== null;
+        files.push({ name, chunks, isHistory, isNamed: name === sourceName });
+      }
+    } catch (error) {
+      const reason = describeSystemError(error);
+      return err(`${sourceName}: cannot be read (${reason}). Check the path and its permissions.`);
+    }
+  }
+  return { ok: true, value: files };
+}
+
+/** Yields each file of a source, with one stream for its beginning and one for all of it. */
+async function* openSource(
+  source: LogSource,
+): AsyncGenerator<StreamedLogFile & { readonly head: FileChunks }> {
+  if (typeof source !== "string") {
+    yield await bufferHead(source.name, "text" in source ? [source.text] : source.chunks);
+  } else if (source === "-") {
+    yield await bufferHead(source, process.stdin);
+  } else {
+    for (const name of listFilesRecursively(source)) {
+      const chunks = { [Symbol.asyncIterator]: () => createReadStream(name).iterator() };
+      yield statSync(name).isFile() ? { name, head: chunks, chunks } : bufferHead(name, chunks);
+    }
+  }
+}
+
+/** Reads the beginning of a stream that can be read only once, such as a pipe. */
+async function bufferHead(name: string, stream: FileChunks) {
+  const rest = Readable.from(stream).iterator() as AsyncIterableIterator<Uint8Array | string>;
+  const head: (Uint8Array | string)[] = [];
+  for (let bytes = 0; bytes < headBytes; bytes += head.at(-1)!.length) {
+    const next = await rest.next();
+    if (next.done === true) break;
+    head.push(next.value);
+  }
+  async function* replay(): AsyncGenerator<Uint8Array | string> {
+    yield* head;
+    yield* rest;
+  }
+  return { name, head, chunks: replay() };
+}
+
+/** Decodes the first bytes of a file. Errors are left for whoever reads the whole file. */
+async function decodeHead(chunks: FileChunks): Promise<string> {
+  const parts: Uint8Array[] = [];
+  await collectBytes(chunks, headBytes, parts).catch(() => undefined);
+  return new TextDecoder().decode(Buffer.concat(parts).subarray(0, headBytes));
+}
+
+/** Appends a file's decompressed content to `parts`. Returns false if it exceeds `maxBytes`. */
+async function collectBytes(
+  chunks: FileChunks,
+  maxBytes: number,
+  parts: Uint8Array[],
+): Promise<boolean> {
+  let bytes = 0;
+  for await (const part of decompress(chunks)) {
+    parts.push(part);
+    bytes += part.length;
+    if (bytes > maxBytes) return false;
+  }
+  return true;
+}
+
+/** Tests whether a file merely lies in the same directory as the histories. */
+export const isSkippedFile = ({ isHistory, isNamed }: ClassifiedFile): boolean =>
+  !isHistory && !isNamed;
+
+/** Reads and parses a plain or gzip-compressed history. */
+export async function readClientHistory(file: ClassifiedFile): Promise<Result<ClientHistory>> {
+  const { name, chunks, isHistory } = file;
+  if (!isHistory) return err(`${name}: expected a Jepsen history in EDN, JSON or text.`);
+  const parts: Uint8Array[] = [];
+  try {
+    if (!(await collectBytes(chunks, maxHistoryBytes, parts)))
+      return err(`${name}: expected at most ${maxHistoryBytes >> 20} MiB. Split it by key.`);
+  } catch (error) {
+    return err(`${name}: cannot be read (${describeSystemError(error)}).`);
+  }
+  return parseClientHistory(name, new TextDecoder().decode(Buffer.concat(parts.splice(0))));
+}
