@@ -2,8 +2,6 @@
 
 import { basename } from "node:path";
 
-import type { Command } from "commander";
-
 import type { LinearizabilityResult } from "../../traces/format/linearizability.ts";
 import {
   hashForFileName,
@@ -31,6 +29,7 @@ import { resolveSearchLimits } from "../check/limits.ts";
 import { checkLinearizability } from "../linearizability/linearizability.ts";
 import { UsageError } from "../usage-error.ts";
 import { formatTerminalTable } from "./output/table.ts";
+import { formatReportNote } from "./output/validation-report.ts";
 
 interface HistoryOptions {
   readonly format: "text" | "json";
@@ -40,34 +39,18 @@ interface HistoryOptions {
   readonly initialValue?: string;
 }
 
-const supportedOptions = [
-  "format",
-  "json",
-  "quiet",
-  "maxSeconds",
-  "maxStates",
-  "out",
-  "initialValue",
-];
-
 /**
  * Checks each history within its own limits, and with `--out` draws its timeline.
  *
  * @returns The exit code: 1 if a history is not linearizable, or else 3 if one is undecided.
- * @throws UsageError if an option applies only to logs. A history that is malformed, or a timeline
- *   that cannot be saved, is an error only after the other results have been printed.
+ * @throws UsageError if a history is malformed or a timeline cannot be saved, but only after the
+ *   other results have been printed.
  */
 export async function validateClientHistories(
   files: readonly ClassifiedFile[],
-  command: Command,
+  options: HistoryOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  for (const option of command.options) {
-    const name = option.attributeName();
-    if (command.getOptionValueSource(name) === "cli" && !supportedOptions.includes(name))
-      throw new UsageError(`${option.long} applies to etcd's logs, not to a client history.`);
-  }
-  const options = command.opts<HistoryOptions>();
   const initialValue = normalizeEdnValue(options.initialValue ?? "nil");
   if (initialValue === null)
     throw new UsageError(`--initial-value: expected one EDN value, such as 0, nil or '"a"'.`);
@@ -105,7 +88,7 @@ export async function validateClientHistories(
   if (options.format === "text" && skipped.length > 0) {
     const names = formatList(skipped.map((path) => abbreviate(basename(path))));
     const note = `skipped ${formatCountWithNoun(skipped.length, "file")} without a client history`;
-    out(formatNote(`${note}: ${names}`));
+    out(formatReportNote(`${note}: ${names}`));
   }
   const more = errors.length > 1 ? ` There were errors in ${errors.length} files.` : "";
   if (errors.length > 0) throw new UsageError(errors[0]! + more);
@@ -124,8 +107,6 @@ async function saveTimeline(
   return writeFileAtomic(directory, name, await renderClientHistoryPage(history, result));
 }
 
-const formatNote = (note: string): string => wrapText(`Note: ${note}.`, "", "  ", 79).join("\n");
-
 function formatResult({ nemesis }: ClientHistory, result: LinearizabilityResult): string {
   const lines = [`${formatHistoryVerdict(result)}: ${formatHistorySize(result)}.`];
   for (const violation of result.violations.slice(0, maxShownViolations)) {
@@ -139,7 +120,7 @@ function formatResult({ nemesis }: ClientHistory, result: LinearizabilityResult)
       lines.push(`  Last nemesis event (line ${fault.line}): ${abbreviate(fault.text)}`);
   }
   if (result.violations.length > 0) lines.push("");
-  lines.push(...listHistoryNotes(result).map(formatNote));
+  lines.push(...listHistoryNotes(result).map(formatReportNote));
   if (result.html !== undefined) lines.push(`Timeline: ${result.html}`);
   return lines.join("\n");
 }

@@ -114,8 +114,7 @@ export async function checkIncident(
     const note = `The state at the start of the outage cannot be checked: ${checked}`;
     return { ...result, findings: { ...findings, notes: [...findings.notes, note] } };
   }
-  const timerSource = timers.source.split(";")[0]!;
-  let bounds = `${checked.improvement.bounds} (${timerSource}).`;
+  let bounds = `${checked.improvement.bounds} (${timers.source}).`;
   if (release === undefined)
     bounds += ` The logs do not state the version; ${trace.variant} is one that matches them.`;
   const improvement = { ...checked.improvement, bounds };

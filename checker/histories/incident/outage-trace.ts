@@ -75,7 +75,7 @@ export class OutageTraceFinder {
       );
 
     const { match, trace } = this.#results.get(episode) ?? this.#reproduce(episode, isTimeUp);
-    if (match.stopReason !== null) return missing(describeFailure(match));
+    if (trace === null) return missing(describeFailure(match));
     const sentences = [
       `Reproduced: a trace of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
     ];

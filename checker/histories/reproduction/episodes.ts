@@ -336,22 +336,6 @@ export const minTraceMembers = 3;
 export const listEpisodeLines = ({ members }: LogEpisode): EpisodeLine[] =>
   members.flatMap(({ lines }) => lines ?? []).sort((a, b) => a.position - b.position);
 
-/** Returns the election lines that belong to none of the episodes, grouped by member. */
-export function listLinesOutsideEpisodes(
-  history: LogHistory,
-  episodes: readonly LogEpisode[],
-): LogLineToReproduce[] {
-  const covered = new Set(
-    episodes
-      .flatMap(({ members }) => members)
-      .flatMap(({ lines, restartLines }) => [...restartLines, ...(lines ?? [])])
-      .map(({ line }) => line),
-  );
-  return listMembersSeenInLogs(history)
-    .flatMap(({ lines }) => lines ?? [])
-    .filter(({ kind, line }) => electionLineKinds.has(kind) && !covered.has(line));
-}
-
 /** Returns the member whose restart begins the episode, if any. */
 export const findMemberRestartedInEpisode = ({ members }: LogEpisode): EpisodeMember | undefined =>
   members.find(({ restartLines }) => restartLines.length > 0);

@@ -43,7 +43,6 @@ export interface GuidedSearchLimits {
 interface GuidedSearchResult {
   /** The execution that matches the most lines. */
   readonly best: GuidedExecution;
-  readonly states: number;
   /** The reason why the search stopped, or null if `best` matches every line. */
   readonly stopReason: "states" | "time" | "exhausted" | null;
 }
@@ -108,13 +107,13 @@ export function searchForExecution(
       if (matchedLines > search.matchedLines)
         [search.matchedLines, stalledStates] = [matchedLines, 0];
       if (best === undefined || matchedLines > best.matchedLines) best = execution;
-      if (execution.isComplete) return { best, states, stopReason: null };
-      if (states >= maxStates) return { best, states, stopReason: "states" };
-      if (isTimeUp()) return { best, states, stopReason: "time" };
+      if (execution.isComplete) return { best, stopReason: null };
+      if (states >= maxStates) return { best, stopReason: "states" };
+      if (isTimeUp()) return { best, stopReason: "time" };
     }
     if (stalledStates === statesPerTurn) searches.push(search);
   }
-  return { best: best!, states, stopReason: "exhausted" };
+  return { best: best!, stopReason: "exhausted" };
 }
 
 /** An execution that is computed only when the search reaches it. */

@@ -11,11 +11,11 @@ import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
-import type { EpisodeMatchSummary, Trace } from "../../../traces/format/documents.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
-import type { LogLineToReproduce } from "../conformance/expected-lines.ts";
+import type { SourceLocation } from "../../../traces/logs/history/history.ts";
 import { createUnreducedStateMachine, describeStepViolation } from "../../analysis/concretize.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
@@ -39,12 +39,17 @@ export const defaultMaxStatesPerEpisode = 20_000;
 
 /** The result of searching for an execution that prints the lines of an episode. */
 export interface EpisodeReproduction {
-  readonly match: Omit<EpisodeMatchSummary, "trace">;
-  /**
-   * An execution that prints all lines of the episode. If none was found, this is the execution
-   * that prints the longest prefix of those lines.
-   */
-  readonly trace: Trace;
+  readonly match: {
+    readonly firstLine: SourceLocation;
+    readonly lines: number;
+    readonly matchedLines: number;
+    /** The first line that the best execution does not print, or null if it prints all. */
+    readonly blockingLine: SourceLocation | null;
+    /** Why the search stopped, or null if it matched every line. */
+    readonly stopReason: "states" | "time" | "exhausted" | null;
+  };
+  /** An execution that prints all lines of the episode, or null if none was found. */
+  readonly trace: Trace | null;
 }
 
 /** Searches for an execution of `variant` that prints an episode's lines at their timestamps. */
@@ -55,8 +60,19 @@ export function reproduceEpisode(
   limits: GuidedSearchLimits,
 ): EpisodeReproduction {
   const scenario = deriveScenario(episode, timers);
-  const { best, states, stopReason } = searchForExecution(episode, variant, scenario, limits);
+  const { best, stopReason } = searchForExecution(episode, variant, scenario, limits);
   const { matchedLines } = best;
+  const lines = listEpisodeLines(episode);
+  const pending = episode.members.map((member, i) => member.lines?.[best.time.cursors[i]!]);
+  const first = findMemberRestartedInEpisode(episode)?.restartLines[0] ?? lines[0]!;
+  const match = {
+    firstLine: first.line.location,
+    lines: lines.length,
+    matchedLines,
+    blockingLine: lines.find((line) => pending.includes(line))?.line.location ?? null,
+    stopReason,
+  };
+  if (stopReason !== null) return { match, trace: null };
 
   const steps: GuidedStep[] = [];
   for (let step = best.lastStep; step !== null; step = step.previous) steps.push(step);
@@ -68,61 +84,20 @@ export function reproduceEpisode(
     ...best.context.timing.solve(best.time, steps),
     lines: locateMatchedLines(episode, steps),
   };
-  const lines = listEpisodeLines(episode);
   const { setup, path } = findStrictestSetup(variant, best.scenario, actions);
   const electionRounds = path.filter(({ events }) =>
     events.some(({ kind }) => kind === "becameCandidate"),
   ).length;
   const summary = `the execution matches ${matchedLines} of the ${lines.length} election lines in the logs`;
   const trace =
-    stopReason === null && electionRounds > 1
+    electionRounds > 1
       ? recordRoundsCounterexample(setup, actions, electionRounds)
       : recordTrace(
           { ...setup, kind: "walk", property: "MatchesLogs", reason: summary },
           createUnreducedStateMachine(createTransitionSystemForSetup(setup)),
           path,
         );
-
-  const citeLine = ({ fields, line }: LogLineToReproduce): EpisodeMatchSummary["firstLine"] => ({
-    member: episode.members.find(({ id }) => id === fields["node"])?.name ?? "unknown",
-    ...line.location,
-    text: line.text,
-  });
-  const pending = episode.members.map((member, i) => member.lines?.[best.time.cursors[i]!]);
-  const blocking = lines.find((line) => pending.includes(line));
-  const restarted = findMemberRestartedInEpisode(episode);
-  const [leader] = best.state.localStates
-    .filter(({ up, isolated, paused }) => up && !isolated && paused === undefined)
-    .map(({ node }) => node)
-    .filter(({ role }) => role === "leader")
-    .sort((a, b) => b.term - a.term);
-  const electionStep = path.findLastIndex(
-    ({ action, events }) =>
-      action.member === leader?.id && events.some(({ kind }) => kind === "becameLeader"),
-  );
-  return {
-    trace: { ...trace, history },
-    match: {
-      restarted: restarted?.name ?? null,
-      membersWithoutLog: episode.members
-        .filter((member) => member.lines === null)
-        .map(({ name }) => name),
-      firstLine: citeLine(restarted?.restartLines[0] ?? lines[0]!),
-      lines: lines.length,
-      matchedLines,
-      blockingLine: blocking === undefined ? null : citeLine(blocking),
-      tickMs: timers.tickMs,
-      electionTick: timers.electionTick,
-      electionRounds,
-      durationMs: history.stepTimesMs[electionStep] ?? history.stepTimesMs.at(-1) ?? 0,
-      leader:
-        leader === undefined
-          ? null
-          : { member: episode.members[leader.id - 1]!.name, term: leader.term },
-      states,
-      stopReason,
-    },
-  };
+  return { match, trace: { ...trace, history } };
 }
 
 function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSettings): Scenario {

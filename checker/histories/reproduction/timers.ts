@@ -26,10 +26,9 @@ export function resolveTimers(
     };
   }
   const estimated = estimateTimers(history);
-  const guess = estimated === null ? "assumed to be etcd's defaults" : "estimated from the logs";
   return {
     tickMs: tickMs ?? estimated?.heartbeatMs ?? 100,
     electionTick: ticks ?? estimated?.electionTick ?? inferElectionTick(history),
-    source: `${guess}; use --heartbeat-interval and --election-tick to set them`,
+    source: estimated === null ? "assumed to be etcd's defaults" : "estimated from the logs",
   };
 }

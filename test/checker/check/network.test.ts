@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { describeNetworkModel } from "../../../checker/histories/reproduction/describe-network.ts";
 import { nameScope } from "../../../checker/check/assumptions.ts";
 import { buildModel } from "../../../checker/options/setup.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
@@ -18,7 +17,6 @@ test("each network has a distinct description", () => {
         overrideSearchConfig(defaultSearchConfig, { ...delay, ...(overrides as object) }),
     ),
   );
-  assert.equal(new Set(configs.map(describeNetworkModel)).size, configs.length);
   const setup = buildModel("etcd-3.4");
   const scopes = configs.map((searchConfig) =>
     nameScope({ ...setup, searchConfig }, setup.scenario),

@@ -193,10 +193,3 @@ for (const [file, expected] of [
     assert.equal(code, 0);
   });
 }
-
-test("validate --out says when there is too little for a trace", async (context) => {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
-  const { out } = await runQuorate("validate", pathOf("partial/one-line.log"), "--out", directory);
-  assert.match(out, /too little to go on \(1 election line\)/);
-});

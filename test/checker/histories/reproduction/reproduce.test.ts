@@ -4,9 +4,7 @@
  */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 import { splitIntoEpisodes } from "../../../../checker/histories/reproduction/episodes.ts";
@@ -34,7 +32,7 @@ function reproduce(
     { tickMs, electionTick },
     limits,
   );
-  assertTraceMatchesLogs(result.trace, history);
+  if (result.trace !== null) assertTraceMatchesLogs(result.trace, history);
   return result;
 }
 
@@ -58,11 +56,11 @@ fastTest(
     const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
     assert.equal(splitIntoEpisodes(history).length, 4);
     const { match, trace } = reproduce(history, { episode: 3 });
-    assert.deepEqual([match.restarted, match.matchedLines, match.stopReason], ["sn-2", 148, null]);
-    assert.equal(Math.round(match.durationMs / 1000), 13);
-    const electedAt = trace.steps.findLastIndex(({ log }) => log.join().includes("became leader"));
-    assert.equal(match.durationMs, trace.history!.stepTimesMs[electedAt]);
-    assert.deepEqual([trace.network.delay, trace.scenarioSettings.targets], ["sync", []]);
+    assert.deepEqual([match.matchedLines, match.stopReason], [148, null]);
+    const { steps, history: times, network, scenarioSettings } = trace!;
+    const electedAt = steps.findLastIndex(({ log }) => log.join().includes("became leader"));
+    assert.equal(Math.round(times!.stepTimesMs[electedAt]! / 1000), 13);
+    assert.deepEqual([network.delay, scenarioSettings.targets], ["sync", []]);
   },
 );
 
@@ -74,9 +72,9 @@ for (const [name, variant, expected] of [
   slowTest(`infers the network and faults of the recording ${name}`, async () => {
     const { match, trace } = reproduce(await readLogHistoryOrThrow(recording(name)), { variant });
     assert.equal(match.stopReason, null);
-    const { delay, order } = trace.network;
+    const { delay, order } = trace!.network;
     assert.deepEqual(
-      { delay, order, partitions: trace.scenarioSettings.budgets.partitions },
+      { delay, order, partitions: trace!.scenarioSettings.budgets.partitions },
       expected,
     );
   });
@@ -102,21 +100,11 @@ for (const [seed, episode, description, faults] of [
     const timers = { tickMs: truth.schedule.electionMs / 10, electionTick: 10 };
     const { match, trace } = reproduce(history, { episode, variant, ...timers });
     assert.equal(match.stopReason, null);
-    const kinds = trace.steps.map(({ action }) => action.kind);
+    const kinds = trace!.steps.map(({ action }) => action.kind);
     const assumed = kinds.filter((kind) => /^(crash|restart|isolate|pause|resume)$/.test(kind));
     assert.ok(assumed.join(" ").startsWith(faults), assumed.join(" "));
   });
 }
-
-fastTest("validate --out exits with 0 if the logs contain no election", async (context) => {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
-  const quiet = readIncidentCorpus().find(({ truth }) => truth.faults.length === 0)!;
-  for (const { name, text } of quiet.logs) writeFileSync(join(directory, name), text);
-  const { code, out } = await runQuorate("validate", directory, "--out", join(directory, "out"));
-  assert.match(out, /No trace was written/);
-  assert.equal(code, 0);
-});
 
 fastTest("infers a constant clock offset", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
@@ -124,7 +112,7 @@ fastTest("infers a constant clock offset", async () => {
     shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
   );
   assert.equal(match.stopReason, null);
-  const clocks = trace.history!.clockStartMs;
+  const clocks = trace!.history!.clockStartMs;
   assert.ok(Math.abs(clocks["mn-0"]! - clocks["sn-2"]! - 7000) < 50);
 });
 
@@ -143,38 +131,45 @@ fastTest("reproduces an election when one member's log is missing", async () => 
     .map(({ name, id }) => ({ name, id }));
   const members = history.members.filter(({ name }) => name !== "mn-1");
   const { match } = reproduce({ ...history, members, absent });
-  assert.deepEqual([match.stopReason, match.membersWithoutLog], [null, ["mn-1"]]);
+  assert.equal(match.stopReason, null);
 });
 
-fastTest(
-  "validate reports the longest matching prefix and the first unmatched line, and exits with 3",
-  async (context) => {
-    const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-    context.after(() => rmSync(directory, { recursive: true }));
-    const { code, out } = await runQuorate(
-      "validate",
-      recording("leader-partitioned"),
-      "--out",
-      directory,
-      "--heartbeat-interval",
-      "900ms",
-      "--max-states",
-      "100",
-    );
-    assert.equal(code, 3);
-    assert.match(out, /matches \d+ of \d+ election lines\n +Unmatched +\S+, .*\.log\.gz:\d+\n/);
-    assert.deepEqual(readdirSync(directory).sort(), [
-      "episode-1.prefix.html",
-      "episode-1.prefix.trace.json",
-    ]);
-  },
-);
+/** Reads the first lines of the log of etcd#9464, after an edit. */
+function readIncidentExcerpt(count: number, edit: (text: string) => string): Promise<LogHistory> {
+  const file = new URL("../../../../traces/examples/incident.txt", import.meta.url);
+  const text = readFileSync(file, "utf8").split("\n").slice(0, count).join("\n");
+  return readLogHistoryOrThrow({ name: "excerpt", text: edit(text) });
+}
 
-fastTest("rejects --max-states without --out", async () => {
-  assert.equal(
-    (await runQuorate("validate", recording("leader-partitioned"), "--max-states", "5")).code,
-    2,
+fastTest("reproduces a step-down without the log of the member that caused it", async () => {
+  const history = await readIncidentExcerpt(60, (text) =>
+    text.replaceAll(/^.* mn-1 etcd.*\n/gm, ""),
   );
+  const { trace } = reproduce(history, { maxStates: 200 });
+  assert.deepEqual([trace?.scenarioSettings.targets, trace?.network.loss], [[], 0]);
+});
+
+fastTest("stops at a vote for a request that the candidate did not send", async () => {
+  const forge = (text: string) => text.replace(/(cast MsgVote.*index: )\d+/, "$12699999");
+  const history = await readIncidentExcerpt(118, forge);
+  const { match, trace } = reproduce(history, { maxStates: 700 });
+  const forged = history.members
+    .flatMap(({ raft }) => raft)
+    .find(({ text }) => text.includes("2699999"));
+  assert.deepEqual([trace, match.blockingLine], [null, forged!.location]);
+});
+
+fastTest("incident names the first line that no trace prints, and exits with 3", async () => {
+  const options = ["--heartbeat-interval", "20s", "--max-seconds", "600", "--no-out", "--quiet"];
+  const { code, out } = await runQuorate("incident", recording("leader-partitioned"), ...options);
+  assert.equal(code, 3);
+  assert.match(out.replaceAll(/\s+/g, " "), /Not reproduced: .* \S+\.log\.gz:\d+\. Could it/);
+});
+
+fastTest("validate leaves the search for a trace to incident", async () => {
+  const { code, err } = await runQuorate("validate", recording("leader-partitioned"), "--out", "x");
+  assert.equal(code, 2);
+  assert.match(err, /--out applies to a client history.*quorate incident/);
 });
 
 fastTest("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
