@@ -21,12 +21,6 @@ export interface TraceExporter {
 /** The output formats. Each loads its renderer on demand. */
 export const traceExporters: readonly TraceExporter[] = [
   {
-    name: "md",
-    description: "the trace in Markdown",
-    write: async (trace) =>
-      (await import("../../traces/render/text-export.ts")).formatTraceAsMarkdown(trace),
-  },
-  {
     name: "log",
     description: "etcd's log lines",
     write: async (trace) =>
@@ -68,7 +62,7 @@ export function addExportCommand(program: Command, { out }: CommandContext): voi
   );
   program
     .command("export")
-    .description("convert a trace to HTML, Markdown, logs, ITF, EDN or JSON")
+    .description("convert a trace to HTML, logs, ITF, EDN or JSON")
     .argument("<trace>", "the trace file (JSON)")
     .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
     .option("--variant <file>", variantHelp)

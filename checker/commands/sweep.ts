@@ -11,11 +11,7 @@ import { partition, sumBy, uniq, without } from "es-toolkit";
 
 import type { CheckReport, PropertyResult } from "../../traces/format/documents.ts";
 import type { SweepReport, SweepCell } from "../../traces/format/sweep.ts";
-import {
-  formatCountWithNoun,
-  formatMarkdownTable,
-  formatProbability,
-} from "../../traces/util/format.ts";
+import { formatCountWithNoun, formatProbability } from "../../traces/util/format.ts";
 import { combineVerdicts, computeCheckExitCode, isSafetyResult } from "../check/expectations.ts";
 import { resolveVariant } from "../options/setup.ts";
 import { createThreadPoolExecutor } from "../sweep/executor.ts";
@@ -28,7 +24,7 @@ import { addQuietOption, createFormatOption, createIntegerParser } from "./optio
 import type { CommandContext } from "./options.ts";
 import { formatFields, listAssumptions } from "./output/bounds.ts";
 import { createProgressReporter } from "./output/progress.ts";
-import { formatCsvTable, formatTerminalTable } from "./output/table.ts";
+import { formatCsvTable, formatMarkdownTable, formatTerminalTable } from "./output/table.ts";
 import type { TextTable } from "./output/table.ts";
 
 interface SweepCommandOptions {

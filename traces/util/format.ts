@@ -58,31 +58,6 @@ export function wrapText(
 /** Formats a number with thousands separators. */
 export const formatWithThousandsSeparators = (value: number): string => value.toLocaleString("en");
 
-/**
- * Formats a Markdown table.
- *
- * @param escapeCell - Escapes the text of a cell. The default escapes only `|`, so cells may
- *   contain Markdown.
- */
-export function formatMarkdownTable(
-  {
-    head,
-    rows,
-  }: { readonly head: readonly string[]; readonly rows: readonly (readonly string[])[] },
-  escapeCell = (cell: string): string => cell.replaceAll("|", "\\|"),
-): string {
-  const line = (cells: readonly string[]): string => `| ${cells.map(escapeCell).join(" | ")} |`;
-  return [line(head), line(head.map(() => "---")), ...rows.map(line)].join("\n");
-}
-
-/**
- * Escapes Markdown syntax and replaces control characters with spaces, so that text is shown as is.
- */
-export const escapeMarkdown = (text: string): string =>
-  text
-    .replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ")
-    .replaceAll(/[\\`*_{}[\]<>#|~&!$@]/g, String.raw`\$&`);
-
 /** Formats how often something happened, as "once" or "1,234 times". */
 export const formatTimesOccurred = (count: number): string =>
   count === 1 ? "once" : `${count.toLocaleString("en")} times`;

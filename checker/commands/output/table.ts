@@ -1,4 +1,4 @@
-/** Formats tables for terminals and as CSV. */
+/** Formats tables for terminals, and as CSV and Markdown. */
 
 import { terminalColors } from "./terminal.ts";
 
@@ -65,3 +65,9 @@ export const formatCsvTable = ({ head, rows }: TextTable): string =>
       row.map((cell) => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(","),
     )
     .join("\n");
+
+export function formatMarkdownTable({ head, rows }: TextTable): string {
+  return [head, head.map(() => "---"), ...rows]
+    .map((row) => `| ${row.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`)
+    .join("\n");
+}

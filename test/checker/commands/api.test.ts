@@ -87,16 +87,14 @@ test("replay rejects an edited trace and names the step", async () => {
   assert.throws(() => quorate.parseTrace("{}"), /format: expected "quorate-trace"/);
 });
 
-test("exportTrace renders a trace as Markdown and as log lines", async () => {
+test("exportTrace renders a trace as log lines", async () => {
   const trace = await findLeaderTrace();
-  const markdown = await quorate.exportTrace(trace, "md");
-  assert.match(markdown, /mn-1/);
   const log = await quorate.exportTrace(trace, "log");
   assert.match(log, /8296553e8d2c027d/);
-  assert.ok(quorate.exportFormats.some(({ name }) => name === "md"));
+  assert.ok(quorate.exportFormats.some(({ name }) => name === "log"));
   await assert.rejects(
     quorate.exportTrace(trace, "doc"),
-    /unknown format "doc"\. Known values: md/,
+    /unknown format "doc"\. Known values: log/,
   );
 });
 

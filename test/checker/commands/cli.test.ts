@@ -198,10 +198,6 @@ fastTest(
       (await runQuorate("replay", path)).out,
       /every state, message and log line matches/,
     );
-    assert.match(
-      (await runQuorate("export", path, "--to", "md")).out,
-      /is starting a new election at term 152/,
-    );
     assert.deepEqual(
       JSON.parse((await runQuorate("export", path, "--to", "json")).out),
       trace.value,
@@ -219,7 +215,7 @@ fastTest(
     assert.equal(rejected.code, 1);
     assert.match(rejected.out, /steps\[0\]\.hash/);
     writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
-    const exported = await runQuorate("export", path, "--to", "md");
+    const exported = await runQuorate("export", path, "--to", "log");
     assert.deepEqual([exported.code, exported.out], [2, ""]);
     assert.match(
       exported.err,

@@ -48,7 +48,7 @@ test("options, properties and traces use the names of two to seven members", asy
       names.slice(0, size),
     );
     assert.ok(replay(trace, property).ok);
-    assert.match(await exportTrace(trace, "md"), /db--1/);
+    assert.match(await exportTrace(trace, "html"), /db--1/);
   }
 });
 

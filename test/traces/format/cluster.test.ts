@@ -11,10 +11,7 @@ import type { SearchConfig } from "../../../model/cluster/config.ts";
 import { builtInScenarios, getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import {
-  formatTraceAsLogLines,
-  formatTraceAsMarkdown,
-} from "../../../traces/render/text-export.ts";
+import { formatTraceAsLogLines } from "../../../traces/render/text-export.ts";
 import type {
   RecordableClusterModel,
   ClusterStepWithOutputs,
@@ -24,7 +21,6 @@ import { replayTraceSteps } from "../../../traces/format/replay.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { adaptClusterToStateMachine } from "./cluster-machine.ts";
-import { assertMatchesGolden } from "../golden.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
@@ -110,7 +106,6 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
       assert.ok(replayed.ok, JSON.stringify(replayed));
       const lines = formatTraceAsLogLines(parsed.value).split("\n").length - 1;
       assert.equal(lines, trace.steps.flatMap(({ log }) => log).length);
-      assert.ok(formatTraceAsMarkdown(parsed.value).startsWith("# Execution of "));
     }),
     createSeededFastCheckOptions(context, isSlowSuite ? 40 : 12),
   );
@@ -120,10 +115,6 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
 const firstChoices = new Array<number>(60).fill(0);
 const withoutPor: SearchConfig = overrideSearchConfig(defaultSearchConfig, { por: false });
 const rejoin = recordWalk(createSetup("etcd-3.1.4", "rejoin", withoutPor), firstChoices, true);
-
-test("the Markdown export of a rejoin trace matches its golden file", () => {
-  assertMatchesGolden("rejoin-walk.md", formatTraceAsMarkdown(rejoin));
-});
 
 test("replay rejects a trace whose rules, scenario or configuration were edited", () => {
   const edits: readonly Partial<Setup>[] = [

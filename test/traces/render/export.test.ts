@@ -1,16 +1,11 @@
-/** Tests the export of traces as log lines and as Markdown. */
+/** Tests the export of traces as log lines, and the summaries of their steps. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import type { Trace } from "../../../traces/format/documents.ts";
-import {
-  formatTraceAsLogLines,
-  formatTraceAsMarkdown,
-} from "../../../traces/render/text-export.ts";
+import { formatTraceAsLogLines } from "../../../traces/render/text-export.ts";
 import { summarizeStepRanges } from "../../../traces/render/summarize.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { assertMatchesGolden } from "../golden.ts";
 import { toyLassoTrace, walkToyMachine, recordToyWalk } from "../format/toy-traces.ts";
 
@@ -18,10 +13,6 @@ test("prefixes each exported log line with its tick and member", () => {
   const log = formatTraceAsLogLines(toyLassoTrace);
   assertMatchesGolden("toy-lasso.log", log);
   for (const line of log.trimEnd().split("\n")) assert.match(line, /^tick \d+ [\w-]+: \S/);
-});
-
-test("exports the prefix and the cycle of a lasso as separate Markdown sections", () => {
-  assertMatchesGolden("toy-lasso.md", formatTraceAsMarkdown(toyLassoTrace));
 });
 
 test("summarizes steps without log lines in one sentence", () => {
@@ -36,13 +27,17 @@ test("summarizes steps without log lines in one sentence", () => {
 test("shows the recorded step times of a trace that was matched against logs", () => {
   const stepTimesMs = toyLassoTrace.steps.map((_, i) => 5000 + 100 * i);
   const history = { matchedLines: 0, toleranceMs: 0, stepTimesMs, clockStartMs: {}, lines: [] };
-  assert.match(formatTraceAsMarkdown({ ...toyLassoTrace, history }), /Tick 3 \(5\.6 s\)/);
+  const { steps } = buildTraceTimeline({ ...toyLassoTrace, history });
+  assert.deepEqual(
+    steps.map(({ timeMs }) => timeMs),
+    stepTimesMs,
+  );
 });
 
 test("describes a lost message", () => {
   const path = walkToyMachine(12, (count, i) => (i === 7 ? count - 1 : 0));
   assert.match(
-    formatTraceAsMarkdown(recordToyWalk(path)),
+    JSON.stringify(summarizeStepRanges(buildTraceTimeline(recordToyWalk(path)))),
     /mn-0's MsgVote with term 152 to sn-2 is lost/,
   );
 });
@@ -59,25 +54,4 @@ test("summarizeStepRanges covers each step once, and never marks a step with log
     steps.slice(firstStep, lastStep + 1).flatMap((step) => step.lines),
   );
   assert.deepEqual(lines, []);
-});
-
-const nameWithMarkup = "_a_*b*`c`<script>[x](y)#|\\ ${z}";
-
-/** Renames the member "mn-0" and inserts a code fence into a log line. */
-function renameMember(trace: Trace, name: string): Trace {
-  const text = JSON.stringify(trace).replaceAll('"mn-0"', JSON.stringify(name));
-  const parsed = parseQuorateDocument(
-    "quorate-trace",
-    text.replaceAll("became leader", "became ```` leader"),
-  );
-  assert.ok(parsed.ok, JSON.stringify(parsed));
-  return parsed.value;
-}
-
-test("escapes Markdown in names and log lines", () => {
-  const markdown = formatTraceAsMarkdown(renameMember(toyLassoTrace, nameWithMarkup));
-  const prose = markdown.replaceAll(/^(`{3,})text\n[^]*?^\1$/gm, "");
-  assert.doesNotMatch(prose, /became/);
-  assert.doesNotMatch(prose, /<script>|[^\\]`|[^\\]\[/);
-  assert.ok(prose.includes("\\_a\\_\\*b\\*\\`c\\`\\<script\\>\\[x\\](y)\\#\\|\\\\ \\$\\{z\\}"));
 });
