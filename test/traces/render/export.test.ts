@@ -37,7 +37,7 @@ test("shows the recorded step times of a trace that was matched against logs", (
 test("describes a lost message", () => {
   const path = walkToyMachine(12, (count, i) => (i === 7 ? count - 1 : 0));
   assert.match(
-    JSON.stringify(summarizeStepRanges(buildTraceTimeline(recordToyWalk(path)))),
+    buildTraceTimeline(recordToyWalk(path)).steps[7]!.description,
     /mn-0's MsgVote with term 152 to sn-2 is lost/,
   );
 });
