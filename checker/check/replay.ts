@@ -6,7 +6,6 @@
 import { clusterStateKey } from "../../model/cluster/cluster.ts";
 import {
   edgeLabelFlags,
-  decodeStepDownSender,
   faultOrRepairLabels,
   leaderChangeLabels,
 } from "../../model/cluster/edge-labels.ts";
@@ -19,29 +18,15 @@ import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { replayTraceSteps } from "../../traces/format/replay.ts";
 import type { ModelClusterState } from "../../traces/format/record.ts";
 import type { TraceReplayResult } from "../../traces/format/replay.ts";
-import {
-  countExtraTickIfMidRound,
-  allMemberLivenessGoals,
-  timeDeadlockViolationText,
-  livenessViolationTexts,
-  describeUnboundedMetric,
-} from "../analysis/progress.ts";
+import { countExtraTickIfMidRound, timeDeadlockViolationText } from "../analysis/progress.ts";
 import { canonicalizeState } from "../explore/successors.ts";
-import {
-  hasLeaderWithQuorum,
-  isDisruptiveServer,
-  listMembersLinkedToLeader,
-} from "../properties/invariants.ts";
+import { hasLeaderWithQuorum, listMembersLinkedToLeader } from "../properties/invariants.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
+import type { ProgressProperty } from "../properties/progress.ts";
 import {
   dependsOnFairTimeouts,
-  metricUnitNames,
   findProgressProperty,
-} from "../properties/properties.ts";
-import type {
-  LivenessPropertyName,
-  ProgressProperty,
-  WorstCaseMetric,
+  submitsWrite,
 } from "../properties/properties.ts";
 import {
   userLivenessViolationText,
@@ -173,50 +158,33 @@ function findResultMismatch(
     hasLeaderWithQuorum(state.localStates) && !canChange(state);
   if (trace.violatedAt !== undefined)
     return `a ${kind} must not have a "violatedAt" field, because it does not have a single violating step`;
-  const { analysis } = property;
-  const violationText = isLiveness(analysis)
-    ? livenessViolationTexts[analysis]
-    : describeUnboundedMetric(analysis);
-  if (kind === "witness" && isLiveness(analysis)) {
+  const { expectation, violation } = property;
+  if (kind === "witness") {
+    if (expectation === "boundedCount") {
+      const count = stepLabels.filter((labels) => (labels & property.label) !== 0).length;
+      return findCountMismatch(property.unit, reason, count);
+    }
+    if (expectation === "boundedTime") {
+      const findMismatch = (labels: readonly number[]): string | null =>
+        findCountMismatch(property.unit, reason, countRecoveryTicks(labels, states, isStable));
+      return (
+        findMismatch(stepLabels) ?? findMismatch(removeStableTime(stepLabels, states, isStable))
+      );
+    }
     if (keepsTicking(cluster, states.at(-1) ?? cluster.initial[0]))
       return `a counterexample for ${name} must end in a cycle or a deadlock`;
-    const expected =
-      analysis === "StableLeaderReachable" ? violationText : timeDeadlockViolationText;
+    const expected = expectation === "alwaysReachable" ? violation : timeDeadlockViolationText;
     return reason === expected ? null : `the recorded reason should be "${expected}"`;
-  }
-  if (kind === "witness") {
-    const problem = findCountMismatch(
-      property,
-      reason,
-      computeMetric(property.analysis, stepLabels, states, isStable),
-    );
-    if (problem === null || property.analysis !== "TimeToStableLeader") return problem;
-    return findCountMismatch(
-      property,
-      reason,
-      computeMetric(
-        "TimeToStableLeader",
-        removeStableTime(stepLabels, states, isStable),
-        states,
-        isStable,
-      ),
-    );
   }
   const end = loop + (steps.length - loop) / loopIterations;
   const [cycle, cycleStates] = [stepLabels.slice(loop, end), states.slice(loop, end + 1)];
   if (isFair && hasLabel(edgeLabelFlags.collision)(cycle)) return unfairCycleText;
   const isRefuted =
-    cycleRefutes[property.analysis](cycle, cycleStates) ||
-    (analysis === "EventuallyCommitted" && dropsLastWrite(trace, stepLabels, states)) ||
-    // Even if the leader never changes on the cycle, it is not stable if it can still be deposed
-    // after any number of iterations.
-    (stabilityAnalyses.includes(property.analysis) && canChange(states[loop]!));
+    isRefutedByCycle(property, cycle, cycleStates, canChange) ||
+    (submitsWrite(property) && dropsLastWrite(trace, stepLabels, states));
   if (!isRefuted) return `the cycle does not violate ${name}`;
-  return reason === violationText ? null : `the recorded reason should be "${violationText}"`;
+  return reason === violation ? null : `the recorded reason should be "${violation}"`;
 }
-
-const isLiveness = (analysis: ProgressProperty["analysis"]): analysis is LivenessPropertyName =>
-  Object.hasOwn(livenessViolationTexts, analysis);
 
 /**
  * Tests whether time keeps advancing from a state. The check follows only one fault-free execution
@@ -294,31 +262,6 @@ const hasLabel =
   (stepLabels: readonly number[]): boolean =>
     stepLabels.some((labels) => (labels & label) !== 0);
 
-const countDisruptions = (
-  stepLabels: readonly number[],
-  states: readonly ModelClusterState[],
-): number =>
-  stepLabels.filter((labels, i) => {
-    const isStepDown =
-      (labels & edgeLabelFlags.stepDown) !== 0 && decodeStepDownSender(labels) !== 0;
-    return (
-      isStepDown && isDisruptiveServer(states[i]?.localStates ?? [], decodeStepDownSender(labels))
-    );
-  }).length;
-
-/**
- * Tests whether the cycle contains an election, a step-down, or a state in which no leader has a
- * quorum.
- */
-const hasUnstableLeadership: CycleCheck = (cycle, states) =>
-  hasLabel(leaderChangeLabels)(cycle) ||
-  states.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
-
-const stabilityAnalyses: readonly ProgressProperty["analysis"][] = [
-  "TimeToStableLeader",
-  "StableLeaderReachable",
-];
-
 /** The maximum number of states that {@link canLeaderChange} explores. */
 const maxStates = 20_000;
 
@@ -348,77 +291,53 @@ function canLeaderChange(
   return false;
 }
 
-type CycleCheck = (cycle: readonly number[], states: readonly ModelClusterState[]) => boolean;
+/** Tests whether repeating a cycle forever refutes a property. */
+function isRefutedByCycle(
+  property: ProgressProperty,
+  cycle: readonly number[],
+  states: readonly ModelClusterState[],
+  canChange: (state: ModelClusterState) => boolean,
+): boolean {
+  const isUnstable = (goal: typeof hasLeaderWithQuorum): boolean =>
+    hasLabel(leaderChangeLabels)(cycle) || states.some(({ localStates }) => !goal(localStates));
+  switch (property.expectation) {
+    case "boundedCount":
+      return hasLabel(property.label)(cycle);
+    case "alwaysEventually":
+      return !states.some(({ localStates }) => property.goal(localStates));
+    case "eventuallyAlways":
+      return isUnstable(property.goal);
+    case "boundedTime":
+    case "alwaysReachable":
+      // Even if the leader never changes on the cycle, it is not stable if it can still be deposed
+      // after any number of iterations. For reachability, this is necessary but not sufficient:
+      // only a search could show that no execution from the cycle reaches a stable leader.
+      return isUnstable(hasLeaderWithQuorum) || canChange(states[0]!);
+  }
+}
 
-const neverSatisfies =
-  (name: keyof typeof allMemberLivenessGoals): CycleCheck =>
-  (_cycle, states) =>
-    !states.some(({ localStates }) => allMemberLivenessGoals[name](localStates));
-
-/**
- * For each progress property, a function that tests whether repeating a cycle forever refutes it.
- */
-const cycleRefutes: Readonly<Record<ProgressProperty["analysis"], CycleCheck>> = {
-  ElectionRounds: hasLabel(edgeLabelFlags.campaign),
-  Elections: hasLabel(edgeLabelFlags.election),
-  StepDowns: hasLabel(edgeLabelFlags.stepDown),
-  Disruptions: (cycle, states) => countDisruptions(cycle, states) > 0,
-  TimeToStableLeader: hasUnstableLeadership,
-  EventuallyStableLeader: hasUnstableLeadership,
-  EventuallyFollowed: neverSatisfies("EventuallyFollowed"),
-  EventuallyCaughtUp: neverSatisfies("EventuallyCaughtUp"),
-  EventuallyCommitted: neverSatisfies("EventuallyCommitted"),
-  // This condition is necessary but not sufficient. A search would be required to show that no
-  // execution that starts in the cycle reaches a stable leader.
-  StableLeaderReachable: hasUnstableLeadership,
-};
-
-/** Computes a worst-case metric for one execution. Returns null for a liveness property. */
-function computeMetric(
-  analysis: WorstCaseMetric | LivenessPropertyName,
+/** Counts the ticks from the last fault, restart or heal of an execution to its last election. */
+function countRecoveryTicks(
   stepLabels: readonly number[],
   states: readonly ModelClusterState[],
   isStable: (state: ModelClusterState) => boolean,
-): number | null {
-  const count = (label: number, labelList = stepLabels): number =>
-    labelList.filter((labels) => (labels & label) !== 0).length;
-  switch (analysis) {
-    case "ElectionRounds":
-      return count(edgeLabelFlags.campaign);
-    case "Elections":
-      return count(edgeLabelFlags.election);
-    case "StepDowns":
-      return count(edgeLabelFlags.stepDown);
-    case "Disruptions":
-      return countDisruptions(stepLabels, states);
-    case "TimeToStableLeader": {
-      const last = stepLabels.findLastIndex((labels) => (labels & edgeLabelFlags.election) !== 0);
-      if (last === -1) return 0;
-      const first = 1 + stepLabels.findLastIndex((labels) => (labels & faultOrRepairLabels) !== 0);
-      const ticks = count(edgeLabelFlags.time, stepLabels.slice(first, 1 + last));
-      if (first > 0 || isStable(states[0]!)) return ticks;
-      return ticks + countExtraTickIfMidRound(states[last]!.shared, stepLabels[last]!);
-    }
-    default:
-      return null;
-  }
+): number {
+  const last = stepLabels.findLastIndex((labels) => (labels & edgeLabelFlags.election) !== 0);
+  if (last === -1) return 0;
+  const first = 1 + stepLabels.findLastIndex((labels) => (labels & faultOrRepairLabels) !== 0);
+  const ticks = stepLabels
+    .slice(first, 1 + last)
+    .filter((labels) => (labels & edgeLabelFlags.time) !== 0).length;
+  if (first > 0 || isStable(states[0]!)) return ticks;
+  return ticks + countExtraTickIfMidRound(states[last]!.shared, stepLabels[last]!);
 }
 
 /**
  * Compares a witness's actual count with the count stated in its `reason`. Returns a description of
  * the mismatch, or null if they agree.
  */
-function findCountMismatch(
-  { analysis }: ProgressProperty,
-  reason: string,
-  count: number | null,
-): string | null {
-  if (count === null) return null;
-  const unit = metricUnitNames[analysis as WorstCaseMetric];
-  const isStated = new RegExp(`\\b${count} (${unit}s?|${analysis.toLowerCase()})(?!\\w)`).test(
-    reason,
-  );
-  return isStated
+function findCountMismatch(unit: string, reason: string, count: number): string | null {
+  return new RegExp(`\\b${count} ${unit}s?(?!\\w)`).test(reason)
     ? null
     : `the trace has ${count} ${unit}${count === 1 ? "" : "s"}, which does not match the recorded reason`;
 }

@@ -9,8 +9,6 @@ import {
   verifyAbsentMemberCannotDisrupt,
 } from "../../proofs/absent-member/absent-member.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
-import { worstCaseMetrics } from "../../properties/properties.ts";
-import type { Property } from "../../properties/properties.ts";
 import { selectScenarioProperties } from "./method.ts";
 import type { Finding, Method } from "./method.ts";
 import { withoutStateSpaceReductions } from "./reductions.ts";
@@ -22,7 +20,7 @@ export const absentMemberProof: Method = {
     const { setup } = question;
     const isDisabled = setup.searchConfig.reductions.abstraction === "none";
     const properties = selectScenarioProperties(question, "counter", "progress").filter(
-      followsFromUnchangedLeader,
+      (property) => property.kind !== "progress" || property.followsFromUnchangedLeader,
     );
     return isDisabled || !hasOneFaultyMember(setup) || properties.length === 0 ? [] : [properties];
   },
@@ -42,20 +40,10 @@ export const absentMemberProof: Method = {
     const findings = properties.map((property): Finding => ({
       property,
       ...completeEvidence,
-      ...(hasWorstCase(property) && { largest: 0 }),
+      ...("unit" in property && { largest: 0 }),
       notes: [note],
     }));
     const { states, transitions, depth, frontier, stopReason } = proof.explored;
     return { findings, searches: [{ states, transitions, depth, frontier, stopReason }] };
   },
 };
-
-const hasWorstCase = (property: Property): boolean =>
-  property.kind === "progress" && worstCaseMetrics.some((metric) => metric === property.analysis);
-
-/** Tests whether a counter or a progress property holds if no member ever campaigns. */
-const followsFromUnchangedLeader = (property: Property): boolean =>
-  property.kind !== "progress" ||
-  hasWorstCase(property) ||
-  property.analysis === "EventuallyStableLeader" ||
-  property.analysis === "StableLeaderReachable";

@@ -12,7 +12,7 @@ import { analyzeProgressProperties } from "../../analysis/progress.ts";
 import { splitRemainingSearchTime } from "../../explore/search-context.ts";
 import type { SearchContext } from "../../explore/search-context.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
-import type { ProgressProperty } from "../../properties/properties.ts";
+import type { ProgressProperty } from "../../properties/progress.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import { exploreStateGraph, labelSearch } from "./finished-search.ts";
 import type { FinishedSearch } from "./finished-search.ts";
@@ -21,23 +21,6 @@ import type { Finding, Method, MethodOutcome, MethodSearch } from "./method.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { estimateExactSearch, hasDefaultReductions, withProgressReductions } from "./reductions.ts";
-
-/**
- * The properties for which a lasso among some executions is a violation among all of them. The
- * others depend on which states can still reach a stable leader.
- */
-const refutableAnalyses: readonly ProgressProperty["analysis"][] = [
-  "EventuallyStableLeader",
-  "EventuallyFollowed",
-  "ElectionRounds",
-  "Elections",
-  "StepDowns",
-  "Disruptions",
-  "TimeToStableLeader",
-];
-
-export const isRefutableByLasso = ({ analysis }: ProgressProperty): boolean =>
-  refutableAnalyses.includes(analysis);
 
 /** The state limit for one assignment of timeouts, which takes about a second to reach. */
 const maxStatesPerAssignment = 20_000;
@@ -56,7 +39,9 @@ function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> 
       const hasBudget = Object.values({ ...setup.scenario.budgets }).some((count) => count > 0);
       // The exact search of a small model finds a shorter lasso.
       if (estimateExactSearch(setup) === "instant" || !hasDefaultReductions(setup)) return [];
-      const properties = selectScenarioProperties(question, "progress").filter(isRefutableByLasso);
+      const properties = selectScenarioProperties(question, "progress").filter(
+        ({ hasLassoSearch }) => hasLassoSearch,
+      );
       return properties.length === 0 || (hasFaults && !hasBudget) ? [] : [properties];
     },
 
@@ -123,13 +108,11 @@ export function findLassos(
 ): Finding[] {
   const analyzed = analyzeProgressProperties(
     search.explored,
-    properties.map(({ analysis }) => analysis),
+    properties,
     assumesFairTimeouts(search.setup.searchConfig.network),
   );
-  return properties.flatMap((property) => {
-    const { violation, largest, execution } = analyzed.find(
-      ({ name }) => name === property.analysis,
-    )!;
+  return properties.flatMap((property, i) => {
+    const { violation, largest, execution } = analyzed[i]!;
     if (violation === null || execution?.kind !== "lasso") return [];
     const trace = recordProgressTrace(search, property.name, violation, execution, prefix);
     if (trace === null) return [];

@@ -8,10 +8,10 @@
 import { withFixedTimeouts } from "../../analysis/fixed-timeouts.ts";
 import { findStateOnFairCycle, flagStatesWithLeader } from "../../analysis/progress.ts";
 import type { SearchContext } from "../../explore/search-context.ts";
-import type { ProgressProperty } from "../../properties/properties.ts";
+import type { ProgressProperty } from "../../properties/progress.ts";
 import { exploreStateGraph, findInitialStateIndex } from "./finished-search.ts";
 import type { FinishedSearch } from "./finished-search.ts";
-import { findLassos, isRefutableByLasso } from "./fixed-timeouts.ts";
+import { findLassos } from "./fixed-timeouts.ts";
 import type { Finding } from "./method.ts";
 import { concretizePathTo } from "./progress-trace.ts";
 
@@ -26,7 +26,7 @@ export async function continueWithFixedTimeouts(
   context: SearchContext,
 ): Promise<Finding[]> {
   const { setup } = search;
-  const refutable = properties.filter(isRefutableByLasso);
+  const refutable = properties.filter(({ hasLassoSearch }) => hasLassoSearch);
   if (refutable.length === 0 || setup.searchConfig.reductions.timeouts !== "lazy") return [];
   const isBusy = search.explored.flagStates(
     (_processIndex, { node, inbox }) => node.role === "leader" || inbox.length > 0,

@@ -15,13 +15,10 @@ import {
   withClientWrite,
 } from "../../analysis/client-write.ts";
 import { checkAlwaysEventually } from "../../analysis/liveness.ts";
-import {
-  findStateOnFairCycle,
-  flagStatesWhere,
-  livenessViolationTexts,
-} from "../../analysis/progress.ts";
+import { findStateOnFairCycle, flagStatesWhere } from "../../analysis/progress.ts";
 import { listSearchGaps } from "../../analysis/search-gaps.ts";
 import type { SearchContext } from "../../explore/search-context.ts";
+import { eventuallyCommitted } from "../../properties/progress.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import { exploreStateGraph, findInitialStateIndex, toMethodSearch } from "./finished-search.ts";
 import type { FinishedSearch } from "./finished-search.ts";
@@ -95,8 +92,8 @@ async function recordWrite(
   if (result.kind !== "violated") return null;
   return recordProgressTrace(
     { setup, cluster, explored },
-    "EventuallyCommitted",
-    livenessViolationTexts.EventuallyCommitted,
+    eventuallyCommitted.name,
+    eventuallyCommitted.violation,
     { kind: "lasso", lasso: result.lasso },
     prefix,
   );

@@ -14,12 +14,8 @@ import { listSearchGaps } from "../../analysis/search-gaps.ts";
 import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
 import { AnalysisAborted, throwIfOutOfTime } from "../../explore/search-context.ts";
 import type { SearchContext } from "../../explore/search-context.ts";
-import {
-  dependsOnFairTimeouts,
-  metricUnitNames,
-  submitsWrite,
-} from "../../properties/properties.ts";
-import type { ProgressProperty, WorstCaseMetric } from "../../properties/properties.ts";
+import { dependsOnFairTimeouts, submitsWrite } from "../../properties/properties.ts";
+import type { ProgressProperty } from "../../properties/progress.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import { exploreStateGraph, labelSearch, toMethodSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
@@ -62,7 +58,7 @@ export const stricterNetworkSearch: Method<ProgressProperty> = {
     // A stable leader that is unreachable on the stricter network may still be reachable on the
     // requested one.
     const properties = selectScenarioProperties(question, "progress").filter(
-      ({ analysis }) => analysis !== "StableLeaderReachable",
+      ({ expectation }) => expectation !== "alwaysReachable",
     );
     return progressSearch.plan({ ...question, properties });
   },
@@ -220,15 +216,8 @@ function analyzeGraph(search: FinishedSearch, properties: readonly ProgressPrope
     hasFairTimeouts: boolean,
   ): Finding[] => {
     if (group.length === 0) return [];
-    const names = group.map(({ analysis }) => analysis);
-    const analyzed = analyzeProgressProperties(search.explored, names, hasFairTimeouts);
-    return group.map((property) =>
-      toFinding(
-        property,
-        analyzed.find(({ name }) => name === property.analysis)!,
-        search,
-      ),
-    );
+    const analyzed = analyzeProgressProperties(search.explored, group, hasFairTimeouts);
+    return group.map((property, i) => toFinding(property, analyzed[i]!, search));
   };
   return [...analyzeGroup(fair, true), ...analyzeGroup(others, false)];
 }
@@ -239,18 +228,18 @@ function analyzeGraph(search: FinishedSearch, properties: readonly ProgressPrope
  */
 function toFinding(
   property: ProgressProperty,
-  { name, largest, largestWithCollision, execution, ...evidence }: ProgressFinding,
+  { largest, largestWithCollision, execution, ...evidence }: ProgressFinding,
   search: FinishedSearch,
 ): Finding {
   let { violation, gaps, vacuity } = evidence;
   if (violation === null && gaps.length === 0) {
-    vacuity = findProgressVacuity(name, search);
+    vacuity = findProgressVacuity(property, search);
     if (vacuity !== null) return { property, violation, gaps, vacuity };
-    gaps = listTimeGaps(name, search);
+    gaps = listTimeGaps(property, search);
   }
   let summary = violation ?? gaps[0] ?? property.description;
-  if (typeof largest === "number") {
-    const amount = formatCountWithNoun(largest, metricUnitNames[name as WorstCaseMetric]);
+  if (typeof largest === "number" && "unit" in property) {
+    const amount = formatCountWithNoun(largest, property.unit);
     if (largest > (property.max ?? Infinity)) violation = `an execution has ${amount}`;
     summary = violation ?? `${gaps.length > 0 ? "at least" : "at most"} ${amount}`;
     if (largestWithCollision !== undefined) summary += " with no collision";

@@ -5,19 +5,19 @@
 
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import { checkAlwaysReachable } from "../../analysis/liveness.ts";
-import type { ProgressPropertyName } from "../../analysis/progress.ts";
 import { flagStatesWithEdge } from "../../analysis/scc.ts";
 import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
+import type { ProgressProperty } from "../../properties/progress.ts";
 import { noStepsVacuity } from "./finished-search.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 
 /** Returns the reason why no execution exercises a property, or null if one does. */
 export function findProgressVacuity(
-  name: ProgressPropertyName,
+  property: ProgressProperty,
   { explored }: FinishedSearch,
 ): string | null {
   if (explored.transitions === 0) return noStepsVacuity;
-  if (name !== "StepDowns" && name !== "Disruptions") return null;
+  if (property.expectation !== "boundedCount" || !property.needsLeader) return null;
   const hasLeader = explored.flagStates(
     (_processIndex, { up, node }) => up && node.role === "leader",
   );
@@ -26,11 +26,11 @@ export function findProgressVacuity(
 
 /** Returns the reason why time can stop in the model although it would pass in a real cluster. */
 export function listTimeGaps(
-  name: ProgressPropertyName | null,
+  property: ProgressProperty | null,
   { setup, explored }: FinishedSearch,
 ): string[] {
   if (
-    name === "TimeToStableLeader" &&
+    property?.expectation === "boundedTime" &&
     explored.flagStates((_processIndex, { up }) => up).includes(0)
   ) {
     return [

@@ -116,7 +116,7 @@ function formatVerdictCell(result: PropertyResult): string {
   // "holds" beside RecoveryTime:3s would read as a guarantee of recovery within 3 s.
   if (recovery !== undefined && verdict === "holds")
     return summarizeRecoveryTime(recovery) + describeExpectation(result);
-  const isTime = findProgressProperty(property)?.analysis === "TimeToStableLeader";
+  const isTime = findProgressProperty(property)?.expectation === "boundedTime";
   const format = (count: number): string =>
     isTime ? formatCountWithNoun(count, "tick") : String(count);
   const parts: string[] = [verdict];

@@ -222,7 +222,7 @@ export class GuidedExecution {
         i,
         dequeueMessage(member, position),
         outcome,
-        { ...noEnvironmentEffects, sender: message.from },
+        noEnvironmentEffects,
       );
       const lines = transition.events.filter(({ kind }) => electionLineKinds.has(kind));
       return {

@@ -10,9 +10,7 @@ test("reports progress properties as unknown when an incomplete search finds no 
     "EventuallyFollowed",
     "EventuallyCaughtUp",
     "ElectionRounds",
-    "Elections",
     "StepDowns",
-    "Disruptions",
     "TimeToStableLeader",
     "TimeToStableLeader:99",
   ];

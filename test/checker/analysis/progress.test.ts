@@ -18,16 +18,14 @@ import {
   propagateFlagsToPredecessors,
 } from "../../../checker/analysis/scc.ts";
 import { findWorstCasePath } from "../../../checker/analysis/worst-case.ts";
-import { worstCaseMetrics } from "../../../checker/properties/properties.ts";
+import { findProgressProperty } from "../../../checker/properties/properties.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { createInitialEnvironment } from "../../../model/cluster/environment.ts";
-import { edgeLabelFlags, encodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
-import { asNodeId } from "../../../model/raft/ids.ts";
+import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
   buildSearchConfig,
   buildLeader,
-  buildLog,
   buildMembers,
   buildMemberBrokenLinkFields,
 } from "../../support/builders.ts";
@@ -35,7 +33,6 @@ import type { MemberFixtureOverrides } from "../../support/builders.ts";
 import { buildGraphFromEdges } from "./graph-helpers.ts";
 import type { LabeledEdge } from "./graph-helpers.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
-import type { ProgressPropertyName } from "../../../checker/analysis/progress.ts";
 
 const { campaign, stepDown, election, fault, time } = edgeLabelFlags;
 
@@ -76,12 +73,17 @@ const recovery = buildSearch(
   ],
 );
 
-const analyze = (search: ClusterSearchResult, ...names: readonly ProgressPropertyName[]) =>
-  analyzeProgressProperties(search, names).map((finding) => ({
+const analyze = (search: ClusterSearchResult, ...names: readonly string[]) =>
+  analyzeProgressProperties(
+    search,
+    names.map((name) => findProgressProperty(name)!),
+  ).map((finding, i) => ({
+    name: names[i],
     ...finding,
     verdict: deriveVerdict(finding),
   }));
 
+const worstCaseMetrics = ["ElectionRounds", "StepDowns", "TimeToStableLeader"];
 const stabilityNames = ["EventuallyStableLeader", "StableLeaderReachable"] as const;
 const livenessPropertyNames = [
   ...stabilityNames,
@@ -91,7 +93,7 @@ const livenessPropertyNames = [
 
 test("computes the requested worst cases and verdicts of a complete search", () => {
   assertFieldsEqual(analyze(recovery, ...worstCaseMetrics, ...stabilityNames), [
-    ...[2, 1, 1, 3, 0].map((largest, i) => ({
+    ...[2, 1, 3].map((largest, i) => ({
       name: worstCaseMetrics[i],
       verdict: "holds",
       largest,
@@ -104,7 +106,7 @@ test("computes the requested worst cases and verdicts of a complete search", () 
   ]);
   assertFieldsEqual(
     analyze(buildSearch([withLeader], [[0, 0, time]]), ...worstCaseMetrics),
-    Array(5).fill({ largest: 0, execution: { path: emptyGraphPath } }),
+    Array(3).fill({ largest: 0, execution: { path: emptyGraphPath } }),
   );
   assert.throws(() => analyze({ ...recovery, graph: null }), /graph/);
 });
@@ -172,25 +174,6 @@ test("counts a leader as stable despite failed campaigns if it has a quorum", ()
       yes: faulty.map((member) => withLeader.with(1, member)),
       no: [leaderless, ...faulty.map((member) => [buildLeader(), member, member])],
     },
-  );
-});
-
-test("a step-down is a disruption only if a member with a stale log caused it", () => {
-  const state = withLeader.with(2, { log: buildLog("444") });
-  const count = (labels: number, sender: number) =>
-    analyzeProgressProperties(
-      buildSearch(
-        [state, withLeader, withLeader],
-        [
-          [0, 1, labels | encodeStepDownSender(asNodeId(sender))],
-          [1, 2, stepDown],
-        ],
-      ),
-      ["Disruptions"],
-    )[0]!.largest;
-  assert.deepEqual(
-    [count(stepDown, 3), count(stepDown, 2), count(stepDown, 0), count(time, 3)],
-    [1, 0, 0, 0],
   );
 });
 

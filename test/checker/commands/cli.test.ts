@@ -228,7 +228,7 @@ slowTest("reports worst cases and saves lassos as traces", async (context) => {
   const out = createTempDirectory(context);
   const properties = [
     "--property",
-    "EventuallyStableLeader,StableLeaderReachable,StepDowns,NoDisruption,TimeToStableLeader:10",
+    "EventuallyStableLeader,StableLeaderReachable,StepDowns,TimeToStableLeader:10",
   ];
   const base = ["check", "--network", "sync", "--format", "json", "--quiet", "--out", out];
   const verdictsOf = async (variant: string): Promise<unknown> => {
@@ -247,14 +247,12 @@ slowTest("reports worst cases and saves lassos as traces", async (context) => {
     ["EventuallyStableLeader", "violated", null],
     ["StableLeaderReachable", "holds", null],
     ["StepDowns", "violated", "unbounded"],
-    ["NoDisruption", "violated", "unbounded"],
     ["TimeToStableLeader:10", "violated", "unbounded"],
   ]);
   assert.deepEqual(await verdictsOf("etcd-3.4+prevote"), [
     ["EventuallyStableLeader", "holds", null],
     ["StableLeaderReachable", "holds", null],
     ["StepDowns", "holds", 1],
-    ["NoDisruption", "violated", 1],
     ["TimeToStableLeader:10", "holds", 10],
   ]);
   const lassos = readdirSync(out).filter(

@@ -9,9 +9,8 @@ import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { RecordableClusterModel } from "../../../traces/format/record.ts";
 import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
-import { worstCaseMetrics } from "../../../checker/properties/properties.ts";
+import { progressProperties } from "../../../checker/properties/progress.ts";
 import type { ClusterSearchResult } from "../../../checker/analysis/search-gaps.ts";
-import type { ProgressPropertyName } from "../../../checker/analysis/progress.ts";
 
 /**
  * Explores a system. By default, the search is exhaustive, has no limits, uses a clock that never
@@ -56,18 +55,17 @@ export const pickSearchCounts = ({
  */
 export const analyzeProgressVerdicts = (
   explored: ClusterSearchResult,
-  ...otherNames: readonly ProgressPropertyName[]
-) =>
-  analyzeProgressProperties(explored, [
-    ...worstCaseMetrics,
-    "EventuallyStableLeader",
-    "StableLeaderReachable",
-    ...otherNames,
-  ]).map((finding) => ({
-    name: finding.name,
+  ...otherNames: readonly string[]
+) => {
+  const properties = progressProperties.filter(
+    ({ name, expectation }) => expectation !== "alwaysEventually" || otherNames.includes(name),
+  );
+  return analyzeProgressProperties(explored, properties).map((finding, i) => ({
+    name: properties[i]!.name,
     verdict: deriveVerdict(finding),
     largest: finding.largest,
   }));
+};
 
 /** Returns the target and the label of each edge that leaves a state. */
 export function listOutgoingEdges(

@@ -8,7 +8,6 @@ import {
   committedEntriesSurviveInvariant,
   electionSafetyInvariant,
   hasLeaderWithQuorum,
-  isDisruptiveServer,
   isLeaderFollowedByAll,
   isLogReplicatedToAll,
   leaderAppendOnlyInvariant,
@@ -27,10 +26,7 @@ import {
   findInvariant,
   findProgressProperty,
   livenessGroupPropertyNames,
-  livenessPropertyNames,
-  metricUnitNames,
   safetyProperties,
-  worstCaseMetrics,
   findProperty,
 } from "../../../checker/properties/properties.ts";
 import type { ObservableEnvironmentState } from "../../../model/cluster/environment.ts";
@@ -70,16 +66,10 @@ test("every property in the catalog has a description and can be looked up by na
     });
     assert.notEqual(invariant?.source, "");
   }
-  for (const analysis of [
-    ...worstCaseMetrics,
-    ...livenessPropertyNames,
-    ...livenessGroupPropertyNames,
-  ])
-    assertFieldsEqual(findProgressProperty(analysis), { analysis, max: null });
-  for (const metric of worstCaseMetrics) assert.match(metricUnitNames[metric], /^[a-z]/);
-  assertFieldsEqual(findProgressProperty("NoDisruption"), { analysis: "Disruptions", max: 0 });
+  for (const name of livenessGroupPropertyNames)
+    assert.equal(findProgressProperty(name)?.name, name);
   assertFieldsEqual(findProgressProperty("TimeToStableLeader:7"), {
-    analysis: "TimeToStableLeader",
+    expectation: "boundedTime",
     max: 7,
   });
   assert.deepEqual(
@@ -233,29 +223,6 @@ test("the violation message of a transition invariant includes the old and new v
   assert.match(check(voteOncePerTermInvariant, { vote: 3 }), /member 3/);
   assert.match(check(termMonotonicInvariant, { term: 4 }), /term 5.*term 4/);
   assert.match(check(commitMonotonicInvariant, { commit: 4 }), /from 6 to 4/);
-});
-
-test("a server is disruptive if its log is stale and a quorum of up-to-date members is connected", () => {
-  const stale = withLog("44455");
-  assertAcceptsAndRejects(
-    (members: MemberFixtureOverrides[]) => isDisruptiveServer(buildMembers(members), 3),
-    {
-      yes: [
-        [{}, {}, stale],
-        [{}, {}, withLog("44444444")],
-        [{}, withLog("6"), withLog("4|")],
-      ],
-      no: [
-        [{}, {}],
-        [{}, {}, {}],
-        [{}, stale, stale],
-        [stale, {}, {}],
-        [{}, {}, withLog("6")],
-        [{}, { up: false }, stale],
-        [{}, { isolated: true }, stale],
-      ],
-    },
-  );
 });
 
 test("a leader's quorum consists of connected voters in its term", () => {

@@ -14,7 +14,6 @@ import { describeStepViolation } from "../../../checker/analysis/concretize.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
-import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -111,41 +110,11 @@ const referenceInvariants: Readonly<Record<string, ViolationCheck>> = {
 const lacksEntryUpTo = (log: RaftLog, source: RaftLog, to: number): boolean =>
   conflictUpTo(log, source, to) || lastIndexOf(log) < Math.min(to, lastIndexOf(source));
 
-/** Tests whether log `a` is at least as up to date as log `b` (Raft §5.4.1). */
-function isAtLeastAsUpToDate(a: RaftLog, b: RaftLog): boolean {
-  const [endA, endB] = [a, b].map((log) => log.runs.at(-1) ?? log.base);
-  if (endA === undefined || endB === undefined) return false;
-  return endA.term === endB.term ? endA.last >= endB.last : endA.term > endB.term;
-}
-
-/**
- * Tests whether `sender` is unelectable because of its log, while a majority of the members is
- * electable, up and connected.
- */
-function isDisruptive({ localStates }: State, sender: number): boolean {
-  const majority = Math.floor(localStates.length / 2) + 1;
-  const electable = localStates.filter(
-    ({ node }) =>
-      localStates.filter((voter) => isAtLeastAsUpToDate(node.log, voter.node.log)).length >=
-      majority,
-  );
-  const connected = electable.filter(({ up, isolated }) => up && !isolated);
-  const isElectable = electable.some(({ node }) => node.id === sender);
-  return sender > 0 && !isElectable && connected.length >= majority;
-}
-
 test("each invariant agrees with its reference implementation on random walks", (context) => {
   const assertAgreement = (system: ClusterTransitionSystem, before: State, after: State): void => {
     for (const property of safetyProperties) {
       const isViolated = describeStepViolation(system, property, before, after) !== null;
       assert.equal(referenceInvariants[property.name]?.(before, after), isViolated, property.name);
-    }
-    for (const { node } of after.localStates) {
-      assert.equal(
-        isDisruptive(after, node.id),
-        isDisruptiveServer(after.localStates, node.id),
-        "Disruptions",
-      );
     }
   };
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });

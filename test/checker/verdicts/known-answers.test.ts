@@ -246,7 +246,6 @@ test("rejects a lasso whose cycle has only heartbeats", () => {
   for (const property of [
     "StepDowns",
     "ElectionRounds",
-    "Elections",
     "TimeToStableLeader",
     "EventuallyStableLeader",
     "EventuallyFollowed",

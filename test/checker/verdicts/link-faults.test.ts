@@ -78,7 +78,7 @@ slowTest("a flapping link deposes the leader only without PreVote", async () => 
 fastTest(
   "one-way link failures toward and away from the leader have different outcomes",
   async () => {
-    const properties = ["Elections"];
+    const properties = ["ElectionRounds"];
     const inboundBroken = await checkWithOverrides(
       "etcd-3.4+prevote",
       { broken: ["mn-0->sn-2", "mn-1->sn-2"] },
@@ -90,7 +90,7 @@ fastTest(
       properties,
     );
     assert.notDeepEqual(inboundBroken, outboundBroken);
-    assert.deepEqual(outboundBroken, { Elections: 0 });
+    assert.deepEqual(outboundBroken, { ElectionRounds: 0 });
   },
 );
 
@@ -126,10 +126,10 @@ fastTest("applies per-member rules and timeouts", async () => {
     memberOverrides: { "mn-0": { electionTick: 8 } },
   };
   const found = await checkWithOverrides("etcd-3.4+prevote", slow, [
-    "Elections",
+    "ElectionRounds",
     "TimeToStableLeader",
   ]);
-  assert.deepEqual(found["Elections"], 1);
+  assert.deepEqual(found["ElectionRounds"], 1);
 });
 
 fastTest("rejects a malformed link and shows an example", async () => {

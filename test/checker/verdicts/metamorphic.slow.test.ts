@@ -43,7 +43,7 @@ interface Case {
 }
 
 const anyProperties = fc.constantFrom<string[][]>(
-  ["liveness", "NoDisruption", "EventuallyFollowed"],
+  ["liveness", "EventuallyFollowed"],
   ["liveness"],
   ["safety"],
   ["StepDowns:0"],

@@ -45,10 +45,8 @@ export const oraclePropertyGroups: Readonly<Record<"safety" | "progress", Proper
   progress: {
     properties: [
       "ElectionRounds",
-      "Elections",
       "StepDowns",
       "TimeToStableLeader",
-      "NoDisruption",
       "EventuallyStableLeader",
       "StableLeaderReachable",
       "EventuallyFollowed",

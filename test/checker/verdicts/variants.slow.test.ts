@@ -11,9 +11,7 @@ const properties = [
   "EventuallyStableLeader",
   "StableLeaderReachable",
   "ElectionRounds",
-  "Elections",
   "StepDowns",
-  "Disruptions",
   "TimeToStableLeader",
 ];
 

@@ -9,7 +9,6 @@ import { checkRecoveryTime } from "../../support/model.ts";
 const versions = ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6"];
 const properties = [
   "ElectionRounds",
-  "Elections",
   "StepDowns",
   "TimeToStableLeader",
   "EventuallyStableLeader",

@@ -4,9 +4,8 @@
  */
 
 import type { SearchResult } from "../../../checker/explore/explore.ts";
-import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
-import { edgeLabelFlags, decodeStepDownSender } from "../../../model/cluster/edge-labels.ts";
+import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 
 type ClusterResult = SearchResult<Member, ClusterEnvironment>;
@@ -20,29 +19,20 @@ interface ObservedEdge {
   readonly to: number;
 }
 
-const disruptionBit = 1 << 5;
+/**
+ * The fault bit is not among these, because the abstraction merges stable states that differ in
+ * their remaining budget for message loss.
+ */
+const observedLabels =
+  edgeLabelFlags.campaign | edgeLabelFlags.election | edgeLabelFlags.stepDown | edgeLabelFlags.time;
 
-function listObservedEdges({
-  graph,
-  stateAt,
-}: ClusterResult): readonly (readonly ObservedEdge[])[] {
+function listObservedEdges({ graph }: ClusterResult): readonly (readonly ObservedEdge[])[] {
   if (graph === null) throw new Error("the search did not keep its graph");
   const { states, starts, targets, edgeLabels } = graph;
-  const observe = (source: number, labels: number): number => {
-    const isStepDown =
-      (labels & edgeLabelFlags.stepDown) !== 0 && decodeStepDownSender(labels) !== 0;
-    const isDisruption =
-      isStepDown && isDisruptiveServer(stateAt(source).localStates, decodeStepDownSender(labels));
-    // Ignore the fault bit, because the abstraction merges stable states that differ in their
-    // remaining budget for message loss.
-    return (
-      (labels & (disruptionBit - 1) & ~edgeLabelFlags.fault) | (isDisruption ? disruptionBit : 0)
-    );
-  };
   return Array.from({ length: states }, (_, source) =>
     Array.from({ length: starts[source + 1]! - starts[source]! }, (_, i) => {
       const edge = starts[source]! + i;
-      return { observed: observe(source, edgeLabels[edge]!), to: targets[edge]! };
+      return { observed: edgeLabels[edge]! & observedLabels, to: targets[edge]! };
     }),
   );
 }

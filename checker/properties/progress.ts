@@ -1,0 +1,152 @@
+/**
+ * Defines the built-in progress properties, one record each: liveness properties and worst cases.
+ * They are evaluated on the whole state graph. Analyses, proofs and replay read the fields of a
+ * record, never its name.
+ */
+
+import { edgeLabelFlags } from "../../model/cluster/edge-labels.ts";
+import type { Member } from "../../model/cluster/member.ts";
+import {
+  hasLeaderWithQuorum,
+  isLeaderFollowedByAll,
+  isLogCommittedOnAll,
+  isLogReplicatedToAll,
+} from "./invariants.ts";
+
+/**
+ * A condition on a state. It must treat all members alike, and may read only what the reductions
+ * preserve: roles, leaders, links, and the order of terms and of log indexes.
+ */
+type Goal = (members: readonly Member[]) => boolean;
+
+type Expectation =
+  /** Every execution has a bounded number of steps with an edge label. */
+  | {
+      readonly expectation: "boundedCount";
+      readonly label: number;
+      /** The singular name of what is counted. */
+      readonly unit: string;
+      /** Whether the property is vacuous if no member is ever leader. */
+      readonly needsLeader: boolean;
+    }
+  /** The time from the last fault, restart or heal to a stable leader is bounded. */
+  | { readonly expectation: "boundedTime"; readonly unit: string }
+  /** In every fair execution, the leader eventually stops changing and `goal` stays true. */
+  | { readonly expectation: "eventuallyAlways"; readonly goal: Goal }
+  /** In every fair execution, `goal` is true infinitely often. */
+  | { readonly expectation: "alwaysEventually"; readonly goal: Goal }
+  /** Every state can reach one with a stable leader. */
+  | { readonly expectation: "alwaysReachable" };
+
+/** A liveness or worst-case property. */
+export type ProgressProperty = Expectation & {
+  readonly kind: "progress";
+  readonly name: string;
+  readonly description: string;
+  /** The reason that a lasso states. Replay rejects any other text. */
+  readonly violation: string;
+  /**
+   * Whether to look for a lasso among the executions with fixed timeouts. This requires that a
+   * lasso among some executions is a violation among all of them.
+   */
+  readonly hasLassoSearch: boolean;
+  /** Whether it holds, with a worst case of 0, if the initial leader is never challenged. */
+  readonly followsFromUnchangedLeader: boolean;
+  /** The upper limit on the worst case. Without it, any finite value satisfies the property. */
+  readonly max?: number;
+};
+
+export const timeToStableLeader: ProgressProperty = {
+  kind: "progress",
+  name: "TimeToStableLeader",
+  description:
+    "The number of ticks from the last fault, restart or heal to the election of a stable leader is bounded. Reports the worst case, rounded up to a whole tick.",
+  expectation: "boundedTime",
+  unit: "tick",
+  violation: "the number of ticks is unbounded",
+  hasLassoSearch: true,
+  followsFromUnchangedLeader: true,
+};
+
+export const eventuallyCommitted: ProgressProperty = {
+  kind: "progress",
+  name: "EventuallyCommitted",
+  description:
+    "Under a stable leader, a client's write is eventually committed on every running member that is connected to the leader.",
+  expectation: "alwaysEventually",
+  goal: isLogCommittedOnAll,
+  violation: "under a stable leader, a write is never committed on every member",
+  hasLassoSearch: false,
+  followsFromUnchangedLeader: false,
+};
+
+export const progressProperties: readonly ProgressProperty[] = [
+  {
+    kind: "progress",
+    name: "ElectionRounds",
+    description:
+      "The number of election rounds (campaigns by any member) is bounded. Reports the exact worst case.",
+    expectation: "boundedCount",
+    label: edgeLabelFlags.campaign,
+    unit: "election round",
+    needsLeader: false,
+    violation: "the number of election rounds is unbounded",
+    hasLassoSearch: true,
+    followsFromUnchangedLeader: true,
+  },
+  {
+    kind: "progress",
+    name: "StepDowns",
+    description: "The number of leader step-downs is bounded. Reports the exact worst case.",
+    expectation: "boundedCount",
+    label: edgeLabelFlags.stepDown,
+    unit: "step-down",
+    needsLeader: true,
+    violation: "the number of step-downs is unbounded",
+    hasLassoSearch: true,
+    followsFromUnchangedLeader: true,
+  },
+  timeToStableLeader,
+  {
+    kind: "progress",
+    name: "EventuallyStableLeader",
+    description:
+      "In every fair execution, one member is eventually the leader, with a quorum, forever.",
+    expectation: "eventuallyAlways",
+    goal: hasLeaderWithQuorum,
+    violation: "livelock: no leader becomes stable",
+    hasLassoSearch: true,
+    followsFromUnchangedLeader: true,
+  },
+  {
+    kind: "progress",
+    name: "StableLeaderReachable",
+    description: "A stable leader is reachable from every state (AG EF stable).",
+    expectation: "alwaysReachable",
+    violation: "a stable leader is no longer reachable",
+    hasLassoSearch: false,
+    followsFromUnchangedLeader: true,
+  },
+  {
+    kind: "progress",
+    name: "EventuallyFollowed",
+    description: "Every running member that can reach the leader eventually follows it.",
+    expectation: "alwaysEventually",
+    goal: isLeaderFollowedByAll,
+    violation: "a member never follows the leader",
+    hasLassoSearch: true,
+    followsFromUnchangedLeader: false,
+  },
+  {
+    kind: "progress",
+    name: "EventuallyCaughtUp",
+    description:
+      "Every running member that can reach the leader eventually catches up with its log.",
+    expectation: "alwaysEventually",
+    goal: isLogReplicatedToAll,
+    violation: "a member never catches up with the leader's log",
+    hasLassoSearch: false,
+    followsFromUnchangedLeader: false,
+  },
+  eventuallyCommitted,
+];
