@@ -30,7 +30,7 @@ const truncatingBounds: Readonly<Record<string, (times: string) => string>> = {
     "use --no-term-normalization with --max-campaigns to keep these states separate",
 };
 
-const stopDescriptions = {
+export const stopDescriptions = {
   states: "reached --max-states",
   time: "reached --max-seconds",
   interrupted: "was interrupted",

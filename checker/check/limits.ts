@@ -7,7 +7,8 @@ import type { ResourceLimits } from "node:worker_threads";
 
 import { searchLimitOptionSchemas, toFlagName } from "../../traces/format/options.ts";
 import type { SearchLimitOptions } from "../../traces/format/options.ts";
-import type { SearchLimits } from "../explore/explore.ts";
+import { Budget } from "../explore/budget.ts";
+import type { BudgetLimits, MemoryLimit } from "../explore/budget.ts";
 import { createOptionsValidator } from "../options/options-validator.ts";
 
 /** Returns its argument, or throws `UsageError` if a limit is malformed. */
@@ -31,20 +32,22 @@ function availableMemoryBytes(): number {
 export const defaultMaxSeconds = 60;
 
 /**
- * Fills in the default state and time limits, and adds the memory limits for this machine.
+ * Starts the budget of a command or a job, with the default time limit and the memory limits of
+ * this machine.
  *
- * @param deadlineMs - A value of `Date.now()` that shortens the time limit if it comes first.
+ * @param memoryFraction - The part of the memory limit that the tables of one search may use.
  */
-export const resolveSearchLimits = (
-  { maxStates = Infinity, maxSeconds = defaultMaxSeconds }: SearchLimitOptions,
-  deadlineMs = Infinity,
-): SearchLimits => ({
-  maxStates,
-  maxSeconds: Math.min(maxSeconds, Math.max(0, deadlineMs - Date.now()) / 1000),
-  maxBytes: availableMemoryBytes() * memoryShare,
-  isHeapFull,
-  isMachineFull: () => process.memoryUsage.rss() > availableMemoryBytes() * memoryShare,
-});
+export function startBudget(limits: SearchLimitOptions | BudgetLimits, memoryFraction = 1): Budget {
+  const maxBytes = availableMemoryBytes() * memoryShare;
+  const findFullMemory = (tableBytes: number): MemoryLimit | null => {
+    if (tableBytes > maxBytes * memoryFraction || process.memoryUsage.rss() > maxBytes)
+      return "machine";
+    return isHeapFull() ? "heap" : null;
+  };
+  const budget = new Budget({ maxStates: limits.maxStates ?? Infinity, findFullMemory });
+  if ("deadlineMs" in limits) return budget.with(limits);
+  return budget.within(1000 * (limits.maxSeconds ?? defaultMaxSeconds));
+}
 
 /**
  * Returns the resource limits of a worker thread, which replace Node's default heap limit of at

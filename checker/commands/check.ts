@@ -13,7 +13,7 @@ import {
   computeCheckExitCode,
   parseExpectedVerdicts,
 } from "../check/expectations.ts";
-import { defaultMaxSeconds, resolveSearchLimits, validateSearchLimits } from "../check/limits.ts";
+import { validateSearchLimits } from "../check/limits.ts";
 import type { Question } from "../check/methods/method.ts";
 import { estimateExactSearch } from "../check/methods/reductions.ts";
 import { resolveQuestions } from "../check/questions.ts";
@@ -154,24 +154,22 @@ function checkVariants(
   const saveTraces = (result: CheckResult) => files.saveTraces(result);
   const hasWorkers = needsWorkers(checks, options);
   const size = hasWorkers ? Math.min(checks.length, options.jobs ?? availableParallelism()) : 1;
-  // The variants run in batches of `size`, and each batch has an equal part of the time limit.
-  const batchMs =
-    (1000 * (limits.maxSeconds ?? defaultMaxSeconds)) / Math.ceil(checks.length / size);
-  const deadlines = checks.map((_, i) => Date.now() + batchMs * Math.ceil((i + 1) / size));
-  return runInterruptibleSearch({ ...limits, quiet: options.quiet }, async (context, signal) => {
+  return runInterruptibleSearch({ ...limits, quiet: options.quiet }, async (budget, signal) => {
+    // The variants run in batches of `size`, and each batch has an equal part of the time limit.
+    const batches = Math.ceil(checks.length / size);
+    const shares = checks.map((_, i) => budget.share(Math.ceil((i + 1) / size) / batches));
     if (!hasWorkers) {
       const outcomes: PromiseSettledResult<CheckResult>[] = [];
       for (const [i, questions] of checks.entries()) {
-        const limited = { ...context, limits: resolveSearchLimits(limits, deadlines[i]) };
-        outcomes.push(...(await Promise.allSettled([check(questions, limited).then(saveTraces)])));
+        outcomes.push(
+          ...(await Promise.allSettled([check(questions, shares[i]!.share(1)).then(saveTraces)])),
+        );
       }
       return outcomes;
     }
-    const pool = new WorkerPool(size, signal, context.progress);
+    const pool = new WorkerPool(size, signal, budget.progress);
     const running = checks.map((questions, i) =>
-      pool
-        .run({ ...createCheckJob(questions, limits), deadlineMs: deadlines[i]! })
-        .then(saveTraces),
+      pool.run(createCheckJob(questions, shares[i]!.limits)).then(saveTraces),
     );
     return await Promise.allSettled(running).finally(() => pool.close());
   });

@@ -14,8 +14,9 @@ import { serializeQuorateDocument, writeQuorateDocument } from "../../traces/for
 import type { LogSource } from "../../traces/logs/ingest/read-files.ts";
 import type { IncidentReportTrace } from "../../traces/render/html/incident-report.tsx";
 import { check } from "../check/check.ts";
+import { defaultMaxSeconds } from "../check/limits.ts";
 import { isRunningFromSource } from "../command-hint.ts";
-import type { SearchContext } from "../explore/search-context.ts";
+import type { Budget } from "../explore/budget.ts";
 import type { CheckRunner } from "../histories/incident/improvement.ts";
 import type { IncidentAnalysis, IncidentOptions } from "../histories/incident/incident.ts";
 import { buildLogPageData } from "../histories/incident/log-page.ts";
@@ -34,18 +35,15 @@ import type { CommandContext } from "./options.ts";
 import { formatLogFindings, formatModelResults } from "./output/incident-screen.ts";
 import { runInterruptibleSearch } from "./output/progress.ts";
 
-export interface IncidentCommandOptions extends Partial<IncidentOptions> {
+export interface IncidentCommandOptions extends IncidentOptions {
+  /** The time limit of all searches together. */
+  readonly maxSeconds?: number;
   readonly member: readonly string[];
   /** The directory for the HTML report, the traces and the scenario, or false to write no file. */
   readonly out: string | false;
   readonly format: "text" | "json";
   readonly quiet: boolean;
 }
-
-/** With reading the logs and writing the report, this keeps the command within 15 s. */
-const defaultMaxSeconds = 9;
-/** The searches for the default logs are known to end, so a slow machine is given time for them. */
-const maxSecondsForDefaultLogs = 120;
 
 export function addIncidentCommand(program: Command, { out, setExitCode }: CommandContext): void {
   addQuietOption(program.command("incident"))
@@ -112,13 +110,11 @@ export async function runIncidentCommand(
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const sources = paths.length > 0 ? paths : [readDefaultLog()];
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
-  const { maxSeconds = paths.length > 0 ? defaultMaxSeconds : maxSecondsForDefaultLogs } = options;
-  const settings = { ...options, maxSeconds };
 
-  const described = describeIncident(history, settings);
+  const described = describeIncident(history, options);
   if (options.format === "text") out(formatLogFindings(buildReport(described, null)));
-  const analysis = await runOnTwoThreads(options, (runners, context) =>
-    checkIncident(described, settings, runners, context),
+  const analysis = await runOnTwoThreads(options, (runners, budget) =>
+    checkIncident(described, options, runners, budget),
   );
   let directory: string | null = null;
   try {
@@ -140,20 +136,19 @@ export async function runIncidentCommand(
 /** Gives `analyze` this thread to run checks on and, if there is a second core, a worker thread. */
 function runOnTwoThreads(
   options: IncidentCommandOptions,
-  analyze: (runners: readonly CheckRunner[], context: SearchContext) => Promise<IncidentAnalysis>,
+  analyze: (runners: readonly CheckRunner[], budget: Budget) => Promise<IncidentAnalysis>,
 ): Promise<IncidentAnalysis> {
-  return runInterruptibleSearch({ quiet: options.quiet }, async (context, signal) => {
+  return runInterruptibleSearch(options, async (budget, signal) => {
     // The table shows the counterexamples, so they are not announced.
-    const progress = { ...context.progress, print: () => undefined };
+    const progress = { ...budget.progress, print: () => undefined };
     const pool = new WorkerPool(1, signal, progress);
     const runners: CheckRunner[] = [
-      (questions, maxSeconds) =>
-        check(questions, { ...context, progress, limits: { ...context.limits, maxSeconds } }),
+      (questions, share) => check(questions, share.with({ progress })),
     ];
     if (availableParallelism() > 1)
-      runners.push((questions, maxSeconds) => pool.run(createCheckJob(questions, { maxSeconds })));
+      runners.push((questions, share) => pool.run(createCheckJob(questions, share.limits)));
     try {
-      return await analyze(runners, context);
+      return await analyze(runners, budget);
     } finally {
       await pool.close();
     }

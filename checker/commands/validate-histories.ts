@@ -25,7 +25,7 @@ import {
 } from "../../traces/render/linearizability.ts";
 import { formatCountWithNoun, formatList, wrapText } from "../../traces/util/format.ts";
 import type { Result } from "../../traces/util/result.ts";
-import { resolveSearchLimits } from "../check/limits.ts";
+import { startBudget } from "../check/limits.ts";
 import { checkLinearizability } from "../linearizability/linearizability.ts";
 import { UsageError } from "../usage-error.ts";
 import { formatTerminalTable } from "./output/table.ts";
@@ -65,7 +65,7 @@ export async function validateClientHistories(
       errors.push(history.error);
       continue;
     }
-    let result = checkLinearizability(history.value, resolveSearchLimits(options), initialValue);
+    let result = checkLinearizability(history.value, startBudget(options), initialValue);
     if (options.out !== undefined) {
       const saved = await saveTimeline(history.value, result, options.out);
       if (saved.ok) result = { ...result, html: saved.value };

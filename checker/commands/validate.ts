@@ -4,6 +4,7 @@ import type { Command } from "commander";
 
 import { serializeQuorateDocument } from "../../traces/format/write.ts";
 import type { LogSource } from "../../traces/logs/ingest/read-files.ts";
+import { startBudget } from "../check/limits.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import {
   collectRepeatedOption,
@@ -108,9 +109,9 @@ export async function runValidateLogsCommand(
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(paths, { members }));
   const startMs = Date.now();
-  const isTimeUp = (): boolean => Date.now() - startMs > options.maxSeconds * 1000;
+  const budget = startBudget({ maxSeconds: options.maxSeconds });
 
-  const validation = validateLogsAgainstVariants(history, options, isTimeUp);
+  const validation = validateLogsAgainstVariants(history, options, budget);
   const run = { seconds: (Date.now() - startMs) / 1000 };
   out(
     options.format === "json"

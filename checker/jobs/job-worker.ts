@@ -3,9 +3,9 @@
 import { parentPort, workerData } from "node:worker_threads";
 
 import { check } from "../check/check.ts";
-import { resolveSearchLimits } from "../check/limits.ts";
-import { createSilentSearchContext, formatSearchProgress } from "../explore/search-context.ts";
-import type { ProgressReporter } from "../explore/search-context.ts";
+import { startBudget } from "../check/limits.ts";
+import { formatSearchProgress } from "../explore/progress.ts";
+import type { ProgressReporter } from "../explore/progress.ts";
 import { UsageError } from "../usage-error.ts";
 import { restoreQuestions } from "./job.ts";
 import type { CheckJob } from "./job.ts";
@@ -23,14 +23,12 @@ const progress: ProgressReporter = {
 };
 
 async function runJob(job: CheckJob): Promise<void> {
-  const limits = resolveSearchLimits(job.limits, job.deadlineMs);
-  const context = {
-    ...createSilentSearchContext({ ...limits, maxBytes: limits.maxBytes * memoryFraction }),
+  const budget = startBudget(job.limits, memoryFraction).with({
     progress,
     isInterrupted: () => Atomics.load(interrupted, 0) === 1,
-  };
+  });
   try {
-    post({ kind: "done", result: await check(restoreQuestions(job), context) });
+    post({ kind: "done", result: await check(restoreQuestions(job), budget) });
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     post({ kind: "usageError", text: error.message });

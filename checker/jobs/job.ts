@@ -4,6 +4,7 @@ import type { SearchLimitOptions } from "../../traces/format/options.ts";
 import type { Question } from "../check/methods/method.ts";
 import { resolveProperties } from "../options/user-files.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
+import type { BudgetLimits } from "../explore/budget.ts";
 
 /**
  * The arguments of one call of `check`, with built-in properties given by name. A variant module is
@@ -13,14 +14,13 @@ export interface CheckJob {
   readonly questions: readonly (Omit<Question, "properties"> & {
     readonly properties: readonly string[];
   })[];
-  readonly limits: SearchLimitOptions;
-  /** The value of `Date.now()` at which the check stops, even if it started late. */
-  readonly deadlineMs?: number;
+  /** A time limit counts from the start of the job. A deadline applies even if it starts late. */
+  readonly limits: SearchLimitOptions | BudgetLimits;
 }
 
 export const createCheckJob = (
   questions: readonly Question[],
-  limits: SearchLimitOptions,
+  limits: CheckJob["limits"],
 ): CheckJob => ({
   questions: questions.map((question) => ({
     ...question,

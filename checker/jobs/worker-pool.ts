@@ -6,8 +6,8 @@ import { Semaphore } from "es-toolkit";
 
 import { computeWorkerResourceLimits } from "../check/limits.ts";
 import type { CheckResult } from "../check/results.ts";
-import { silentProgressReporter } from "../explore/search-context.ts";
-import type { ProgressReporter } from "../explore/search-context.ts";
+import { silentProgressReporter } from "../explore/progress.ts";
+import type { ProgressReporter } from "../explore/progress.ts";
 import { UsageError } from "../usage-error.ts";
 import type { CheckJob } from "./job.ts";
 import { resolveWorkerUrl } from "./worker-entry.ts";

@@ -25,16 +25,13 @@ import type {
   LinearizabilityViolation,
 } from "../../traces/format/linearizability.ts";
 import type { ClientHistory } from "../../traces/jepsen/client-history.ts";
-import type { SearchLimits } from "../explore/explore.ts";
-
-type StopReason = NonNullable<LinearizabilityResult["stopReason"]>;
+import type { Budget, SearchStopReason } from "../explore/budget.ts";
 
 /** The limits that the searches of one history share, and the states that they have visited. */
-interface Budget {
-  readonly limits: SearchLimits;
-  readonly endMs: number;
+interface Effort {
+  readonly budget: Budget;
   states: number;
-  stopReason: StopReason | null;
+  stopReason: SearchStopReason | null;
 }
 
 /**
@@ -44,11 +41,10 @@ interface Budget {
  */
 export function checkLinearizability(
   { file, operations, nemesis, notes }: ClientHistory,
-  limits: SearchLimits,
+  budget: Budget,
   initialValue = "nil",
 ): LinearizabilityResult {
-  const endMs = Date.now() + limits.maxSeconds * 1000;
-  const budget: Budget = { limits, endMs, states: 0, stopReason: null };
+  const effort: Effort = { budget, states: 0, stopReason: null };
   const byKey = new Map<string | null, ClientOperation[]>();
   const counts = { ok: 0, fail: 0, info: 0 };
   for (const operation of operations) {
@@ -60,7 +56,7 @@ export function checkLinearizability(
   const outcomes = [...byKey.values()]
     .map((ofKey) => createRegister(ofKey, initialValue))
     .sort((a, b) => a.indeterminateCount - b.indeterminateCount)
-    .map((register) => checkRegister(register, budget));
+    .map((register) => checkRegister(register, effort));
   const violations = outcomes
     .filter((outcome) => typeof outcome !== "string")
     .sort((a, b) => compareCompletions(a.operation, b.operation));
@@ -83,8 +79,8 @@ export function checkLinearizability(
     keys: byKey.size,
     violations,
     undecidedKeys,
-    stopReason: budget.stopReason,
-    states: budget.states,
+    stopReason: effort.stopReason,
+    states: effort.states,
     notes: allNotes,
   };
 }
@@ -142,29 +138,29 @@ function createRegister(operations: readonly ClientOperation[], initialValue: st
 
 function checkRegister(
   register: Register,
-  budget: Budget,
+  effort: Effort,
 ): LinearizabilityViolation | "linearizable" | "unknown" {
   const { completed, indeterminateCount } = register;
-  const statesBefore = budget.states;
+  const statesBefore = effort.states;
   let goal = completed.length;
   const firstAttempt = indeterminateCount > 0 ? 1000 + 2 * goal : Infinity;
-  let { frontier, isStopped } = search(register, budget, { goal, maxStates: firstAttempt });
+  let { frontier, isStopped } = search(register, effort, { goal, maxStates: firstAttempt });
   if (isStopped) {
     // If indeterminate operations may take effect repeatedly, the search is small and accepts more.
     // An operation at which it fails is therefore impossible, and the exact search can stop there.
-    const relaxed = search(register, budget, { goal, reusesIndeterminate: true });
+    const relaxed = search(register, effort, { goal, reusesIndeterminate: true });
     if (!relaxed.isStopped) goal = relaxed.frontier;
-    if (frontier < goal) ({ frontier, isStopped } = search(register, budget, { goal }));
+    if (frontier < goal) ({ frontier, isStopped } = search(register, effort, { goal }));
     else isStopped = false;
   }
   if (frontier === completed.length) return "linearizable";
   if (isStopped && goal === completed.length) return "unknown";
 
   const operation = completed[isStopped ? goal : frontier]!;
-  const maxStates = minProbeStates + budget.states - statesBefore;
+  const maxStates = minProbeStates + effort.states - statesBefore;
   const probed = isStopped
     ? { values: [], isStopped }
-    : search(register, budget, { goal: frontier + 1, probe: operation, maxStates });
+    : search(register, effort, { goal: frontier + 1, probe: operation, maxStates });
   return {
     operation,
     possibleValues: [...probed.values].sort((a, b) => a.localeCompare(b, "en", { numeric: true })),
@@ -214,9 +210,9 @@ interface SearchOptions {
  * @returns The greatest frontier reached, the values that the probe can read, and whether a limit
  *   stopped the search.
  */
-function search(register: Register, budget: Budget, options: SearchOptions) {
+function search(register: Register, effort: Effort, options: SearchOptions) {
   const { goal, probe, maxStates = Infinity } = options;
-  const lastState = budget.states + maxStates;
+  const lastState = effort.states + maxStates;
   const values = new Set<string>();
   const visited = new Map<string, bigint[]>();
   const stack = new ConfigurationStack();
@@ -240,7 +236,7 @@ function search(register: Register, budget: Budget, options: SearchOptions) {
     const key = [value, probed, ...rest.pending.map(({ invokedAt }) => invokedAt)].join("\n");
     const usedSets = visited.get(key) ?? [];
     if (usedSets.some((other) => other === used || (other & used) === other)) continue;
-    if (budget.states >= lastState || !spendState(budget, rest.pending.length))
+    if (effort.states >= lastState || !spendState(effort, rest.pending.length))
       return { frontier, values, isStopped: true };
     visited.set(key, usedSets.filter((other) => (other & used) !== used).concat(used));
     for (const next of listExtensions(register, current, options).reverse()) stack.push(next);
@@ -282,16 +278,12 @@ const maxMapSize = 2 ** 24;
 const maxPending = 4000;
 
 /** Counts a state. Returns false instead if a limit has been reached. */
-function spendState(budget: Budget, pending: number): boolean {
-  const { limits, states, endMs } = budget;
-  if (states >= limits.maxStates) budget.stopReason ??= "states";
-  if (states >= maxMapSize || pending > maxPending) budget.stopReason ??= "memory";
-  if (states % 64 === 0 || pending > 64) {
-    if (Date.now() > endMs) budget.stopReason ??= "time";
-    if (limits.isHeapFull?.() === true) budget.stopReason ??= "memory";
-  }
-  if (budget.stopReason === null) budget.states += 1;
-  return budget.stopReason === null;
+function spendState(effort: Effort, pending: number): boolean {
+  const { budget, states } = effort;
+  effort.stopReason ??= budget.findStopReason(states);
+  if (states >= maxMapSize || pending > maxPending) effort.stopReason ??= "memory";
+  if (effort.stopReason === null) effort.states += 1;
+  return effort.stopReason === null;
 }
 
 /** Lists the ways to place one more operation, the most promising first. */

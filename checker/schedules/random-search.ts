@@ -5,9 +5,7 @@
  */
 
 import type { Trace } from "../../traces/format/documents.ts";
-import type { SearchStopReason } from "../explore/explore.ts";
-import { SearchLimitMonitor } from "../explore/limit-monitor.ts";
-import type { SearchContext } from "../explore/search-context.ts";
+import type { Budget, SearchStopReason } from "../explore/budget.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { VariantModuleContractError } from "../variants/step-call.ts";
 import type { ConcreteTimeoutStepFunction } from "../variants/step-call.ts";
@@ -44,10 +42,9 @@ const executionsAfterFailure = 100;
  */
 export async function searchRandomSchedules(
   request: RandomSearchRequest,
-  context: SearchContext,
+  budget: Budget,
 ): Promise<RandomSearchOutcome> {
   const { setup, step } = request;
-  const monitor = new SearchLimitMonitor(context, `${setup.variant.name}, random schedules`);
   const counterexamples = new Map<ClusterInvariant, Trace>();
   let { maxExecutions } = request;
   let [executions, states] = [0, 0];
@@ -62,19 +59,19 @@ export async function searchRandomSchedules(
     if (violated === null) return;
     const found = { start, schedule, property: violated };
     const trace = recordCounterexample(
-      await shrinkCounterexample(found, setup, step, monitor),
+      await shrinkCounterexample(found, setup, step, budget),
       step,
     );
     if (trace === null) throw new Error(`the model cannot repeat a violation of ${violated.name}`);
     counterexamples.set(violated, trace);
     const others = properties.filter((property) => property !== violated);
-    if ((await monitor.poll(0)) === null) await examine(plan, others);
+    if ((await budget.poll()) === null) await examine(plan, others);
   }
 
   for (const plan of await generatePlans(request)) {
     const undecided = request.properties.filter((property) => !counterexamples.has(property));
     if (executions >= maxExecutions || undecided.length === 0) break;
-    stopReason = await monitor.poll(states);
+    stopReason = await budget.poll(states);
     if (stopReason !== null) break;
     executions += 1;
     try {

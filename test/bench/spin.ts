@@ -11,7 +11,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { exploreStateSpace, noSearchLimits } from "../../checker/explore/explore.ts";
+import { Budget } from "../../checker/explore/budget.ts";
+import { exploreStateSpace } from "../../checker/explore/explore.ts";
 import type { InvariantProperty } from "../../checker/explore/system.ts";
 import {
   parseElectionBenchmarkBounds,
@@ -56,12 +57,9 @@ async function exploreInProcess(parameters: ElectionBenchmarkName): Promise<Coun
     createElectionBenchmarkSystem(parseElectionBenchmarkBounds(parameters)),
     {
       properties: [oneLeaderPerTerm],
-      limits: noSearchLimits,
+      budget: new Budget(),
       keepsGraph: false,
       exploresAll: true,
-      nowMs: () => performance.now(),
-      isInterrupted: () => false,
-      onProgress: () => undefined,
     },
   );
   return { states, transitions };

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noSearchLimits } from "../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../checker/explore/successors.ts";
 import { computeReducedSuccessors } from "../checker/explore/naive-search.ts";
 import type { InvariantProperty } from "../../checker/explore/system.ts";
@@ -42,7 +41,7 @@ const withoutBug = (setup: ModelSetup): ModelSetup => ({
   variant: { ...setup.variant, rules: { ...setup.variant.rules, bug: null } },
 });
 
-const limitStates = (maxStates: number) => ({ ...noSearchLimits, maxStates });
+const limitStates = (maxStates: number) => ({ maxStates });
 
 /**
  * Returns the steps of the reference search (naive-search.ts) that lead from one state to another.

@@ -5,8 +5,7 @@ import test from "node:test";
 
 import { termByTermProof } from "../../checker/check/methods/term-by-term.ts";
 import { resolveQuestions } from "../../checker/check/questions.ts";
-import { noSearchLimits } from "../../checker/explore/explore.ts";
-import { createSilentSearchContext } from "../../checker/explore/search-context.ts";
+import { Budget } from "../../checker/explore/budget.ts";
 import { deriveVerdict } from "../../checker/properties/evidence.ts";
 import { safetyProperties as properties } from "../../checker/properties/properties.ts";
 import { isPlainDataEqual } from "../../checker/schedules/plain-data.ts";
@@ -71,7 +70,7 @@ test("the original is safe, and only the mutants that change one of its steps ar
 test("long random runs find no violation", () => assertRandomRunsAreSafe(stepNodeUnfrozen));
 
 test("the proof alone reports that some invariant holds", async () => {
-  const context = createSilentSearchContext(noSearchLimits);
+  const context = new Budget();
   const { findings } = await termByTermProof.run({ ...question!, properties }, context);
   assert.ok(findings.some((finding) => deriveVerdict(finding) === "holds"));
 });

@@ -66,7 +66,7 @@ const historyResultSchema = strictObject({
   violations: Type.Array(violationSchema),
   /** The number of keys that a limit left undecided. */
   undecidedKeys: countSchema,
-  stopReason: Type.Union([stringEnum("states", "time", "memory"), Type.Null()]),
+  stopReason: Type.Union([stringEnum("states", "time", "interrupted", "memory"), Type.Null()]),
   states: countSchema,
   notes: Type.Array(Type.String()),
   /** The path of the HTML timeline. It is present only with `--out`. */

@@ -28,6 +28,7 @@ export function formatClientOperation({ f, expected, written, outcome }: ClientO
 export function formatHistoryVerdict({ file, verdict, stopReason }: LinearizabilityResult): string {
   if (verdict === "linearizable") return `${file} is linearizable`;
   if (verdict === "not-linearizable") return `${file} is not linearizable`;
+  if (stopReason === "interrupted") return `${file} is unknown, because the search was interrupted`;
   const limit = { states: "--max-states", time: "--max-seconds", memory: "memory" }[stopReason!];
   return `${file} is unknown, because the search reached the ${limit} limit`;
 }

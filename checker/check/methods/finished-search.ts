@@ -7,8 +7,7 @@ import type { ModelClusterState } from "../../../traces/format/record.ts";
 import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
 import { withZeroCounts } from "../../explore/counters.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
-import { splitRemainingSearchTime } from "../../explore/search-context.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import type { Budget } from "../../explore/budget.ts";
 import { canonicalizeState } from "../../explore/successors.ts";
 import type { MethodSearch } from "./method.ts";
 import { listAppliedReductions } from "./reductions.ts";
@@ -26,11 +25,10 @@ export const labelSearch = ({ variant, scenario }: ModelSetup): string =>
 
 /** Explores all states of a model within the limits, and records the graph. */
 export function exploreStateGraph(
-  setup: ModelSetup,
   cluster: Omit<ClusterTransitionSystem, "initial"> & {
     readonly initial: readonly ModelClusterState[];
   },
-  context: SearchContext,
+  budget: Budget,
   isDecided: (
     states: number,
     snapshot: () => ClusterSearchResult,
@@ -40,10 +38,7 @@ export function exploreStateGraph(
     properties: [],
     keepsGraph: true,
     exploresAll: true,
-    limits: splitRemainingSearchTime(context),
-    nowMs: context.nowMs,
-    isInterrupted: context.isInterrupted,
-    onProgress: (progress) => context.progress.show(labelSearch(setup), progress),
+    budget,
     isDecided,
   });
 }

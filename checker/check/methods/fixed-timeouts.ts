@@ -9,8 +9,7 @@ import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import { listSettledStates } from "../../analysis/client-write.ts";
 import { listTimeoutAssignments, withFixedTimeouts } from "../../analysis/fixed-timeouts.ts";
 import { analyzeProgressProperties } from "../../analysis/progress.ts";
-import { splitRemainingSearchTime } from "../../explore/search-context.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import type { Budget } from "../../explore/budget.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
 import type { ProgressProperty } from "../../properties/progress.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
@@ -25,10 +24,8 @@ import { estimateExactSearch, hasDefaultReductions, withProgressReductions } fro
 /** The state limit for one assignment of timeouts, which takes about a second to reach. */
 const maxStatesPerAssignment = 20_000;
 
-function limitToOneAssignment(context: SearchContext): SearchContext {
-  const maxStates = Math.min(context.limits.maxStates, maxStatesPerAssignment);
-  return { ...context, limits: { ...context.limits, maxStates } };
-}
+const limitToOneAssignment = (budget: Budget): Budget =>
+  budget.with({ maxStates: Math.min(budget.limits.maxStates, maxStatesPerAssignment) });
 
 function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> {
   return {
@@ -45,12 +42,12 @@ function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> 
       return properties.length === 0 || (hasFaults && !hasBudget) ? [] : [properties];
     },
 
-    run: ({ setup, properties }, context) =>
+    run: ({ setup, properties }, budget) =>
       searchWithModuleSafeguards(
         (...args) => searchForLassos(hasFaults, ...args),
         { ...setup, searchConfig: withProgressReductions(setup.searchConfig) },
         properties,
-        context,
+        budget,
       ),
   };
 }
@@ -62,23 +59,22 @@ async function searchForLassos(
   hasFaults: boolean,
   setup: ModelSetup,
   properties: readonly ProgressProperty[],
-  context: SearchContext,
+  budget: Budget,
 ): Promise<MethodOutcome> {
   const unrestricted = createTransitionSystemForSetup(setup);
   const findings: Finding[] = [];
   const searches: MethodSearch[] = [];
   for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
     const open = properties.filter((open) => !findings.some(({ property }) => property === open));
-    const isTimeUp = splitRemainingSearchTime(context).maxSeconds === 0;
-    if (open.length === 0 || isTimeUp || context.isInterrupted()) break;
+    if (open.length === 0 || budget.isSpent()) break;
     const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
-    const explored = await exploreStateGraph(setup, cluster, limitToOneAssignment(context));
+    const explored = await exploreStateGraph(cluster, limitToOneAssignment(budget));
     findings.push(...findLassos({ setup, cluster, explored }, open));
     searches.push({ states: explored.states, stopReason: null });
   }
   if (findings.length > 0) {
     const names = findings.map(({ property }) => property.name).join(", ");
-    context.progress.print(
+    budget.progress.print(
       `${labelSearch(setup)}: found a counterexample for ${names}. If the search goes on, press Ctrl-C to stop and print the report.`,
     );
   }
@@ -88,14 +84,14 @@ async function searchForLassos(
 /** Tests whether some execution with fixed timeouts and no faults keeps one leader forever. */
 export async function searchForStableLeader(
   original: ModelSetup,
-  context: SearchContext,
+  budget: Budget,
 ): Promise<boolean> {
   const setup = { ...original, searchConfig: withProgressReductions(original.searchConfig) };
   const unrestricted = createTransitionSystemForSetup(setup);
-  const limited = limitToOneAssignment(context);
+  const limited = limitToOneAssignment(budget);
   for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
     const cluster = withFixedTimeouts(unrestricted, timeouts, false);
-    if (listSettledStates(await exploreStateGraph(setup, cluster, limited)).length > 0) return true;
+    if (listSettledStates(await exploreStateGraph(cluster, limited)).length > 0) return true;
   }
   return false;
 }

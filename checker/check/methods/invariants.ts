@@ -11,8 +11,7 @@ import { recordTrace } from "../../../traces/format/record.ts";
 import { listSearchGaps, withinCampaignBound } from "../../analysis/search-gaps.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import type { InvariantViolation } from "../../explore/explore.ts";
-import { splitRemainingSearchTime } from "../../explore/search-context.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import type { Budget } from "../../explore/budget.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
 import {
@@ -47,13 +46,13 @@ export const invariantSearch: Method<ClusterInvariant> = {
       selectScenarioProperties(question, "user"),
     ].filter((group) => group.length > 0),
 
-  run({ setup, properties }, context) {
+  run({ setup, properties }, budget) {
     const searchConfig = withInvariantReductions(setup.searchConfig, properties[0]!);
     return searchWithModuleSafeguards(
       searchInvariants,
       { ...setup, searchConfig },
       properties,
-      context,
+      budget,
     );
   },
 };
@@ -62,7 +61,7 @@ export const invariantSearch: Method<ClusterInvariant> = {
 export async function searchInvariants(
   setup: ModelSetup,
   properties: readonly ClusterInvariant[],
-  context: SearchContext,
+  budget: Budget,
 ): Promise<MethodOutcome> {
   const cluster = createClusterForProperties(setup, properties);
   const label = labelSearch(setup);
@@ -70,19 +69,16 @@ export async function searchInvariants(
     properties,
     keepsGraph: false,
     exploresAll: false,
-    limits: splitRemainingSearchTime(context),
-    nowMs: context.nowMs,
-    isInterrupted: context.isInterrupted,
-    onProgress: (progress) => context.progress.show(label, progress),
+    budget,
     onViolation: (i) => {
       if (properties.length > 1)
-        context.progress.print(
+        budget.progress.print(
           `${label}: ${properties[i]!.name} is violated. Still searching; press Ctrl-C to stop and print the report.`,
         );
     },
   });
   const search = { setup, cluster, explored };
-  const counterexamples = await findShortestViolations(search, properties, context);
+  const counterexamples = await findShortestViolations(search, properties, budget);
   const findings: Finding[] = [];
   for (const [i, property] of properties.entries()) {
     const counterexample = counterexamples[i] ?? null;
@@ -93,7 +89,7 @@ export async function searchInvariants(
     const trace = recordCounterexample(counterexample, property);
     if (trace === null) {
       const searchConfig = withoutAbstraction(withoutTermNormalization(setup.searchConfig));
-      return await searchInvariants({ ...setup, searchConfig }, properties, context);
+      return await searchInvariants({ ...setup, searchConfig }, properties, budget);
     }
     const notes = counterexample.isShortest ? [] : [notShortestNote];
     findings.push({ property, violation: trace.reason, gaps: [], vacuity: null, trace, notes });
@@ -165,7 +161,7 @@ const minUnreducedStates = 50_000;
 async function findShortestViolations(
   search: FinishedSearch,
   properties: readonly ClusterInvariant[],
-  context: SearchContext,
+  budget: Budget,
 ): Promise<readonly (Counterexample | null)[]> {
   const { setup, explored } = search;
   const isUnreduced = !setup.searchConfig.reductions.por;
@@ -185,13 +181,9 @@ async function findShortestViolations(
     properties: shortenable,
     keepsGraph: false,
     exploresAll: false,
-    onProgress: () => undefined,
-    nowMs: context.nowMs,
-    isInterrupted: context.isInterrupted,
-    limits: {
-      ...splitRemainingSearchTime(context),
+    budget: budget.with({
       maxStates: Math.max(minUnreducedStates, unreducedStateFactor * explored.states),
-    },
+    }),
   });
   return first.map((original, i) => {
     const violation = unreduced.violations[shortenable.indexOf(properties[i]!)] ?? null;

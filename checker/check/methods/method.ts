@@ -7,7 +7,7 @@ import type {
   SearchStatistics,
   Trace,
 } from "../../../traces/format/documents.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import type { Budget } from "../../explore/budget.ts";
 import type { Evidence } from "../../properties/evidence.ts";
 import type { Property } from "../../properties/properties.ts";
 import type { SamplingOptions } from "../../schedules/random.ts";
@@ -32,7 +32,7 @@ export interface Method<Decidable extends Property = Property> {
   /** Returns the properties of a question that the method may decide, in one group per run. */
   plan(question: Question): (readonly Decidable[])[];
   /** Examines the properties of one group that no earlier method has decided. */
-  run(question: Question<Decidable>, context: SearchContext): Promise<MethodOutcome>;
+  run(question: Question<Decidable>, budget: Budget): Promise<MethodOutcome>;
 }
 
 export interface MethodOutcome {

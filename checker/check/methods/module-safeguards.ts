@@ -1,7 +1,7 @@
 /** Ensures that searches remain sound when the variant is a user-supplied module. */
 
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import type { Budget } from "../../explore/budget.ts";
 import { TermNormalizationError } from "../../variants/normalization-audit.ts";
 import type { MethodOutcome } from "./method.ts";
 import { withoutTermNormalization } from "./reductions.ts";
@@ -12,21 +12,17 @@ import { withoutTermNormalization } from "./reductions.ts";
  * with a bound on campaigns.
  */
 export async function searchWithModuleSafeguards<Properties>(
-  search: (
-    setup: ModelSetup,
-    properties: Properties,
-    context: SearchContext,
-  ) => Promise<MethodOutcome>,
+  search: (setup: ModelSetup, properties: Properties, budget: Budget) => Promise<MethodOutcome>,
   setup: ModelSetup,
   properties: Properties,
-  context: SearchContext,
+  budget: Budget,
 ): Promise<MethodOutcome> {
   try {
-    return await search(setup, properties, context);
+    return await search(setup, properties, budget);
   } catch (error) {
     if (!(error instanceof TermNormalizationError)) throw error;
     const searchConfig = withoutTermNormalization(setup.searchConfig);
-    const { findings, searches } = await search({ ...setup, searchConfig }, properties, context);
+    const { findings, searches } = await search({ ...setup, searchConfig }, properties, budget);
     const note =
       `term normalization is disabled and campaigns are limited to ${searchConfig.bounds.maxCampaigns}, ` +
       `because ${error.reason}`;

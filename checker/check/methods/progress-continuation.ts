@@ -7,7 +7,7 @@
 
 import { withFixedTimeouts } from "../../analysis/fixed-timeouts.ts";
 import { findStateOnFairCycle, flagStatesWithLeader } from "../../analysis/progress.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import type { Budget } from "../../explore/budget.ts";
 import type { ProgressProperty } from "../../properties/progress.ts";
 import { exploreStateGraph, findInitialStateIndex } from "./finished-search.ts";
 import type { FinishedSearch } from "./finished-search.ts";
@@ -23,7 +23,7 @@ export async function continueWithFixedTimeouts(
   search: FinishedSearch,
   firstState: number,
   properties: readonly ProgressProperty[],
-  context: SearchContext,
+  budget: Budget,
 ): Promise<Finding[]> {
   const { setup } = search;
   const refutable = properties.filter(({ hasLassoSearch }) => hasLassoSearch);
@@ -38,7 +38,7 @@ export async function continueWithFixedTimeouts(
   const timeouts = search.cluster.memberRules.map(({ electionTick }) => electionTick);
   const fixed = withFixedTimeouts(search.cluster, timeouts, false);
   const initial = starts.map((state) => search.explored.stateAt(state));
-  const all = await exploreStateGraph(setup, { ...fixed, initial }, context);
+  const all = await exploreStateGraph({ ...fixed, initial }, budget);
   const trapped = findStateOnFairCycle(all.graph!, flagStatesWithLeader(all));
   if (trapped === null) return [];
 
@@ -46,6 +46,6 @@ export async function continueWithFixedTimeouts(
   const prefix = concretizePathTo(search, start);
   if (prefix === null) return [];
   const cluster = { ...fixed, initial: [prefix.at(-1)?.after ?? fixed.initial[0]] as const };
-  const explored = await exploreStateGraph(setup, cluster, context);
+  const explored = await exploreStateGraph(cluster, budget);
   return findLassos({ setup, cluster, explored }, refutable, prefix);
 }

@@ -17,7 +17,7 @@ import {
 import { checkAlwaysEventually } from "../../analysis/liveness.ts";
 import { findStateOnFairCycle, flagStatesWhere } from "../../analysis/progress.ts";
 import { listSearchGaps } from "../../analysis/search-gaps.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import type { Budget } from "../../explore/budget.ts";
 import { eventuallyCommitted } from "../../properties/progress.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import { exploreStateGraph, findInitialStateIndex, toMethodSearch } from "./finished-search.ts";
@@ -32,7 +32,7 @@ import { concretizePathTo, recordProgressTrace } from "./progress-trace.ts";
 export async function searchClientWrite(
   search: FinishedSearch,
   finding: Finding,
-  context: SearchContext,
+  budget: Budget,
 ): Promise<MethodOutcome> {
   const settled = listSettledStates(search.explored);
   if (settled.length === 0)
@@ -46,7 +46,7 @@ export async function searchClientWrite(
     abstraction !== "none" && timeouts === "lazy" && setup.variant.rules.module === undefined;
   const cluster = withClientWrite(createTransitionSystemForSetup(setup), ordersDeliveries);
   const initial = settled.map((state) => prepareForWrite(search.explored.stateAt(state)));
-  const explored = await exploreStateGraph(setup, { ...cluster, initial }, context);
+  const explored = await exploreStateGraph({ ...cluster, initial }, budget);
   const { reductions = [], ...size } = toMethodSearch({ setup, cluster, explored });
   const searches = [
     { ...size, reductions: ordersDeliveries ? [...reductions, "stable leader"] : reductions },
@@ -59,7 +59,7 @@ export async function searchClientWrite(
   if (pending === null) return { findings: [{ ...finding, gaps }], searches };
 
   const start = findInitialStateIndex(cluster, initial, explored, pending);
-  const trace = await recordWrite(search, settled[start]!, { setup, cluster }, context);
+  const trace = await recordWrite(search, settled[start]!, { setup, cluster }, budget);
   if (trace !== null)
     return { findings: [{ ...finding, violation: trace.reason, trace }], searches };
   gaps.push("a write may never be committed, but no concrete execution was found");
@@ -74,13 +74,13 @@ async function recordWrite(
   search: FinishedSearch,
   settledState: number,
   { setup, cluster: base }: { setup: ModelSetup; cluster: ClusterTransitionSystem },
-  context: SearchContext,
+  budget: Budget,
 ): Promise<Trace | null> {
   const prefix = concretizePathTo(search, settledState);
   if (prefix === null) return null;
   const start: ModelClusterState = prefix.at(-1)?.after ?? search.cluster.initial[0];
   const cluster = { ...base, initial: [prepareForWrite(start)] as const };
-  const explored = await exploreStateGraph(setup, cluster, context);
+  const explored = await exploreStateGraph(cluster, budget);
   const result = checkAlwaysEventually(
     explored.graph!,
     flagStatesWhere(explored, isNoWritePending),

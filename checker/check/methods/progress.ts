@@ -12,8 +12,8 @@ import { analyzeProgressProperties } from "../../analysis/progress.ts";
 import type { ProgressFinding } from "../../analysis/progress.ts";
 import { listSearchGaps } from "../../analysis/search-gaps.ts";
 import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
-import { AnalysisAborted, throwIfOutOfTime } from "../../explore/search-context.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import { BudgetSpentError } from "../../explore/budget.ts";
+import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import { dependsOnFairTimeouts, submitsWrite } from "../../properties/properties.ts";
 import type { ProgressProperty } from "../../properties/progress.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
@@ -34,13 +34,13 @@ export const progressSearch: Method<ProgressProperty> = {
   plan: (question) =>
     [selectScenarioProperties(question, "progress")].filter((group) => group.length > 0),
 
-  run({ setup, properties }, context) {
+  run({ setup, properties }, budget) {
     const searchConfig = withProgressReductions(setup.searchConfig);
     return searchWithModuleSafeguards(
       searchProgress,
       { ...setup, searchConfig },
       properties,
-      context,
+      budget,
     );
   },
 };
@@ -63,7 +63,7 @@ export const stricterNetworkSearch: Method<ProgressProperty> = {
     return progressSearch.plan({ ...question, properties });
   },
 
-  async run(question, context) {
+  async run(question, budget) {
     const findings: Finding[] = [];
     const searches: MethodSearch[] = [];
     for (const searchConfig of listStricterNetworks(question.setup.searchConfig)) {
@@ -76,15 +76,14 @@ export const stricterNetworkSearch: Method<ProgressProperty> = {
       );
       if (properties.length === 0) break;
       const setup = { ...question.setup, searchConfig };
-      const outcome = await progressSearch.run({ ...question, setup, properties }, context);
+      const outcome = await progressSearch.run({ ...question, setup, properties }, budget);
       findings.push(
         ...outcome.findings.filter(
           ({ violation, trace }) => violation !== null && trace?.kind === "lasso",
         ),
       );
       searches.push(...outcome.searches);
-      if (searches.some(({ stopReason }) => stopReason === "time" || stopReason === "interrupted"))
-        break;
+      if (budget.isSpent()) break;
     }
     return { findings, searches };
   },
@@ -122,19 +121,20 @@ const continuationStates = 1_000_000;
 
 /**
  * Explores the graph and analyzes it at each checkpoint, stopping early once every property has a
- * final counterexample. If a time limit or an interrupt aborts an analysis, the findings of the
+ * final counterexample. If the budget aborts an analysis, the findings of the
  * previous checkpoint are reported. They remain valid, because the graph only grows.
  */
 export async function searchProgress(
   setup: ModelSetup,
   properties: readonly ProgressProperty[],
-  context: SearchContext,
+  budget: Budget,
 ): Promise<MethodOutcome> {
   const cluster = createTransitionSystemForSetup(setup);
   const label = labelSearch(setup);
   let latest: readonly Finding[] | undefined;
   let checkpoint = firstCheckpointStates;
   let continuedStates = 0;
+  let abortReason: SearchStopReason | null = null;
   const lassos: Finding[] = [];
   const withLassos = (findings: readonly Finding[]): readonly Finding[] =>
     findings.map(
@@ -144,21 +144,22 @@ export async function searchProgress(
   /** Returns the analysis of the graph, or `latest` if it was aborted. */
   const analyze = (explored: ClusterSearchResult): readonly Finding[] => {
     // Never abort the first analysis. It is small, and the report needs at least one result.
-    const throwIfAborted = latest === undefined ? () => undefined : () => throwIfOutOfTime(context);
+    const throwIfAborted = latest === undefined ? () => undefined : () => budget.throwIfSpent();
     try {
       throwIfAborted();
-      context.progress.note(`${label}: analyzing ${explored.states.toLocaleString("en")} states`);
+      budget.progress.note(`${label}: analyzing ${explored.states.toLocaleString("en")} states`);
       const graph = explored.graph && { ...explored.graph, throwIfAborted };
       return withLassos(
         analyzeGraph({ setup, cluster, explored: { ...explored, graph } }, properties),
       );
     } catch (error) {
-      if (error instanceof AnalysisAborted && latest !== undefined) return latest;
-      throw error;
+      if (!(error instanceof BudgetSpentError) || latest === undefined) throw error;
+      abortReason = error.stopReason;
+      return latest;
     }
   };
 
-  let explored = await exploreStateGraph(setup, cluster, context, async (states, snapshot) => {
+  let explored = await exploreStateGraph(cluster, budget, async (states, snapshot) => {
     const known = listRefuted(latest);
     if (states >= checkpoint) {
       checkpoint = nextCheckpoint(states);
@@ -167,7 +168,7 @@ export async function searchProgress(
     if (latest !== undefined && states >= continuedStates + continuationStates) {
       const open = properties.filter(({ name }) => !listRefuted(latest).includes(name));
       const search = { setup, cluster, explored: snapshot() };
-      lassos.push(...(await continueWithFixedTimeouts(search, continuedStates, open, context)));
+      lassos.push(...(await continueWithFixedTimeouts(search, continuedStates, open, budget)));
       continuedStates = states;
       latest = withLassos(latest);
     }
@@ -175,7 +176,7 @@ export async function searchProgress(
     if (refuted.length === properties.length) return true;
     const names = refuted.filter((name) => !known.includes(name)).join(", ");
     if (names !== "")
-      context.progress.print(
+      budget.progress.print(
         `${label}: found a counterexample for ${names}. Still searching; press Ctrl-C to stop and print the report.`,
       );
     return false;
@@ -183,7 +184,7 @@ export async function searchProgress(
 
   let findings = explored.isDecided && latest !== undefined ? latest : analyze(explored);
   if (findings === latest && !explored.isDecided) {
-    const stopReason = explored.stopReason ?? (context.isInterrupted() ? "interrupted" : "time");
+    const stopReason = explored.stopReason ?? abortReason;
     explored = { ...explored, stopReason };
     findings = findings.map((finding) => ({ ...finding, gaps: listSearchGaps(explored) }));
   }
@@ -192,7 +193,7 @@ export async function searchProgress(
   const index = findings.findIndex(({ property }) => submitsWrite(property));
   const mayContinue = explored.stopReason === null || explored.stopReason === "states";
   if (index === -1 || !mayContinue) return { findings, searches };
-  const write = await searchClientWrite(search, findings[index]!, context);
+  const write = await searchClientWrite(search, findings[index]!, budget);
   return {
     findings: findings.toSpliced(index, 1, ...write.findings),
     searches: [...searches, ...write.searches],

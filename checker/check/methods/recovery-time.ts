@@ -5,7 +5,8 @@ import { formatProbability } from "../../../traces/util/format.ts";
 import { probabilityTolerance } from "../../analysis/markov/distribution.ts";
 import { computeRecoveryTimeOdds } from "../../analysis/markov/recovery-time.ts";
 import { EndlessDeliveryError } from "../../analysis/markov/schedule.ts";
-import { AnalysisAborted, throwIfOutOfTime } from "../../explore/search-context.ts";
+import { BudgetSpentError } from "../../explore/budget.ts";
+import { stopDescriptions } from "../../analysis/search-gaps.ts";
 import type { RecoveryTimeProperty } from "../../properties/properties.ts";
 import { TermNormalizationError } from "../../variants/normalization-audit.ts";
 import { labelSearch } from "./finished-search.ts";
@@ -18,14 +19,14 @@ export const markovChainAnalysis: Method<RecoveryTimeProperty> = {
   plan: (question) =>
     [selectScenarioProperties(question, "recovery")].filter((group) => group.length > 0),
 
-  async run({ setup, properties }, context) {
-    const { maxStates } = context.limits;
-    context.progress.note(`${labelSearch(setup)}: solving the Markov chain`);
+  async run({ setup, properties }, budget) {
+    const { maxStates } = budget.limits;
+    budget.progress.note(`${labelSearch(setup)}: solving the Markov chain`);
     try {
       const odds = computeRecoveryTimeOdds(setup, {
         atLeast: properties.flatMap(({ atLeastSeconds }) => atLeastSeconds ?? []),
         maxStates: maxStates === Infinity ? undefined : maxStates,
-        throwIfAborted: () => throwIfOutOfTime(context),
+        throwIfAborted: () => budget.throwIfSpent(),
       });
       const isTruncated = odds.truncatedProbability > probabilityTolerance;
       return {
@@ -33,10 +34,11 @@ export const markovChainAnalysis: Method<RecoveryTimeProperty> = {
         searches: [{ states: odds.states, stopReason: isTruncated ? "states" : null }],
       };
     } catch (error) {
-      if (error instanceof AnalysisAborted) {
-        const stopReason = context.isInterrupted() ? "interrupted" : "time";
-        const cause = stopReason === "time" ? "reached --max-seconds" : "was interrupted";
-        return giveUp(properties, `the analysis ${cause}`, [{ states: 0, stopReason }]);
+      if (error instanceof BudgetSpentError) {
+        const { stopReason } = error;
+        return giveUp(properties, `the analysis ${stopDescriptions[stopReason]}`, [
+          { states: 0, stopReason },
+        ]);
       }
       if (error instanceof TermNormalizationError)
         return giveUp(properties, `the analysis requires term normalization, but ${error.reason}`);

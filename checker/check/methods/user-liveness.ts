@@ -7,8 +7,7 @@ import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { replayTraceSteps } from "../../../traces/format/replay.ts";
 import { createUnreducedStateMachine } from "../../analysis/concretize.ts";
 import { analyzeGoal } from "../../analysis/progress.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
-import { allocateTimeShare } from "../../explore/search-context.ts";
+import type { Budget } from "../../explore/budget.ts";
 import { userLivenessViolationText } from "../../properties/user-property.ts";
 import type { UserLivenessProperty } from "../../properties/user-property.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
@@ -30,11 +29,11 @@ export const userLivenessSearch: Method<UserLivenessProperty> = {
 
   plan: (question) => selectScenarioProperties(question, "eventually").map((one) => [one]),
 
-  async run({ setup, properties: [property] }, context) {
+  async run({ setup, properties: [property] }, budget) {
     const concrete = withoutStateSpaceReductions(setup.searchConfig);
     if (setup.searchConfig.reductions.termNormalization) {
       const searchConfig = overrideSearchConfig(concrete, { termNormalization: true });
-      const share = allocateTimeShare(1 / 2, context);
+      const share = budget.share(1 / 2);
       const outcome = await searchWithModuleSafeguards(
         search,
         { ...setup, searchConfig },
@@ -44,17 +43,17 @@ export const userLivenessSearch: Method<UserLivenessProperty> = {
       if (outcome.findings[0]!.violation !== null) return outcome;
     }
     const searchConfig = withoutTermNormalization(concrete);
-    return searchWithModuleSafeguards(search, { ...setup, searchConfig }, property!, context);
+    return searchWithModuleSafeguards(search, { ...setup, searchConfig }, property!, budget);
   },
 };
 
 async function search(
   setup: ModelSetup,
   property: UserLivenessProperty,
-  context: SearchContext,
+  budget: Budget,
 ): Promise<MethodOutcome> {
   const cluster = createTransitionSystemForSetup(setup);
-  const finished = { setup, cluster, explored: await exploreStateGraph(setup, cluster, context) };
+  const finished = { setup, cluster, explored: await exploreStateGraph(cluster, budget) };
   const searches = [toMethodSearch(finished)];
   const isGoal = property.createGoal(cluster.members);
   const { lasso, gaps } = analyzeGoal(finished.explored, isGoal, setup.searchConfig.network);

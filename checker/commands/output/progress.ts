@@ -1,12 +1,9 @@
 /** Reports the progress of a command on standard error, and handles Ctrl-C. */
 
-import { resolveSearchLimits } from "../../check/limits.ts";
-import {
-  createSilentSearchContext,
-  formatSearchProgress,
-  silentProgressReporter,
-} from "../../explore/search-context.ts";
-import type { ProgressReporter, SearchContext } from "../../explore/search-context.ts";
+import { startBudget } from "../../check/limits.ts";
+import type { Budget } from "../../explore/budget.ts";
+import { silentProgressReporter, formatSearchProgress } from "../../explore/progress.ts";
+import type { ProgressReporter } from "../../explore/progress.ts";
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
 
 const plainLineIntervalMs = 5000;
@@ -54,7 +51,7 @@ const repeatedSignalWindowMs = 500;
  */
 export async function runInterruptibleSearch<Result>(
   options: SearchLimitOptions & { readonly quiet: boolean },
-  search: (context: SearchContext, signal: AbortSignal) => Promise<Result>,
+  search: (budget: Budget, signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const progress = createProgressReporter(options.quiet);
   const interrupt = new AbortController();
@@ -68,12 +65,8 @@ export async function runInterruptibleSearch<Result>(
   const names = ["SIGINT", "SIGTERM"] as const;
   for (const name of names) process.on(name, onSignal);
   try {
-    const context = {
-      ...createSilentSearchContext(resolveSearchLimits(options)),
-      progress,
-      isInterrupted: () => signal.aborted,
-    };
-    return await search(context, signal);
+    const budget = startBudget(options).with({ progress, isInterrupted: () => signal.aborted });
+    return await search(budget, signal);
   } finally {
     progress.done();
     for (const name of names) process.off(name, onSignal);

@@ -9,6 +9,7 @@ import type { RaftEvent } from "../../../model/raft/events.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { NodeId, Term } from "../../../model/raft/ids.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
+import type { Budget } from "../../explore/budget.ts";
 import { advanceToSatisfyPrecondition, createUnknownMemberState } from "./unlogged-steps.ts";
 import type { InferredMemberState } from "./unlogged-steps.ts";
 import {
@@ -65,7 +66,7 @@ export interface MemberLogMatchResult {
 export interface LogMatchContext {
   readonly rules: RaftRules;
   readonly members: readonly MemberSeenInLogs[];
-  readonly isTimeUp: () => boolean;
+  readonly budget: Budget;
   /** Whether the program logs changes of leader. Users of RawNode do not, because node.go does. */
   readonly logsLeaders: boolean;
   /** Whether any number of lines may be missing, as in a filtered log. */
@@ -110,7 +111,7 @@ export function matchMemberLogAgainstModel(
     const current = frontier.get(i);
     if (current === undefined) continue;
     frontier.delete(i);
-    if (i % 64 === 0 && context.isTimeUp()) {
+    if (i % 64 === 0 && context.budget.isSpent()) {
       return {
         outcome: "unknown",
         matchedLines: i,

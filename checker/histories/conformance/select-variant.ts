@@ -12,6 +12,7 @@ import type { VariantValidation } from "./validate.ts";
 import { noCheckQuorumSuffix, resolveVariant } from "../../options/setup.ts";
 import { UsageError } from "../../usage-error.ts";
 import { assertNotVariantModule } from "../../variants/load.ts";
+import type { Budget } from "../../explore/budget.ts";
 
 /**
  * Validates the logs against the given variant or, for "auto", against the best-matching of the
@@ -21,7 +22,7 @@ import { assertNotVariantModule } from "../../variants/load.ts";
 export function validateLogsAgainstVariants(
   history: LogHistory,
   { variant, electionTick }: { readonly variant: string; readonly electionTick?: number },
-  isTimeUp: () => boolean,
+  budget: Budget,
 ): LogValidationReport {
   const ticks = electionTick ?? inferElectionTick(history);
   const validateAs = (name: string, allowsAnyGap = false): VariantValidation => {
@@ -29,7 +30,7 @@ export function validateLogsAgainstVariants(
     return validateHistory(
       history,
       { variant: resolved, electionTick: ticks, allowsAnyGap },
-      isTimeUp,
+      budget,
     );
   };
   let likely = variant === "auto" ? rankLikelyVariants(history) : [variant];
@@ -47,7 +48,7 @@ export function validateLogsAgainstVariants(
   if (violations.length > 0)
     return { ...found, verdict: "nonconforming", violations, otherConformingVariants: [] };
 
-  let others = etcdVariants.flatMap(({ name }) => (isTimeUp() ? [] : validateAs(name)));
+  let others = etcdVariants.flatMap(({ name }) => (budget.isSpent() ? [] : validateAs(name)));
   const fitting = maxBy(
     others.filter(({ verdict }) => verdict === "conforming"),
     scoreValidation,
@@ -71,7 +72,7 @@ export function validateLogsAgainstVariants(
   others = others.filter(
     (other) => other.variant !== found.variant && explainsAsWell(other, found),
   );
-  const isStopped = found.verdict === "unknown" && isTimeUp();
+  const isStopped = found.verdict === "unknown" && budget.isSpent();
   return {
     ...found,
     violations,

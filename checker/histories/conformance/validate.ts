@@ -21,6 +21,7 @@ import {
   listLoggedRemainingLeaseTicks,
   selectVariantForEtcdVersion,
 } from "../../../traces/logs/history/versions.ts";
+import type { Budget } from "../../explore/budget.ts";
 
 interface ValidationTarget {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
@@ -39,14 +40,14 @@ interface MemberResult {
 export type VariantValidation = Omit<LogValidationReport, "otherConformingVariants" | "violations">;
 
 /**
- * Checks each member's log against one variant. The verdict is "unknown" if `isTimeUp` stops the
+ * Checks each member's log against one variant. The verdict is "unknown" if `budget` stops the
  * check before it finds a line that the model cannot produce, or if many lines must be missing and
  * no filter explains it.
  */
 export function validateHistory(
   history: LogHistory,
   { variant, electionTick, allowsAnyGap = false }: ValidationTarget,
-  isTimeUp: () => boolean,
+  budget: Budget,
 ): VariantValidation {
   const members = listMembersSeenInLogs(history);
   const rules: RaftRules = {
@@ -60,7 +61,7 @@ export function validateHistory(
   const loggedKinds = new Set(members.flatMap(({ lines }) => lines ?? []).map(({ kind }) => kind));
   const isServerLog = history.members.some(({ server }) => server.length > 0);
   const logsLeaders = isServerLog || [...leaderChangeKinds].some((kind) => loggedKinds.has(kind));
-  const context = { rules, members, isTimeUp, logsLeaders, allowsAnyGap };
+  const context = { rules, members, budget, logsLeaders, allowsAnyGap };
   const results = members
     .filter(({ lines }) => lines !== null)
     .map((member) => ({ member, match: matchMemberLogAgainstModel(member, context) }));

@@ -20,12 +20,10 @@ import type { CheckResult } from "../../check/results.ts";
 import { buildModel, resolveVariant } from "../../options/setup.ts";
 import { resolveProperties } from "../../options/user-files.ts";
 import { safetyProperties } from "../../properties/properties.ts";
+import type { Budget } from "../../explore/budget.ts";
 
-/** Calls `check` with a time limit, on this thread or on another. */
-export type CheckRunner = (
-  questions: readonly Question[],
-  maxSeconds: number,
-) => Promise<CheckResult>;
+/** Calls `check` on this thread or on another. */
+export type CheckRunner = (questions: readonly Question[], budget: Budget) => Promise<CheckResult>;
 
 export interface ImprovementRequest {
   readonly outage: LoggedOutage;
@@ -37,8 +35,8 @@ export interface ImprovementRequest {
   readonly release: string;
   /** Each runner is given one check at a time. */
   readonly runners: readonly CheckRunner[];
-  /** Returns the time that is left for all checks together. */
-  readonly getRemainingSeconds: () => number;
+  /** The budget of all checks together. */
+  readonly budget: Budget;
 }
 
 export interface ImprovementResult {
@@ -173,18 +171,17 @@ const mergeResults = (first: CheckResult, second: CheckResult): CheckResult => (
 async function runChecks(
   checks: readonly (readonly Question[])[],
   share: number,
-  { runners, getRemainingSeconds }: ImprovementRequest,
+  { runners, budget }: ImprovementRequest,
 ): Promise<CheckResult[]> {
-  const reservedSeconds = (1 - share) * getRemainingSeconds();
+  const shared = budget.share(share);
   const results: CheckResult[] = [];
   let next = 0;
   await Promise.all(
     runners.map(async (run) => {
       while (next < checks.length) {
         const i = next++;
-        const seconds = Math.max(0.001, getRemainingSeconds() - reservedSeconds);
         const isLast = checks.length - i <= runners.length;
-        results[i] = await run(checks[i]!, isLast ? seconds : seconds / 2);
+        results[i] = await run(checks[i]!, shared.share(isLast ? 1 : 1 / 2));
       }
     }),
   );

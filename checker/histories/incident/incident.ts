@@ -13,7 +13,7 @@ import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import type { Budget } from "../../explore/budget.ts";
 import { UsageError } from "../../usage-error.ts";
 import { checkImprovement } from "./improvement.ts";
 import type { CheckRunner, ImprovementResult } from "./improvement.ts";
@@ -27,8 +27,6 @@ export interface IncidentOptions {
   readonly outage?: number;
   readonly heartbeatInterval?: number;
   readonly electionTick?: number;
-  /** The time limit of all searches together. */
-  readonly maxSeconds: number;
 }
 
 export interface IncidentAnalysis {
@@ -67,30 +65,29 @@ export async function checkIncident(
   described: IncidentAnalysis,
   options: IncidentOptions,
   runners: readonly CheckRunner[],
-  { nowMs, isInterrupted, progress }: SearchContext,
+  budget: Budget,
 ): Promise<IncidentAnalysis> {
   const { logs, findings, analyzed } = described;
   if (analyzed === null) return described;
   const { history } = logs;
   const reproductions = new Map<number, OutageReproduction>();
   const result = { ...described, reproductions };
-  const deadlineMs = nowMs() + 1000 * options.maxSeconds;
-  const limitTo = (share: number): (() => boolean) => {
-    const endMs = nowMs() + 1000 * share * options.maxSeconds;
-    return () => nowMs() > endMs || isInterrupted();
-  };
-  progress.note("Reproducing the logs");
+  const totalMs = budget.remainingMs;
+  budget.progress.note("Reproducing the logs");
   const timers = resolveTimers(history, options);
   const finder = new OutageTraceFinder(logs, timers);
   const periods = listReportedOutages(logs);
-  const reproduction = finder.find(periods[analyzed]!, limitTo(timeShares.analyzed));
+  const reproduction = finder.find(
+    periods[analyzed]!,
+    budget.within(timeShares.analyzed * totalMs),
+  );
   reproductions.set(analyzed, reproduction);
-  const isTimeUp = limitTo(timeShares.others);
+  const others = budget.within(timeShares.others * totalMs);
   const longestFirst = [...periods.keys()].sort(
     (a, b) => findings.outages[b]!.durationMs - findings.outages[a]!.durationMs,
   );
   for (const i of longestFirst.slice(0, maxReproducedOutages))
-    if (i !== analyzed && !isTimeUp()) reproductions.set(i, finder.find(periods[i]!, isTimeUp));
+    if (i !== analyzed && !others.isSpent()) reproductions.set(i, finder.find(periods[i]!, others));
   const { trace } = reproduction;
   if (trace === null) return result;
 
@@ -104,7 +101,7 @@ export async function checkIncident(
     variant: trace.variant,
     release: release ?? trace.variant,
     runners,
-    getRemainingSeconds: () => (deadlineMs - nowMs()) / 1000,
+    budget,
   }).catch((error: unknown) => {
     // Logs can describe a cluster that `check` does not accept, such as one with extreme timers.
     if (error instanceof UsageError) return error.message;

@@ -22,6 +22,8 @@ import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../reproduction/re
 import type { EpisodeReproduction, TimerSettings } from "../reproduction/reproduce.ts";
 import { validateLogsAgainstVariants } from "../conformance/select-variant.ts";
 import { rankLikelyVariants } from "../conformance/validate.ts";
+import { stopDescriptions } from "../../analysis/search-gaps.ts";
+import type { Budget } from "../../explore/budget.ts";
 
 /** The result of the search for an outage's trace. */
 export interface OutageReproduction {
@@ -46,7 +48,7 @@ export class OutageTraceFinder {
   }
 
   /** Reproduces the episode in which an outage ends or, if it is ongoing, its longest episode. */
-  find(outage: LeaderOutage, isTimeUp: () => boolean): OutageReproduction {
+  find(outage: LeaderOutage, budget: Budget): OutageReproduction {
     const { next } = outage;
     const missing = (reason: string) => ({ message: `Not reproduced: ${reason}.`, trace: null });
     const linesByEpisode = new Map<LogEpisode, number>();
@@ -74,7 +76,7 @@ export class OutageTraceFinder {
         `the search needs ${minTraceMembers} to ${maxClusterSize} members, but the logs mention ${size}`,
       );
 
-    const { match, trace } = this.#results.get(episode) ?? this.#reproduce(episode, isTimeUp);
+    const { match, trace } = this.#results.get(episode) ?? this.#reproduce(episode, budget);
     if (trace === null) return missing(describeFailure(match));
     const sentences = [
       `Reproduced: a trace of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
@@ -95,21 +97,21 @@ export class OutageTraceFinder {
     return { message: sentences.join(" "), trace };
   }
 
-  #reproduce(episode: LogEpisode, isTimeUp: () => boolean): EpisodeReproduction {
-    const variant = resolveVariant((this.#variant ??= this.#selectVariant(isTimeUp)));
-    const limits = { maxStates: defaultMaxStatesPerEpisode, isTimeUp };
+  #reproduce(episode: LogEpisode, budget: Budget): EpisodeReproduction {
+    const variant = resolveVariant((this.#variant ??= this.#selectVariant(budget)));
+    const limits = budget.with({ maxStates: defaultMaxStatesPerEpisode });
     const result = reproduceEpisode(episode, variant, this.#timers, limits);
     this.#results.set(episode, result);
     return result;
   }
 
   /** Returns the variant of the logged version or, without one, the variant that matches best. */
-  #selectVariant(isTimeUp: () => boolean): string {
+  #selectVariant(budget: Budget): string {
     const { history } = this.#analysis;
     const likely = rankLikelyVariants(history);
     if (likely.length === 1) return likely[0]!;
     const options = { variant: "auto", electionTick: this.#timers.electionTick };
-    return validateLogsAgainstVariants(history, options, isTimeUp).variant;
+    return validateLogsAgainstVariants(history, options, budget).variant;
   }
 }
 
@@ -118,13 +120,13 @@ const formatLocation = ({ file, line }: SourceLocation): string => `${basename(f
 function describeFailure(match: EpisodeReproduction["match"]): string {
   const { stopReason, matchedLines, lines, blockingLine } = match;
   const reason = {
-    time: "the search reached --max-seconds",
-    states: "the search reached its state limit",
-    exhausted: "the search found no matching execution",
+    ...stopDescriptions,
+    states: "reached its state limit",
+    exhausted: "found no matching execution",
   }[stopReason!];
   if (matchedLines === 0 && blockingLine !== null)
-    return `${reason}. No trace was found for the first election line, ${formatLocation(blockingLine)}`;
-  const prefix = `${reason}. The best trace matches ${matchedLines} of ${formatCountWithNoun(lines, "election line")}`;
+    return `the search ${reason}. No trace was found for the first election line, ${formatLocation(blockingLine)}`;
+  const prefix = `the search ${reason}. The best trace matches ${matchedLines} of ${formatCountWithNoun(lines, "election line")}`;
   return blockingLine === null ? prefix : `${prefix}, but not ${formatLocation(blockingLine)}`;
 }
 

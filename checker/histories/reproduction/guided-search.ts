@@ -26,6 +26,7 @@ import type { StepCache } from "../../../model/cluster/step-cache.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
+import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import { listEpisodeLines } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { listChoices } from "./guided-choices.ts";
@@ -35,16 +36,11 @@ import { findEpisodeOrigin, rewindBeforeLatestClientWrites } from "./initial-sta
 import { LookAhead } from "./look-ahead.ts";
 import { EpisodeTimingConstraints } from "./timing.ts";
 
-export interface GuidedSearchLimits {
-  readonly maxStates: number;
-  readonly isTimeUp: () => boolean;
-}
-
 interface GuidedSearchResult {
   /** The execution that matches the most lines. */
   readonly best: GuidedExecution;
   /** The reason why the search stopped, or null if `best` matches every line. */
-  readonly stopReason: "states" | "time" | "exhausted" | null;
+  readonly stopReason: SearchStopReason | "exhausted" | null;
 }
 
 /** A fault budget that is never exhausted. The search bounds faults by their cost instead. */
@@ -87,7 +83,7 @@ export function searchForExecution(
   episode: LogEpisode,
   variant: RaftVariant,
   scenario: Scenario,
-  { maxStates, isTimeUp }: GuidedSearchLimits,
+  budget: Budget,
 ): GuidedSearchResult {
   const searches = strategies.map((strategy) => ({
     states: exploreExecutions(episode, variant, scenario, strategy),
@@ -108,8 +104,8 @@ export function searchForExecution(
         [search.matchedLines, stalledStates] = [matchedLines, 0];
       if (best === undefined || matchedLines > best.matchedLines) best = execution;
       if (execution.isComplete) return { best, stopReason: null };
-      if (states >= maxStates) return { best, stopReason: "states" };
-      if (isTimeUp()) return { best, stopReason: "time" };
+      const stopReason = budget.findStopReason(states);
+      if (stopReason !== null) return { best, stopReason };
     }
     if (stalledStates === statesPerTurn) searches.push(search);
   }

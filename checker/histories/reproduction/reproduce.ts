@@ -21,10 +21,10 @@ import { createTransitionSystemForSetup } from "../../variants/transition-system
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { applyTransition } from "../../explore/successors.ts";
 import { findInvariant } from "../../properties/properties.ts";
+import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import { findVoterIds, listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { createUncachedSteps, guidedSearchConfig, searchForExecution } from "./guided-search.ts";
-import type { GuidedSearchLimits } from "./guided-search.ts";
 import type { GuidedStep } from "./guided-execution.ts";
 import { deriveEpisodeInitialState } from "./initial-state.ts";
 import { computeToleranceMs } from "./timing.ts";
@@ -46,7 +46,7 @@ export interface EpisodeReproduction {
     /** The first line that the best execution does not print, or null if it prints all. */
     readonly blockingLine: SourceLocation | null;
     /** Why the search stopped, or null if it matched every line. */
-    readonly stopReason: "states" | "time" | "exhausted" | null;
+    readonly stopReason: SearchStopReason | "exhausted" | null;
   };
   /** An execution that prints all lines of the episode, or null if none was found. */
   readonly trace: Trace | null;
@@ -57,10 +57,10 @@ export function reproduceEpisode(
   episode: LogEpisode,
   variant: RaftVariant,
   timers: TimerSettings,
-  limits: GuidedSearchLimits,
+  budget: Budget,
 ): EpisodeReproduction {
   const scenario = deriveScenario(episode, timers);
-  const { best, stopReason } = searchForExecution(episode, variant, scenario, limits);
+  const { best, stopReason } = searchForExecution(episode, variant, scenario, budget);
   const { matchedLines } = best;
   const lines = listEpisodeLines(episode);
   const pending = episode.members.map((member, i) => member.lines?.[best.time.cursors[i]!]);

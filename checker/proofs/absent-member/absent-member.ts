@@ -46,13 +46,11 @@ import { stepWithoutOutput } from "../../../model/raft/inputs.ts";
 import { incrementTerm, asNodeId } from "../../../model/raft/ids.ts";
 import { listSearchGaps } from "../../analysis/search-gaps.ts";
 import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
-import { startSearchClock, splitRemainingSearchTime } from "../../explore/search-context.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import type { Budget } from "../../explore/budget.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import { VariantModuleContractError } from "../../variants/step-call.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
-import { SearchLimitMonitor } from "../../explore/limit-monitor.ts";
 import { MemberTimingAutomaton, eraseLogAndFlowControl } from "./timing-automaton.ts";
 
 interface AbsentMemberProof {
@@ -88,7 +86,7 @@ const noSuspiciousEdge: ClusterInvariant = {
  */
 export async function verifyAbsentMemberCannotDisrupt(
   setup: ModelSetup,
-  context: SearchContext,
+  budget: Budget,
 ): Promise<AbsentMemberProof | null> {
   if (!hasOneFaultyMember(setup)) return null;
   const { variant, scenario, searchConfig } = setup;
@@ -109,13 +107,10 @@ export async function verifyAbsentMemberCannotDisrupt(
     absent,
     proposals > 0 ? proposals + searchConfig.network.dup : 0,
   );
-  const run = startSearchClock(context);
-  const label = `${variant.name}, absent member`;
-  const monitor = new SearchLimitMonitor(run, label);
   try {
     for (const builder = automaton.build(); builder.next().done !== true;) {
       const { length } = automaton.nodes;
-      if (automaton.mayDisrupt || length > maxNodes || (await monitor.poll(length)) !== null)
+      if (automaton.mayDisrupt || length > maxNodes || (await budget.poll(length)) !== null)
         return null;
     }
   } catch (error) {
@@ -130,12 +125,8 @@ export async function verifyAbsentMemberCannotDisrupt(
     properties: [noSuspiciousEdge],
     keepsGraph: false,
     exploresAll: false,
-    limits: splitRemainingSearchTime(run),
-    nowMs: run.nowMs,
-    isInterrupted: run.isInterrupted,
-    onProgress: (progress) => run.progress.show(label, progress),
+    budget,
   });
-  run.progress.done();
   if (explored.violations[0] !== null || listSearchGaps(explored).length > 0) return null;
   return { memberName: exact.members[absent - 1]!.name, automaton, explored };
 }

@@ -5,9 +5,7 @@
  */
 
 import type { Trace } from "../../../traces/format/documents.ts";
-import type { SearchStopReason } from "../../explore/explore.ts";
-import { SearchLimitMonitor } from "../../explore/limit-monitor.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { termByTermInvariants } from "../../properties/properties.ts";
 import { createRandomChooser, generatePlans, listNotableTerms } from "../../schedules/random.ts";
@@ -85,11 +83,10 @@ const statesAfterViolation = 300;
  */
 export async function checkAsyncSafety(
   request: AsyncSafetyRequest,
-  context: SearchContext,
+  budget: Budget,
 ): Promise<AsyncSafetyOutcome> {
   const { setup, step, maxEntries, seed, effort } = request;
   const scale = maxEntries * effort;
-  const monitor = new SearchLimitMonitor(context, `${setup.variant.name}, any network`);
   const protocol = new AbstractProtocol(resolveSetupRules(setup), step);
   const choose = await createRandomChooser(seed);
   const audit = new SimulationAudit(protocol, maxEntries, listNotableTerms(setup), choose);
@@ -98,14 +95,14 @@ export async function checkAsyncSafety(
     // Try for longer to exercise every invariant, in case elections rarely succeed.
     const maxSteps = auditSize.realSteps * scale * (audit.unexercised.length > 0 ? 3 : 1);
     if (audit.steps >= maxSteps || audit.brokenAssumption !== null) break;
-    if ((await monitor.poll(0)) !== null) break;
+    if ((await budget.poll()) !== null) break;
     audit.testExecution(plan);
   }
 
   for (;;) {
     const { refinements } = protocol;
     const local = new MemberReachableStatesCache(protocol, maxEntries);
-    const outcome = await searchAbstraction(request, local, monitor);
+    const outcome = await searchAbstraction(request, local, budget);
     let { stopReason } = outcome;
     const findBrokenAssumption = (): BrokenAssumption | null =>
       local.brokenAssumption ??
@@ -115,7 +112,7 @@ export async function checkAsyncSafety(
       stopReason !== null || outcome.suspected.length > 0 || findBrokenAssumption() !== null;
 
     const tests = audit.testMadeUpSteps(local.steps, auditSize.madeUpSteps * scale);
-    while (!hasFailed() && tests.next().done !== true) stopReason = await monitor.poll(0);
+    while (!hasFailed() && tests.next().done !== true) stopReason = await budget.poll();
     if (!hasFailed() && protocol.refinements > refinements) continue;
     return {
       ...outcome,
@@ -134,14 +131,14 @@ export async function checkAsyncSafety(
 async function searchAbstraction(
   request: AsyncSafetyRequest,
   local: MemberReachableStatesCache,
-  monitor: SearchLimitMonitor,
+  budget: Budget,
 ): Promise<SearchOutcome> {
   const { properties } = request;
   const search = new TermByTermSearch(local);
   const counterexamples = new Map<ClusterInvariant, Trace>();
   const attempts = new Map<ClusterInvariant, Set<ClusterStateAtTermStart>>();
   const { members } = request.setup.scenario;
-  const budget = { actions: confirmationLimits.actions * members };
+  const allowance = { actions: confirmationLimits.actions * members };
   let lastState = Infinity;
   let stopReason: SearchStopReason | null = null;
 
@@ -150,11 +147,11 @@ async function searchAbstraction(
     attempts.set(property, tried);
     if (!properties.includes(property) || counterexamples.has(property)) return;
     if (tried.has(boundary) || tried.size >= confirmationLimits.boundaries) return;
-    if (budget.actions <= 0) return;
+    if (allowance.actions <= 0) return;
     tried.add(boundary);
-    const trace = await findTrace(request, local, boundary, property, budget, monitor);
+    const trace = await findTrace(request, local, boundary, property, allowance, budget);
     if (trace !== null) counterexamples.set(property, trace);
-    if (trace !== null || budget.actions <= 0 || tried.size === confirmationLimits.boundaries)
+    if (trace !== null || allowance.actions <= 0 || tried.size === confirmationLimits.boundaries)
       lastState = Math.min(lastState, search.states + statesAfterViolation);
   }
 
@@ -165,7 +162,7 @@ async function searchAbstraction(
       if ((state.suspected & (1 << i)) !== 0) await examine(property, boundary);
     }
     if (counterexamples.size === properties.length || search.states >= lastState) break;
-    stopReason = await monitor.poll(search.states);
+    stopReason = await budget.poll(search.states);
     if (stopReason !== null) break;
   }
   const { states, depth, frontier } = search;
@@ -176,28 +173,28 @@ async function searchAbstraction(
  * Searches for a concrete execution that confirms a suspected violation. It first allows any number
  * of entries per MsgApp. If that fails, it retries with one entry per MsgApp, because the scenario
  * in Figure 8 of the Raft paper requires that limit. The actions that it tries are deducted from
- * `budget`.
+ * `allowance`.
  */
 async function findTrace(
   { setup, step }: AsyncSafetyRequest,
   local: MemberReachableStatesCache,
   boundary: ClusterStateAtTermStart,
   property: ClusterInvariant,
-  budget: { actions: number },
-  monitor: SearchLimitMonitor,
+  allowance: { actions: number },
+  budget: Budget,
 ): Promise<Trace | null> {
-  const goals = await planCounterexampleGoalPerTerm(local, boundary, property, monitor);
+  const goals = await planCounterexampleGoalPerTerm(local, boundary, property, budget);
   for (const oneEntryPerAppend of [false, true]) {
     const scenario = { ...setup.scenario, oneEntryPerAppend };
     const start = { setup: { ...setup, scenario }, draw: 0 };
     const runner = new ScheduleRunner(start, step, [property]);
     const maxActions = confirmationLimits.actionsPerAttempt * scenario.members;
-    const concretizer = new CounterexampleConcretizer(local, runner, maxActions, monitor);
+    const concretizer = new CounterexampleConcretizer(local, runner, maxActions, budget);
     const schedule = await concretizer.findSchedule(goals);
-    budget.actions -= concretizer.actions;
+    allowance.actions -= concretizer.actions;
     if (schedule === null) continue;
     const found = { start, schedule, property };
-    return recordCounterexample(await shrinkCounterexample(found, setup, step, monitor), step);
+    return recordCounterexample(await shrinkCounterexample(found, setup, step, budget), step);
   }
   return null;
 }

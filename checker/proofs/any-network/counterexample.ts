@@ -10,10 +10,10 @@ import { decrementIndex } from "../../../model/raft/ids.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../../model/raft/ids.ts";
-import type { SearchLimitMonitor } from "../../explore/limit-monitor.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { isPlainDataEqual } from "../../schedules/plain-data.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../../schedules/runner.ts";
+import type { Budget } from "../../explore/budget.ts";
 import { selectInvariantsAsBitmask } from "./local-closure.ts";
 import type { MemberReachableStatesCache } from "./local-closure.ts";
 import { createLogTermRanker } from "./term-model.ts";
@@ -43,13 +43,13 @@ interface TermEnd {
 
 /**
  * Returns the goal of each term, in order. The goals are computed backward from the term in which
- * the abstraction violates `property`. There are none if the monitor stops the search.
+ * the abstraction violates `property`. There are none if the budget stops the search.
  */
 export async function planCounterexampleGoalPerTerm(
   local: MemberReachableStatesCache,
   last: ClusterStateAtTermStart,
   property: ClusterInvariant,
-  monitor: SearchLimitMonitor,
+  budget: Budget,
 ): Promise<CounterexampleTermGoal[]> {
   const mask = selectInvariantsAsBitmask((invariant) => invariant === property);
   const goals: CounterexampleTermGoal[] = [];
@@ -73,11 +73,11 @@ export async function planCounterexampleGoalPerTerm(
           ...replica,
           commit: decrementIndex(replicas[i]!.commit),
         });
-        if ((await findGoals(local, lowered, isGoal, monitor)).size === 0) break;
+        if ((await findGoals(local, lowered, isGoal, budget)).size === 0) break;
         replicas = lowered;
       }
     }
-    const states = await findGoals(local, replicas, isGoal, monitor);
+    const states = await findGoals(local, replicas, isGoal, budget);
     if (states.size === 0) return [];
     goals.unshift({ boundary, distances: measureDistances(states), minCommits });
     minCommits = replicas.toSorted((a, b) => a.source - b.source).map(({ commit }) => commit);
@@ -96,14 +96,14 @@ async function findGoals(
   local: MemberReachableStatesCache,
   start: readonly LogAndCommitIndex[],
   isGoal: (state: AbstractStateInTerm) => boolean,
-  monitor: SearchLimitMonitor,
+  budget: Budget,
 ): Promise<Set<AbstractStateInTerm>> {
   const goals = new Set<AbstractStateInTerm>();
   let statesLeft = statesAfterGoal;
   for (const state of exploreSingleTerm(local, start)) {
     if (isGoal(state)) goals.add(state);
     if (goals.size > 0) statesLeft -= 1;
-    if (statesLeft === 0 || (await monitor.poll(0)) !== null) break;
+    if (statesLeft === 0 || (await budget.poll()) !== null) break;
   }
   return goals;
 }
@@ -128,7 +128,7 @@ export class CounterexampleConcretizer {
     readonly local: MemberReachableStatesCache,
     readonly runner: ScheduleRunner,
     readonly maxActions: number,
-    readonly monitor: SearchLimitMonitor,
+    readonly budget: Budget,
   ) {}
 
   /** Returns a schedule that violates the runner's property, or null if none was found. */
@@ -168,7 +168,7 @@ export class CounterexampleConcretizer {
 
     while (this.actions < this.maxActions) {
       const execution = queuesByCost.find((queue) => queue?.length)?.shift();
-      if (execution === undefined || (await this.monitor.poll(0)) !== null) break;
+      if (execution === undefined || (await this.budget.poll()) !== null) break;
       const messages = new Map(execution.inFlight.map((sent) => [this.#ids.message(sent), sent]));
       for (const step of listSteps(execution, [...messages.values()], term, members[0]!)) {
         const next = this.runner.apply(execution, step);

@@ -7,7 +7,7 @@
 import { groupBy } from "es-toolkit";
 
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
-import type { SearchContext } from "../../explore/search-context.ts";
+import type { Budget } from "../../explore/budget.ts";
 import { hasLeaderWithQuorum, isLogCommittedOnAll } from "../../properties/invariants.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
 import { toModelMembers } from "./model.ts";
@@ -25,7 +25,7 @@ export async function proveWriteCommits(
   model: UntimedModel,
   steps: UntimedSteps,
   recurrent: readonly UntimedState[],
-  context: SearchContext,
+  budget: Budget,
 ): Promise<number | null> {
   const led = recurrent.filter((state) => hasLeaderWithQuorum(toModelMembers(state)));
   if (led.length === 0 || led.some((state) => findCommittedEnd(state) === null)) return null;
@@ -34,7 +34,7 @@ export async function proveWriteCommits(
   try {
     for (const [end, settled] of Object.entries(statesByEnd)) {
       const initial = settled.map((state) => prepareForWrite(state, steps));
-      const graph = await exploreUntimedModel(model, initial, assertNoCampaign, context);
+      const graph = await exploreUntimedModel(model, initial, assertNoCampaign, budget);
       if (graph === null) return null;
       // Without an election, only the write can extend the leader's log.
       const isSettled = findFairRecurrence(graph).states.every(

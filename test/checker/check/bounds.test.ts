@@ -6,9 +6,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
 import { buildModelSetup } from "../../support/model.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../model/cluster/variants.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
@@ -32,8 +31,7 @@ for (const mutant of mutantVariants) {
         scenario: mutant.scenario,
         searchConfig: { countedStepDowns: 1, ...searchConfig },
       });
-      const run = createSilentSearchContext({
-        ...noSearchLimits,
+      const run = new Budget({
         maxStates: isSlowSuite ? 20_000 : 1_000,
       });
       const { findings, searches } = await searchInvariants(setup, [property], run);

@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 
 import { replay } from "../../../checker/api.ts";
-import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { silentProgressReporter } from "../../../checker/explore/progress.ts";
 import { check } from "../../support/api.ts";
 import { buildModelSetup } from "../../support/model.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 import { searchProgress } from "../../../checker/check/methods/progress.ts";
 import { findProgressProperty } from "../../../checker/properties/properties.ts";
@@ -22,7 +22,7 @@ slowTest("the liveness search stops at the first lasso", async () => {
       searchConfig: { delay: "sync", abstraction: "progress" },
     }),
     [findProgressProperty("EventuallyStableLeader")!],
-    createSilentSearchContext(noSearchLimits),
+    new Budget(),
   );
   assert.deepEqual(
     searches.map(({ frontier, stopReason }) => [frontier! > 0, stopReason]),
@@ -74,19 +74,17 @@ for (const reason of ["time", "interrupted"]) {
       electionTick: 4,
       searchConfig: { delay: "sync" },
     });
-    const silent = createSilentSearchContext({ ...noSearchLimits, maxSeconds: 1 });
     let analyses = 0;
     const properties = ["EventuallyStableLeader", "StableLeaderReachable"];
     const { findings, searches } = await searchProgress(
       setup,
       properties.map((name) => findProgressProperty(name)!),
-      {
-        ...silent,
-        startMs: 0,
-        progress: { ...silent.progress, note: () => (analyses += 1) },
+      new Budget({
+        deadlineMs: 1000,
+        progress: { ...silentProgressReporter, note: () => (analyses += 1) },
         nowMs: () => (reason === "time" && analyses > 1 ? 1000 : 0),
         isInterrupted: () => reason === "interrupted" && analyses > 1,
-      },
+      }),
     );
     assert.deepEqual([searches[0]?.frontier, searches[0]?.stopReason], [0, reason]);
     assert.deepEqual(findings.map(deriveVerdict), ["unknown", "unknown"]);

@@ -3,9 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
 import { buildModelSetup, checkSetup } from "../../support/model.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 
 /** Creates a clock that advances by `ms` each time it is read. */
 function createSteppingClock(ms: number): () => number {
@@ -19,7 +18,7 @@ function createSteppingClock(ms: number): () => number {
 test("all searches in one check share a single time limit", async () => {
   const nowMs = createSteppingClock(10);
   const startMs = nowMs();
-  const context = { ...createSilentSearchContext({ ...noSearchLimits, maxSeconds: 2 }), nowMs };
+  const context = new Budget({ deadlineMs: startMs + 2000, nowMs });
   const setup = buildModelSetup("etcd-3.4", { searchConfig: { delay: 2, loss: 1, por: false } });
   const { explorations } = await checkSetup(
     setup,

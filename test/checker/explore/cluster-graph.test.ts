@@ -10,7 +10,6 @@ import { omit } from "es-toolkit";
 
 import { buildModelSetup } from "../../support/model.ts";
 import type { ModelSetupOptions } from "../../support/model.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
@@ -28,7 +27,7 @@ import { exploreWithTestDefaults, listOutgoingEdges, pickSearchCounts } from "./
 
 type ClusterResult = SearchResult<Member, ClusterEnvironment>;
 
-const limitTo = (maxStates: number) => ({ limits: { ...noSearchLimits, maxStates } });
+const limitTo = (maxStates: number) => ({ limits: { maxStates } });
 
 const exploreWithGraph = (setup: ModelSetup, maxStates: number): Promise<ClusterResult> =>
   exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
@@ -136,7 +135,7 @@ async function assertGraphMatches(
   options: Options,
 ): Promise<void> {
   const system = createTransitionSystemForSetup(buildModelSetup(variant, { scenario, ...options }));
-  const limits = { ...noSearchLimits, maxStates: isSlowSuite ? 100 : 20 };
+  const limits = { maxStates: isSlowSuite ? 100 : 20 };
   const explored = await exploreWithTestDefaults(system, { limits, keepsGraph: true });
   assert.ok(explored.graph !== null && explored.graph.states > 0);
   assertEdgesMatchNaiveSuccessors(system, explored, Infinity);

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { runNaiveSearch } from "./naive-search.ts";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
@@ -155,7 +154,7 @@ test("canonicalization makes an infinite graph finite", async () => {
 test("without canonicalization, the search of an infinite graph stops at the state limit", async () => {
   const unreduced = { ...createLockstepClocksSystem(3), canonical: null };
   const explored = await exploreWithTestDefaults(unreduced, {
-    limits: { ...noSearchLimits, maxStates: 1000 },
+    limits: { maxStates: 1000 },
   });
   assert.equal(explored.stopReason, "states");
   assert.ok(explored.states >= 1000 && explored.frontier > 0);

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import type { SearchProgress } from "../../../checker/explore/explore.ts";
+import { silentProgressReporter } from "../../../checker/explore/progress.ts";
+import type { SearchProgress } from "../../../checker/explore/progress.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { createCountersSystem } from "./toys/closed-form-systems.ts";
 
@@ -23,7 +23,7 @@ function createSteppingClock(ms: number): () => number {
 test("a search stops at the state limit", async () => {
   for (const maxStates of [1, 100, 4096, 4097, states - 1]) {
     const explored = await exploreWithTestDefaults(wideSystem, {
-      limits: { ...noSearchLimits, maxStates },
+      limits: { maxStates },
     });
     assert.equal(explored.stopReason, "states");
     assert.ok(explored.states >= maxStates && explored.states <= states);
@@ -34,7 +34,7 @@ test("a search stops at the state limit", async () => {
 test("a search with one state per level stops exactly at the state limit", async () => {
   for (const maxStates of [1, 7, 30]) {
     const explored = await exploreWithTestDefaults(createCountersSystem(1, 40), {
-      limits: { ...noSearchLimits, maxStates },
+      limits: { maxStates },
     });
     assert.deepEqual([explored.stopReason, explored.states], ["states", maxStates]);
   }
@@ -42,7 +42,7 @@ test("a search with one state per level stops exactly at the state limit", async
 
 test("a search is complete if its state limit is one more than the number of states", async () => {
   const explored = await exploreWithTestDefaults(wideSystem, {
-    limits: { ...noSearchLimits, maxStates: states + 1 },
+    limits: { maxStates: states + 1 },
   });
   assert.equal(explored.stopReason, null);
   assert.equal(explored.states, states);
@@ -50,11 +50,8 @@ test("a search is complete if its state limit is one more than the number of sta
 });
 
 test("a search stops at the time limit", async () => {
-  const limits = { ...noSearchLimits, maxSeconds: 0.5 };
-  const explored = await exploreWithTestDefaults(wideSystem, {
-    limits,
-    nowMs: createSteppingClock(100),
-  });
+  const limits = { deadlineMs: 1000, nowMs: createSteppingClock(100) };
+  const explored = await exploreWithTestDefaults(wideSystem, { limits });
   assert.equal(explored.stopReason, "time");
   assert.ok(explored.states < states && explored.frontier > 0);
 });
@@ -66,7 +63,10 @@ test("an interrupted search returns its partial graph", async () => {
       polls += 1;
       return polls === interruptAt;
     };
-    const explored = await exploreWithTestDefaults(wideSystem, { isInterrupted, keepsGraph: true });
+    const explored = await exploreWithTestDefaults(wideSystem, {
+      limits: { isInterrupted },
+      keepsGraph: true,
+    });
     assert.equal(explored.stopReason, "interrupted");
     assert.ok(explored.states < states && explored.frontier > 0);
     const expanded = explored.states - explored.frontier;
@@ -82,8 +82,10 @@ test("a search reports progress and yields to the event loop", async () => {
     hasYielded = true;
   });
   await exploreWithTestDefaults(wideSystem, {
-    nowMs: createSteppingClock(40),
-    onProgress: (progress) => reports.push(progress),
+    limits: {
+      nowMs: createSteppingClock(40),
+      progress: { ...silentProgressReporter, show: (_label, progress) => reports.push(progress) },
+    },
   });
   assert.ok(reports.length > 3);
   assert.ok(hasYielded);
@@ -98,7 +100,7 @@ test("a search reports progress and yields to the event loop", async () => {
 
 test("the frontier counts the states that were found but not expanded", async () => {
   const explored = await exploreWithTestDefaults(wideSystem, {
-    limits: { ...noSearchLimits, maxStates: 5000 },
+    limits: { maxStates: 5000 },
     keepsGraph: true,
   });
   const { graph } = explored;

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 
 import { PairCache } from "../../../checker/explore/caches.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { ensureCapacity } from "../../../checker/explore/memory.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
@@ -41,16 +40,11 @@ const exploreUntil = (fail: () => unknown): Promise<SearchResult<number, number>
   );
 
 fastTest("a search stops at each memory limit and names it", async () => {
-  for (const [limit, memoryLimit] of [
-    [{ maxBytes: 1 }, "machine"],
-    [{ isMachineFull: () => true }, "machine"],
-    [{ isHeapFull: () => true }, "heap"],
-  ] as const) {
+  for (const memoryLimit of ["machine", "heap"] as const) {
     let now = 0;
     const explored = await exploreWithTestDefaults(counters, {
       keepsGraph: true,
-      limits: { ...noSearchLimits, ...limit },
-      nowMs: () => (now += 10),
+      limits: { findFullMemory: () => memoryLimit, nowMs: () => (now += 10) },
     });
     assert.equal(explored.memoryLimit, memoryLimit);
     await assertPartialGraph(explored);
@@ -82,10 +76,12 @@ slowTest("a search stops if any one of its tables cannot grow", async (context) 
     let hasStarted = false;
     const explored = await exploreWithTestDefaults(counters, {
       keepsGraph: true,
-      isInterrupted: () => {
-        if (!hasStarted) remaining = allocation;
-        hasStarted = true;
-        return false;
+      limits: {
+        isInterrupted: () => {
+          if (!hasStarted) remaining = allocation;
+          hasStarted = true;
+          return false;
+        },
       },
     });
     const hasFailed = remaining <= 0;

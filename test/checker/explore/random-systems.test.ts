@@ -9,7 +9,6 @@ import type { TestContext } from "node:test";
 
 import fc from "fast-check";
 
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { globalStateKey, runNaiveSearch, computeReducedSuccessors } from "./naive-search.ts";
@@ -248,7 +247,7 @@ test("a search that stops at the state limit reports that it is incomplete", asy
     const stride = Math.ceil(full.states / 12);
     for (let maxStates = 1; maxStates <= full.states + stride; maxStates += stride) {
       const explored = await exploreWithTestDefaults(system, {
-        limits: { ...noSearchLimits, maxStates },
+        limits: { maxStates },
       });
       if (explored.stopReason === null) {
         assert.equal(explored.frontier, 0);

@@ -2,7 +2,9 @@
 
 import type { StateSpaceSearchOptions, SearchResult } from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
-import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import type { BudgetOptions } from "../../../checker/explore/budget.ts";
+import { exploreStateSpace } from "../../../checker/explore/explore.ts";
 import type { StateObserver, TransitionSystem } from "../../../checker/explore/system.ts";
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
@@ -19,16 +21,18 @@ import type { ClusterSearchResult } from "../../../checker/analysis/search-gaps.
 export const exploreWithTestDefaults = <LocalState, Shared, Observation, SharedObservation>(
   system: TransitionSystem<LocalState, Shared> &
     StateObserver<LocalState, Shared, Observation, SharedObservation>,
-  options: Partial<StateSpaceSearchOptions<Observation, SharedObservation>> = {},
+  {
+    limits,
+    ...options
+  }: Partial<StateSpaceSearchOptions<Observation, SharedObservation>> & {
+    readonly limits?: Partial<BudgetOptions>;
+  } = {},
 ): Promise<SearchResult<LocalState, Shared>> =>
   exploreStateSpace(system, {
     properties: [],
-    limits: noSearchLimits,
+    budget: new Budget({ nowMs: () => 0, ...limits }),
     keepsGraph: false,
     exploresAll: true,
-    nowMs: () => 0,
-    isInterrupted: () => false,
-    onProgress: () => undefined,
     ...options,
   });
 

@@ -1,5 +1,6 @@
 /** Test helpers that load logs and validate them without going through the CLI. */
 
+import { Budget } from "../../../checker/explore/budget.ts";
 import { variantsAndMutants } from "../../../checker/options/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import type { VariantValidation } from "../../../checker/histories/conformance/validate.ts";
@@ -25,4 +26,4 @@ export const validateAgainstVariant = (
   variant: string,
   electionTick: number,
 ): VariantValidation =>
-  validateHistory(history, { variant: getVariantByName(variant), electionTick }, () => false);
+  validateHistory(history, { variant: getVariantByName(variant), electionTick }, new Budget());

@@ -5,7 +5,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
 import { checkLinearizability } from "../../../checker/linearizability/linearizability.ts";
 import type { ClientOperation } from "../../../traces/format/linearizability.ts";
 import { parseClientHistory } from "../../../traces/jepsen/client-history.ts";
@@ -65,7 +65,7 @@ test("agrees with brute force on the verdict, the first operation and its possib
     });
     const history = toHistory(events);
     const { operations } = history;
-    const { verdict, violations } = checkLinearizability(history, noSearchLimits);
+    const { verdict, violations } = checkLinearizability(history, new Budget());
     verdicts.add(verdict);
     const first = operations
       .filter(isRequired)
@@ -88,7 +88,7 @@ test("needs few states per operation, even with many indeterminate writes", () =
   const operations = isSlowSuite ? 10_000 : 500;
   const shape = { operations, clients: 5, values: 5, timeoutRatio: 50 };
   const events = generateLinearizableHistory(shape, createRandom(1));
-  const limits = { ...noSearchLimits, maxStates: 20 * operations };
+  const limits = new Budget({ maxStates: 20 * operations });
   assert.equal(checkLinearizability(toHistory(events), limits).verdict, "linearizable");
 
   const last = events.findLastIndex(({ f, type }) => f === "read" && type === "ok");

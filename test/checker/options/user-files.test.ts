@@ -6,7 +6,8 @@ import { join } from "node:path";
 import test from "node:test";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { exploreStateSpace, noSearchLimits } from "../../../checker/explore/explore.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { exploreStateSpace } from "../../../checker/explore/explore.ts";
 import type { MemberView, UserProperty, ScenarioFile } from "../../../checker/api.ts";
 import { parseTrace, replay } from "../../../checker/api.ts";
 import { importUserProperties } from "../../../checker/options/user-files.ts";
@@ -63,12 +64,9 @@ async function findsViolation(
     withFullStateObservation(createTransitionSystemForSetup(setup)),
     {
       properties: [adaptUserInvariant(property, "test")],
-      limits: noSearchLimits,
+      budget: new Budget(),
       keepsGraph: false,
       exploresAll: false,
-      nowMs: () => 0,
-      isInterrupted: () => false,
-      onProgress: () => undefined,
     },
   );
   assert.equal(explored.stopReason, null);

@@ -9,10 +9,9 @@ import { verifyAbsentMemberCannotDisrupt } from "../../../checker/proofs/absent-
 import { eraseLogAndFlowControl } from "../../../checker/proofs/absent-member/timing-automaton.ts";
 import type { ModelOptions } from "../../../checker/api.ts";
 import { resolveModelOptions } from "../../../checker/options/setup.ts";
-import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { nodeStateKey } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
@@ -30,10 +29,7 @@ const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
   });
 
 const verify = (setup: ModelSetup, maxStates = Infinity) =>
-  verifyAbsentMemberCannotDisrupt(
-    setup,
-    createSilentSearchContext({ ...noSearchLimits, maxStates }),
-  );
+  verifyAbsentMemberCannotDisrupt(setup, new Budget({ maxStates }));
 
 fastTest("check uses the proof to verify a cluster with PreVote and delayed messages", async () => {
   const { results } = await check(

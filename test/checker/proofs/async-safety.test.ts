@@ -15,8 +15,7 @@ import type {
 import { currentTermPlaceholder } from "../../../checker/proofs/any-network/term-model.ts";
 import { check as checkQuestions } from "../../../checker/check/check.ts";
 import { replay } from "../../../checker/api.ts";
-import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
 import {
   electionSafetyInvariant,
   termMonotonicInvariant,
@@ -51,7 +50,7 @@ function search(request: Partial<AsyncSafetyRequest>) {
     effort: 1,
     step: stepNodeUnfrozen,
   };
-  return checkAsyncSafety({ ...defaults, ...request }, createSilentSearchContext(noSearchLimits));
+  return checkAsyncSafety({ ...defaults, ...request }, new Budget());
 }
 
 fastTest(
@@ -108,7 +107,7 @@ fastTest(
       electionSafetyInvariant,
       oneLeader,
     ]);
-    const context = createSilentSearchContext({ ...noSearchLimits, maxStates: 200 });
+    const context = new Budget({ maxStates: 200 });
     const { results } = await checkQuestions(questions, context);
     assert.deepEqual(
       results.map(({ property, method, verdict }) => [property, method, verdict]),

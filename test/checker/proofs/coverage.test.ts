@@ -16,7 +16,6 @@ import { TermByTermSearch } from "../../../checker/proofs/any-network/term-searc
 import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetupOptions } from "../../support/model.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
@@ -113,7 +112,7 @@ async function searchExactly(
     }),
   );
   const { states, stateAt, stopReason } = await exploreWithTestDefaults(cluster, {
-    limits: { ...noSearchLimits, maxStates: 150_000 },
+    limits: { maxStates: 150_000 },
   });
   assert.equal(stopReason, null);
   const distinct = new Map<string, NodeState[]>();

@@ -13,8 +13,7 @@ import { longRandomSearch } from "../../../checker/check/methods/random-schedule
 import { termByTermProof } from "../../../checker/check/methods/term-by-term.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { resolveProperties } from "../../../checker/options/user-files.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
-import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { runQuorate } from "../commands/in-process.ts";
@@ -34,7 +33,7 @@ async function runMethod(
 ) {
   const [question] = resolveQuestions(variant, options, resolveProperties([property]));
   const anyNetwork = { ...question!.anyNetwork!, maxEntries: 1, effort };
-  return method.run({ ...question!, anyNetwork }, createSilentSearchContext(noSearchLimits));
+  return method.run({ ...question!, anyNetwork }, new Budget());
 }
 
 /** The unsafe modules, by an invariant that they violate. */

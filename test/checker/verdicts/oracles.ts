@@ -11,8 +11,7 @@ import {
   listFaultsWithoutProbability,
 } from "../../../checker/analysis/markov/recovery-time.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
-import { createSilentSearchContext } from "../../../checker/explore/search-context.ts";
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
@@ -80,7 +79,7 @@ async function decideProperties(
       ...reductions,
     },
   );
-  const context = createSilentSearchContext({ ...noSearchLimits, maxStates });
+  const context = new Budget({ maxStates });
   const { results, traces } = await checkSetup(setup, properties, context);
   for (const trace of Object.values(traces)) {
     const found = verifyTrace(trace, findInvariant(trace.property));

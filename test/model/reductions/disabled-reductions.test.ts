@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
@@ -30,7 +29,7 @@ const exploreWithGraph = (setup: ModelSetup, maxStates: number): Promise<Cluster
   exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
     properties: safetyProperties,
     keepsGraph: true,
-    limits: { ...noSearchLimits, maxStates },
+    limits: { maxStates },
   });
 
 const depthsOf = ({ violations }: ClusterResult): readonly (number | null)[] =>

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
@@ -74,7 +73,7 @@ interface SearchSummary {
 }
 
 async function summarizeSearch(setup: ModelSetup, maxStates: number): Promise<SearchSummary> {
-  const limits = { ...noSearchLimits, maxStates };
+  const limits = { maxStates };
   const { states, stopReason, depth, violations } = await exploreWithTestDefaults(
     createTransitionSystemForSetup(setup),
     {
@@ -142,7 +141,7 @@ async function computeCanonicalDepths(
   cluster: ClusterTransitionSystem,
   canonical: ClusterTransitionSystem,
 ) {
-  const limits = { ...noSearchLimits, maxStates: stateLimit };
+  const limits = { maxStates: stateLimit };
   const explored = await exploreWithTestDefaults(cluster, { limits, keepsGraph: true });
   const depths = new Map<string, number>();
   for (let id = 0; id < explored.states; id += 1) {
@@ -250,7 +249,7 @@ test("term normalization preserves violation depths for a mutant that truncates 
 });
 
 async function computeProgressVerdicts(setup: ModelSetup, maxStates: number): Promise<unknown> {
-  const limits = { ...noSearchLimits, maxStates };
+  const limits = { maxStates };
   const explored = await exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
     limits,
     keepsGraph: true,

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { noSearchLimits } from "../../../checker/explore/explore.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import type { ModelSetupOptions } from "../../support/model.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
@@ -29,7 +28,7 @@ const buildOptions = (
 
 async function analyze(variant: string, options: ModelSetupOptions, maxStates = Infinity) {
   const cluster = createTransitionSystemForSetup(buildModelSetup(variant, options));
-  const limits = { ...noSearchLimits, maxStates };
+  const limits = { maxStates };
   const explored = await exploreWithTestDefaults(cluster, { limits, keepsGraph: true });
   return { progress: analyzeProgressVerdicts(explored), states: explored.states };
 }

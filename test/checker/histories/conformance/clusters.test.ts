@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import { Budget } from "../../../../checker/explore/budget.ts";
 import { validateLogsAgainstVariants } from "../../../../checker/histories/conformance/select-variant.ts";
 import { findInvariantViolationsInLogs } from "../../../../checker/histories/conformance/invariants.ts";
 import type {
@@ -51,7 +52,7 @@ test("accepts complete and partial logs of real clusters", async () => {
       const result = validateLogsAgainstVariants(
         transformLogs(history, transform, seed + 1),
         { variant: "auto" },
-        () => false,
+        new Budget(),
       );
       assert.equal(
         result.verdict,

@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
+import { Budget } from "../../../../checker/explore/budget.ts";
 import { validateLogsAgainstVariants } from "../../../../checker/histories/conformance/select-variant.ts";
 import type {
   LogHistory,
@@ -27,7 +28,7 @@ const transformLogs = (
 });
 
 test("the logs of etcd#9464 conform to etcd 3.1.4 but not to later versions", () => {
-  const result = validateLogsAgainstVariants(incident, { variant: "auto" }, () => false);
+  const result = validateLogsAgainstVariants(incident, { variant: "auto" }, new Budget());
   assert.equal(result.variant, "etcd-3.1.4");
   assert.equal(result.verdict, "conforming");
   assert.deepEqual(result.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });

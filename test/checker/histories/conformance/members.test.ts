@@ -9,6 +9,7 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
+import { Budget } from "../../../../checker/explore/budget.ts";
 import { validateLogsAgainstVariants } from "../../../../checker/histories/conformance/select-variant.ts";
 import type { LogHistory, RaftLogLine } from "../../../../traces/logs/history/history.ts";
 import { isSlowSuite } from "../../../support/suite.ts";
@@ -23,7 +24,7 @@ test("matches every line of a history with membership changes and snapshots", ()
   const { variant, verdict, lines } = validateLogsAgainstVariants(
     recorded,
     { variant: "auto" },
-    () => false,
+    new Budget(),
   );
   assert.deepEqual([variant, verdict], ["etcd-3.4+prevote", "conforming"]);
   assert.deepEqual(lines, { raft: 180, matched: 180, missing: 0, ignored: 2 });

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
+import { Budget } from "../../../../checker/explore/budget.ts";
 import { validateLogsAgainstVariants } from "../../../../checker/histories/conformance/select-variant.ts";
 import { findInvariantViolationsInLogs } from "../../../../checker/histories/conformance/invariants.ts";
 import { isSlowSuite } from "../../../support/suite.ts";
@@ -54,7 +55,7 @@ test("accepts the unaltered log", async () => {
   const report = validateLogsAgainstVariants(
     await readLog(legal),
     { variant: "auto" },
-    () => false,
+    new Budget(),
   );
   assert.deepEqual([report.verdict, report.violations, report.lines.raft], ["conforming", [], 26]);
 });
@@ -127,7 +128,7 @@ test("finds no violation whichever lines are missing", async () => {
       const report = validateLogsAgainstVariants(
         { ...history, members },
         { variant: "auto" },
-        () => false,
+        new Budget(),
       );
       assert.notEqual(
         report.verdict,
@@ -140,7 +141,7 @@ test("finds no violation whichever lines are missing", async () => {
 
 test("notes a counted vote for which the voter has no line", async () => {
   const history = await readLog(legal.replace(/^b2 .*cast MsgVote.*\n/m, ""));
-  const report = validateLogsAgainstVariants(history, { variant: "auto" }, () => false);
+  const report = validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
   assert.match(
     report.notes?.join() ?? "",
     /no line shows that 1 received vote was sent.*raft\.log:8/,
@@ -152,7 +153,7 @@ test("accepts a user of the library that has PreVote but not CheckQuorum", async
 b2 became pre-candidate at term 3
 a1 became leader at term 3
 a1 [logterm: 3, index: 6, vote: a1] cast MsgPreVote for b2 [logterm: 3, index: 6] at term 3`);
-  const report = validateLogsAgainstVariants(history, { variant: "auto" }, () => false);
+  const report = validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
   assert.equal(report.verdict, "conforming");
   assert.match(report.variant, /\+no-check-quorum$/);
 });
@@ -164,7 +165,7 @@ b2 became candidate at term 3`;
   const report = validateLogsAgainstVariants(
     await readLog(joint),
     { variant: "auto" },
-    () => false,
+    new Budget(),
   );
   assert.equal(report.verdict, "unsupported");
   assert.match(report.notes?.[0] ?? "", /raft\.log:27 shows joint consensus/);

@@ -16,6 +16,7 @@ import { readIncidentCorpus } from "../../../integration/incidents/recording.ts"
 import { fastTest, slowTest } from "../../../support/suite.ts";
 import { runQuorate } from "../../commands/in-process.ts";
 import { readLogHistoryOrThrow, getVariantByName } from "../helpers.ts";
+import { Budget } from "../../../../checker/explore/budget.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";
 
 const recording = (name: string): string =>
@@ -25,7 +26,7 @@ function reproduce(
   history: LogHistory,
   { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
 ): EpisodeReproduction {
-  const limits = { maxStates, isTimeUp: () => false };
+  const limits = new Budget({ maxStates });
   const result = reproduceEpisode(
     splitIntoEpisodes(history)[episode]!,
     getVariantByName(variant),

@@ -1,0 +1,146 @@
+/** The time, states and memory that a search may use, and the user's request to stop it. */
+
+import { silentProgressReporter } from "./progress.ts";
+import type { ProgressReporter } from "./progress.ts";
+
+/** The reason why a search stopped before it had visited every state within the bounds. */
+export type SearchStopReason = "states" | "time" | "interrupted" | "memory";
+
+export type MemoryLimit = "machine" | "heap";
+
+/** The part of a budget that can be sent to another thread. */
+export interface BudgetLimits {
+  /** The state limit of each search. */
+  readonly maxStates: number;
+  /** The time at which every search stops, in milliseconds since the epoch. */
+  readonly deadlineMs: number;
+}
+
+export interface BudgetOptions extends BudgetLimits {
+  /** Returns the memory limit that is exceeded, given the size of the search's tables. */
+  readonly findFullMemory: (tableBytes: number) => MemoryLimit | null;
+  readonly isInterrupted: () => boolean;
+  readonly nowMs: () => number;
+  readonly progress: ProgressReporter;
+  /** Names the work in progress messages. */
+  readonly label: string;
+}
+
+/** Thrown to abandon a synchronous analysis. */
+export class BudgetSpentError extends Error {
+  constructor(readonly stopReason: SearchStopReason) {
+    super(stopReason);
+  }
+}
+
+const unlimited: BudgetOptions = {
+  maxStates: Infinity,
+  deadlineMs: Infinity,
+  findFullMemory: () => null,
+  isInterrupted: () => false,
+  nowMs: () => performance.timeOrigin + performance.now(),
+  progress: silentProgressReporter,
+  label: "search",
+};
+
+const msBetweenYields = 60;
+const msBetweenMemoryChecks = 10;
+
+/** The fraction of a budget's time that {@link Budget.allot} reserves for its tasks. */
+const reservedFraction = 1 / 4;
+
+/** Limits a piece of work. Its clock starts when it is created, and an omitted limit is infinite. */
+export class Budget {
+  /** The memory limit that was exceeded at the last check. */
+  fullMemory: MemoryLimit | null = null;
+  readonly options: BudgetOptions;
+  readonly #startMs: number;
+  #yieldedMs: number;
+  #memoryCheckedMs: number;
+
+  constructor(options: Partial<BudgetOptions> = {}) {
+    this.options = { ...unlimited, ...options };
+    this.#startMs = this.#yieldedMs = this.#memoryCheckedMs = this.options.nowMs();
+  }
+
+  get progress(): ProgressReporter {
+    return this.options.progress;
+  }
+
+  get limits(): BudgetLimits {
+    return { maxStates: this.options.maxStates, deadlineMs: this.options.deadlineMs };
+  }
+
+  get remainingMs(): number {
+    return Math.max(0, this.options.deadlineMs - this.options.nowMs());
+  }
+
+  with(changes: Partial<BudgetOptions>): Budget {
+    return new Budget({ ...this.options, ...changes });
+  }
+
+  /** Returns a budget that ends after `ms` milliseconds, or with this one if that is sooner. */
+  within(ms: number): Budget {
+    return this.with({ deadlineMs: Math.min(this.options.deadlineMs, this.options.nowMs() + ms) });
+  }
+
+  /** Returns a budget with this fraction of the remaining time. */
+  share(fraction: number): Budget {
+    return this.within(fraction * this.remainingMs);
+  }
+
+  /**
+   * Returns the budget of the next of several tasks, such that no task can starve a later one. A
+   * quarter of the time is reserved for the tasks in equal parts. A task gets its own reserve, and
+   * three quarters of the unreserved time, because the later tasks are often cheap or unnecessary.
+   *
+   * @param later - The number of tasks that may still follow. The last one gets all that is left.
+   */
+  allot(tasks: number, later: number): Budget {
+    const totalMs = this.options.deadlineMs - this.#startMs;
+    if (later === 0 || totalMs === Infinity) return this.share(1);
+    const reserveMs = (reservedFraction * totalMs) / tasks;
+    const unreservedMs = Math.max(0, this.remainingMs - (later + 1) * reserveMs);
+    return this.within(reserveMs + (1 - reservedFraction) * unreservedMs);
+  }
+
+  /** Returns the reason why a search of this size must stop, or null if it may continue. */
+  findStopReason(states = 0, tableBytes = 0): SearchStopReason | null {
+    const { options } = this;
+    const nowMs = options.nowMs();
+    if (states >= options.maxStates) return "states";
+    if (nowMs >= options.deadlineMs) return "time";
+    if (options.isInterrupted()) return "interrupted";
+    if (nowMs - this.#memoryCheckedMs >= msBetweenMemoryChecks) {
+      this.#memoryCheckedMs = nowMs;
+      this.fullMemory = options.findFullMemory(tableBytes);
+    }
+    return this.fullMemory === null ? null : "memory";
+  }
+
+  isSpent(): boolean {
+    return this.findStopReason() !== null;
+  }
+
+  /** @throws BudgetSpentError if the work must stop. */
+  throwIfSpent(): void {
+    const stopReason = this.findStopReason();
+    if (stopReason !== null) throw new BudgetSpentError(stopReason);
+  }
+
+  /** From time to time, reports progress and yields to the event loop, which delivers Ctrl-C. */
+  async yieldIfDue(report: (label: string) => void): Promise<void> {
+    if (this.options.nowMs() - this.#yieldedMs < msBetweenYields) return;
+    report(this.options.label);
+    await new Promise((resume) => setImmediate(resume));
+    this.#yieldedMs = this.options.nowMs();
+  }
+
+  /** Combines {@link yieldIfDue} and {@link findStopReason}. A search must call it regularly. */
+  async poll(states = 0): Promise<SearchStopReason | null> {
+    await this.yieldIfDue((label) =>
+      this.progress.note(`${label}: ${states.toLocaleString("en")} states`),
+    );
+    return this.findStopReason(states);
+  }
+}
