@@ -84,7 +84,7 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
     )
     .option("--no-out", "do not save traces")
     .addOption(createFormatOption("text", "json", "junit", "github"))
-    .option("--verbose", "print every invariant, every counterexample and search statistics", false)
+    .option("--verbose", "print every invariant, counterexample, assumption and search", false)
     .action(async (variants: string[], options: CheckCommandOptions) => {
       setExitCode(await runCheckCommand(variants, options, out));
     });

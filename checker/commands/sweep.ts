@@ -257,10 +257,12 @@ function buildSweepTable(report: SweepReport): TextTable {
   };
 }
 
-function listMeasurements({ results, explorations }: CheckReport): Measurements {
+function listMeasurements({ results, checks, explorations }: CheckReport): Measurements {
   const [safety, others] = partition(results, isSafetyResult);
   const states = sumBy(explorations, (search) => search.states);
-  const isStopped = explorations.some(({ stopReason }) => stopReason !== null);
+  const isStopped =
+    checks.some(({ complete }) => !complete) &&
+    explorations.some(({ stopReason }) => stopReason !== null);
   return {
     ...(safety.length > 0 && { safety: combineVerdicts(safety) }),
     ...Object.fromEntries(others.flatMap(listResultCells)),

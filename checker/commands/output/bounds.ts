@@ -16,6 +16,22 @@ export interface LabeledFields {
   readonly fields: Readonly<Record<string, string>>;
 }
 
+/** Returns a few lines for each scope. Variants are named only if their bounds differ. */
+export function summarizeScopeBounds({ checks }: CheckReport): string[] {
+  return Object.entries(groupBy(checks, ({ scope }) => scope)).flatMap(([scope, summaries]) => {
+    const groups = Object.entries(
+      groupBy(summaries, ({ assumptions, notes }) =>
+        [`${assumptions.summary}.`, ...notes].join(" "),
+      ),
+    );
+    return groups.flatMap(([text, group]) => {
+      const variants =
+        groups.length === 1 ? "" : ` in ${group.map(({ variant }) => variant).join(", ")}`;
+      return wrapText(`Scope "${scope}"${variants}: ${text}`, "", "  ");
+    });
+  });
+}
+
 /**
  * Returns one paragraph for each scope of a report.
  *
@@ -71,16 +87,18 @@ function describeSearches(
 ): LabeledFields["fields"] {
   const sizes = Object.values(groupBy(searches, ({ method }) => method)).map((group) => {
     const { method, seed, testedSteps } = group[0]!;
-    const title = methodTitles[method];
+    const parts = [methodTitles[method]];
+    const states = sumBy(group, (search) => search.states);
     if (seed !== undefined) {
       // A later random search repeats the executions of an earlier one.
       const executions = Math.max(...group.map((search) => search.executions!));
-      return `${title}, ${formatWithThousandsSeparators(executions)} executions (--seed ${seed})`;
-    }
-    const states = formatWithThousandsSeparators(sumBy(group, (search) => search.states));
-    if (testedSteps === undefined) return `${title}, ${states} states`;
-    const steps = formatWithThousandsSeparators(testedSteps);
-    return `${title}, ${states} states, assumptions tested on ${steps} steps`;
+      parts.push(`${formatWithThousandsSeparators(executions)} executions (--seed ${seed})`);
+    } else if (states > 0) parts.push(`${formatWithThousandsSeparators(states)} states`);
+    if (testedSteps !== undefined)
+      parts.push(`assumptions tested on ${formatWithThousandsSeparators(testedSteps)} steps`);
+    for (const reason of uniq(group.flatMap(({ stopReason }) => stopReason ?? [])))
+      parts.push(`stopped (${reason})`);
+    return parts.join(", ");
   });
   return {
     Search: [...sizes, complete ? "complete" : "incomplete"].join("; "),

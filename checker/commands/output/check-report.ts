@@ -1,6 +1,6 @@
 /**
  * Formats the text report of `quorate check`: the table of verdicts with their reasons, then the
- * bounds of each scope, then the counterexamples.
+ * counterexamples, then the bounds of each scope.
  */
 
 import { join } from "node:path";
@@ -12,7 +12,7 @@ import { formatCountWithNoun, wrapText } from "../../../traces/util/format.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { combineVerdicts, hasExpectedVerdict, isSafetyResult } from "../../check/expectations.ts";
 import { findProgressProperty, safetyProperties } from "../../properties/properties.ts";
-import { formatScopeBounds } from "./bounds.ts";
+import { formatScopeBounds, summarizeScopeBounds } from "./bounds.ts";
 import { formatRecoveryDistribution, summarizeRecoveryTime } from "./recovery-time.ts";
 import { formatTerminalTable, splitTableToWidth } from "./table.ts";
 import { getTerminalWidth } from "./terminal.ts";
@@ -21,8 +21,8 @@ import { getTerminalWidth } from "./terminal.ts";
  * Returns the lines of the report.
  *
  * @param traces - The traces of the results. Only counterexamples are printed.
- * @param isVerbose - Whether to list every invariant, every counterexample and the statistics of
- *   each search.
+ * @param isVerbose - Whether to list every invariant, counterexample and assumption, and the
+ *   statistics of each search.
  */
 export function formatCheckReport(
   report: CheckReport,
@@ -36,11 +36,11 @@ export function formatCheckReport(
     ...tabulateVerdicts(rows, variants),
     formatReasons(rows, variants.length > 1),
     ...variants.map((variant) => formatRecoveryTimes(variant, results)),
-    ...formatScopeBounds(report, isVerbose),
     ...selectCounterexamples(results, traces, isVerbose).map((trace) => [
       ...(variants.length > 1 ? [`In ${trace.variant}:`] : []),
       ...formatCounterexample(trace),
     ]),
+    ...(isVerbose ? formatScopeBounds(report, true) : [summarizeScopeBounds(report)]),
     formatSavedTracePaths(report),
   ];
   return paragraphs

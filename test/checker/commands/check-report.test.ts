@@ -36,10 +36,13 @@ fastTest("prints and saves the etcd 3.1.4 livelock when run with the defaults", 
     "EventuallyStableLeader  rejoin, sync  violated",
     "ElectionRounds          rejoin, sync  violated, unbounded",
   ]);
+  const [, , counterexample, bounds] = out.split("\n\n");
+  assert.match(counterexample!, /^Counterexample/);
   assert.match(
-    out,
-    /^Scope "any network"\n +Model +3 members, CheckQuorum on, PreVote off$[^]*^Scope "rejoin, sync"$[^]*^Counterexample/m,
+    bounds!.replaceAll("\n  ", " "),
+    /^Scope "any network": 3 members; logs of up to 1 entry;.*\nScope "rejoin, sync": 3 members; synchronous.* 3 ticks; no further faults;.* liveness assumes .*$/,
   );
+  assert.ok(bounds!.split("\n").length <= 6, bounds);
   assert.match(out, /initial state +F 151 +F 152 +L 151\n/);
   assert.match(
     out,
@@ -71,8 +74,12 @@ fastTest("reports the bounds of an incomplete search in every output format", as
     "5",
     "--quiet",
   ];
-  for (const format of ["text", "junit", "github"]) {
-    const { code, out } = await runQuorate(...args, "--format", format);
+  assert.match(
+    (await runQuorate(...args)).out.replaceAll(/\s+/g, " "),
+    /reached --max-states.* 5 members; synchronous.* up to 1 crash.* 2 lost messages;.* no other faults/,
+  );
+  for (const format of ["--verbose", "--format=junit", "--format=github"]) {
+    const { code, out } = await runQuorate(...args, format);
     assert.equal(code, 3);
     assert.match(
       out,
