@@ -3,6 +3,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import { check } from "../../../checker/check/check.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { buildCheckReport } from "../../../checker/check/results.ts";
+import { formatScopeBounds } from "../../../checker/commands/output/bounds.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { buildModelSetup, checkSetup } from "../../support/model.ts";
 
@@ -29,4 +33,12 @@ test("all searches in one check share a single time limit", async () => {
   assert.ok(explorations.length >= 3);
   for (const { stopReason, states } of explorations)
     assert.ok(stopReason === "time" && states > 1, `${stopReason} after ${states} states`);
+});
+
+test("the report lists a proof that ran out of time, and does not call its scope complete", async () => {
+  const questions = resolveQuestions("etcd-3.4+prevote", { scenario: "rejoin", members: 5 });
+  const budget = new Budget({ deadlineMs: 200, nowMs: createSteppingClock(10) });
+  const report = buildCheckReport([await check(questions, budget)]);
+  const text = formatScopeBounds(report).flat().join(" ").replaceAll(/\s+/g, " ");
+  assert.match(text, /proof without tick counters, stopped \(time\);.* incomplete/);
 });
