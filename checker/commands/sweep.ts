@@ -24,7 +24,7 @@ import { addQuietOption, createFormatOption, createIntegerParser } from "./optio
 import type { CommandContext } from "./options.ts";
 import { formatFields, listAssumptions } from "./output/bounds.ts";
 import { createProgressReporter } from "./output/progress.ts";
-import { formatCsvTable, formatMarkdownTable, formatTerminalTable } from "./output/table.ts";
+import { formatCsvTable, formatTerminalTable } from "./output/table.ts";
 import type { TextTable } from "./output/table.ts";
 
 interface SweepCommandOptions {
@@ -32,7 +32,7 @@ interface SweepCommandOptions {
   /** The Redis URL. If it is absent, jobs run on local threads. */
   readonly queue?: string;
   readonly store?: string;
-  readonly format: "text" | "json" | "csv" | "md";
+  readonly format: "text" | "json" | "csv";
   readonly quiet: boolean;
   readonly worker?: true;
   /** The variant modules that a worker loads. A job that needs any other module fails. */
@@ -52,7 +52,7 @@ export function addSweepCommand(program: Command, { out, setExitCode }: CommandC
       new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env("QUORATE_QUEUE"),
     )
     .option("--store <dir>", "directory of cached results; defaults to the user's cache directory")
-    .addOption(createFormatOption("text", "json", "csv", "md"))
+    .addOption(createFormatOption("text", "json", "csv"))
     .addOption(
       new Option("--worker", "run jobs from the queue until stopped, instead of a plan").conflicts([
         "store",
@@ -124,8 +124,6 @@ async function runSweepCommand(
   const formatters = {
     json: () => JSON.stringify(report, null, 1),
     csv: () => formatCsvTable(table),
-    md: () =>
-      [formatMarkdownTable(table), "", "```", ...formatSweepBounds(report), "```"].join("\n"),
     text: () =>
       [
         ...formatTerminalTable(table),

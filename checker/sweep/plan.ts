@@ -14,6 +14,7 @@ import type {
   SweepParameterValue,
   SweepPlan,
 } from "../../traces/format/sweep.ts";
+import { quoteForShell } from "../../traces/util/format.ts";
 import { resolveQuestions } from "../check/questions.ts";
 import { resolveProperties, readTextFile } from "../options/user-files.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
@@ -95,13 +96,8 @@ function createSweepJob(
   } as unknown as ModelOptions;
   const properties = resolveProperties(property?.split(",") ?? []);
   const job = createCheckJob(resolveQuestions(resolvePath(variant), options, properties), limits);
-  const command = [
-    "check",
-    resolvePath(variant),
-    ...toCliArguments({ property, ...options, ...limits }),
-  ]
-    .map((word) => (/^[\w.,:+=/@-]+$/.test(word) ? word : `"${word}"`))
-    .join(" ");
+  const args = [resolvePath(variant), ...toCliArguments({ property, ...options, ...limits })];
+  const command = `check ${args.map(quoteForShell).join(" ")}`;
   return { ...job, id: computeContentHash(toCanonicalJson(job)), parameters, command };
 }
 

@@ -2,7 +2,7 @@
 
 import Type from "typebox";
 
-import { createDocumentSchema, strictObject } from "./shared-types.ts";
+import { createDocumentSchema, strictObject, stringEnum } from "./shared-types.ts";
 import type { InferReadonly } from "./shared-types.ts";
 
 // Text from logs is stored verbatim. Code that displays it must escape it.
@@ -11,8 +11,6 @@ const flag = Type.Boolean();
 const count = Type.Integer({ minimum: 0 });
 const textOrNull = Type.Unsafe<string | null>({ type: ["string", "null"] });
 const countOrNull = Type.Unsafe<number | null>({ type: ["integer", "null"] });
-const oneOf = <const Words extends readonly string[]>(...words: Words) =>
-  Type.Unsafe<Words[number]>({ enum: words });
 
 const locationFields = { file: text, line: count };
 
@@ -30,7 +28,7 @@ export interface LogStatement {
 /** What began an outage. */
 const cause = strictObject({
   ...statementFields,
-  kind: oneOf(
+  kind: stringEnum(
     "quorumDown",
     "transfer",
     "higherTerm",
@@ -82,7 +80,7 @@ const downtime = strictObject({
   ...statementFields,
   member: text,
   /** How the process ended. It is "unlogged" if its log does not show that, as after SIGKILL. */
-  exit: oneOf("stopped", "crashed", "reportedByHost", "rebooted", "removed", "unlogged"),
+  exit: stringEnum("stopped", "crashed", "reportedByHost", "rebooted", "removed", "unlogged"),
   /** True if the member has not started again when the logs end. */
   ongoing: flag,
 });
@@ -93,7 +91,7 @@ const findingsFields = {
   leader: textOrNull,
   end: strictObject({
     ...statementFields,
-    state: oneOf("leads", "none", "unknown"),
+    state: stringEnum("leads", "none", "unknown"),
     term: countOrNull,
   }),
   /** The files that contain lines of etcd. */
@@ -112,13 +110,13 @@ const findingsFields = {
 export type LogFindings = InferReadonly<ReturnType<typeof strictObject<typeof findingsFields>>>;
 
 /** A cell of the comparison. `status` is absent for a measurement, as opposed to a verdict. */
-const cell = strictObject({ text, status: Type.Optional(oneOf("pass", "fail", "unknown")) });
+const cell = strictObject({ text, status: Type.Optional(stringEnum("pass", "fail", "unknown")) });
 export type ComparisonCell = InferReadonly<typeof cell>;
 
 /** The results of checking the model from the state at the start of an outage. */
 const improvement = strictObject({
   /** Whether PreVote would have helped. With "doesNotPrevent", it may still shorten the outage. */
-  preVote: oneOf("helps", "doesNotPrevent", "doesNotHelp", "alreadyOn", "unknown"),
+  preVote: stringEnum("helps", "doesNotPrevent", "doesNotHelp", "alreadyOn", "unknown"),
   conclusion: text,
   /** The heading of each column, and the variant that it shows. */
   columns: Type.Array(strictObject({ title: text, variant: text })),

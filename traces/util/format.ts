@@ -73,3 +73,7 @@ export function formatProbability(probability: number): string {
   const digits = value >= 10 ? 1 : value >= 1 ? 2 : value >= 0.1 ? 3 : 5;
   return `${value.toFixed(digits)} %`;
 }
+
+/** Quotes a word for a POSIX shell, unless it needs no quotes. */
+export const quoteForShell = (text: string): string =>
+  /^[\w+,./:=@-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;

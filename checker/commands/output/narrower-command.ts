@@ -5,6 +5,7 @@ import { isEqual, uniq } from "es-toolkit";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { toCliArguments } from "../../../traces/format/options.ts";
 import type { ModelOptions, SearchLimitOptions } from "../../../traces/format/options.ts";
+import { quoteForShell } from "../../../traces/util/format.ts";
 import { isSafetyResult } from "../../check/expectations.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
 import type { Question } from "../../check/methods/method.ts";
@@ -55,6 +56,3 @@ export function formatNarrowerCommand(report: CheckReport, given: CheckArguments
     `  ${formatCommandHint(`check ${args.map(quoteForShell).join(" ")}`)}`,
   ];
 }
-
-const quoteForShell = (text: string): string =>
-  /^[\w+,./:@-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;

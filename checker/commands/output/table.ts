@@ -1,4 +1,4 @@
-/** Formats tables for terminals, and as CSV and Markdown. */
+/** Formats tables for terminals and as CSV. */
 
 import { terminalColors } from "./terminal.ts";
 
@@ -65,9 +65,3 @@ export const formatCsvTable = ({ head, rows }: TextTable): string =>
       row.map((cell) => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(","),
     )
     .join("\n");
-
-export function formatMarkdownTable({ head, rows }: TextTable): string {
-  return [head, head.map(() => "---"), ...rows]
-    .map((row) => `| ${row.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`)
-    .join("\n");
-}

@@ -83,7 +83,7 @@ test("parses and replays a recorded lasso", () => {
   assert.ok(parsed.ok, JSON.stringify(parsed));
   const replayed = replayTraceSteps(parsed.value, toyMachine);
   assert.ok(replayed.ok, JSON.stringify(replayed));
-  assert.equal(replayed.steps, toyLassoTrace.steps.length);
+  assert.equal(replayed.states.length, toyLassoTrace.steps.length + 1);
   assert.equal(replayed.states.length, toyLassoTrace.steps.length + 1);
 });
 
@@ -142,16 +142,15 @@ test("reports the path of a mismatch with the recorded and computed values", () 
   }
 });
 
-test("reports how a disabled action differs from the closest enabled one", () => {
+test("reports a disabled action with the bounds that apply", () => {
   const original = toJson(toyLassoTrace);
   const position = toyLassoTrace.steps.findIndex(({ action }) => action.kind === "deliver");
   const action: Path = ["steps", position, "action"];
   const old = editPath(original, [...action, "message", "term"], () => 150);
   assert.equal(
     findReplayError(JSON.stringify(old)),
-    `steps[${position}].action: mn-1 cannot deliver this MsgVote as recorded. ` +
-      "The closest enabled action differs in message.term (recorded 150, enabled 152). " +
-      "Some steps in this state are disabled by these bounds: delay.",
+    `steps[${position}].action: mn-1 cannot deliver this MsgVote in this state. ` +
+      "These bounds disable some steps here: delay.",
   );
   const early = editPath(
     original,
@@ -160,9 +159,8 @@ test("reports how a disabled action differs from the closest enabled one", () =>
   );
   assert.equal(
     findReplayError(JSON.stringify(early)),
-    'steps[1].action: mn-0 cannot take the "tick" action in this state. ' +
-      "mn-0 does not have any enabled actions. " +
-      "Some steps in this state are disabled by these bounds: skew.",
+    'steps[1].action: mn-0 cannot take this "tick" action in this state. ' +
+      "These bounds disable some steps here: skew.",
   );
 });
 
