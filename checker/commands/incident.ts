@@ -19,7 +19,6 @@ import { isRunningFromSource } from "../command-hint.ts";
 import type { Budget } from "../explore/budget.ts";
 import type { CheckRunner } from "../histories/incident/improvement.ts";
 import type { IncidentAnalysis, IncidentOptions } from "../histories/incident/incident.ts";
-import { buildLogPageData } from "../histories/incident/log-page.ts";
 import { createCheckJob } from "../jobs/job.ts";
 import { WorkerPool } from "../jobs/worker-pool.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
@@ -186,6 +185,7 @@ function buildReport(analysis: IncidentAnalysis, directory: string | null): Inci
 /** Writes the scenario, the traces and the HTML pages, and returns `directory`. */
 async function writeReportFiles(analysis: IncidentAnalysis, directory: string): Promise<string> {
   const { writeIncidentPages } = await import("../../traces/render/html/page.tsx");
+  const { buildLogPageData } = await import("../histories/incident/log-page.ts");
   const { logs, analyzed, reproductions, model } = analysis;
   const traces: IncidentReportTrace[] = [];
   for (const [i, { trace }] of reproductions) {

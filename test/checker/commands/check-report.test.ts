@@ -40,7 +40,7 @@ fastTest("prints and saves the etcd 3.1.4 livelock when run with the defaults", 
   assert.match(counterexample!, /^Counterexample/);
   assert.match(
     bounds!.replaceAll("\n  ", " "),
-    /^Scope "any network": 3 members; logs of up to 1 entry;.*\nScope "rejoin, sync": 3 members; synchronous.* 3 ticks; no further faults;.* liveness assumes .*$/,
+    /^Scope "any network": 3 members; logs of up to 1 entry;.*\nScope "rejoin, sync": 3 members; synchronous.* 3 ticks of 300 ms; no further faults;.* liveness assumes .*$/,
   );
   assert.ok(bounds!.split("\n").length <= 6, bounds);
   assert.match(out, /initial state +F 151 +F 152 +L 151\n/);

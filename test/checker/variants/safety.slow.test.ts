@@ -148,6 +148,7 @@ test("a module that holds is reported with the seed and the number of tested ste
     "1",
     "--seed",
     "5",
+    "--verbose",
   );
   assert.equal(code, 0);
   const text = out.replaceAll(/\s+/g, " ");
