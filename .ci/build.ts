@@ -13,57 +13,23 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { build } from "esbuild";
 import type { Metafile } from "esbuild";
 
 import { hashSourceFiles } from "../checker/sweep/store.ts";
 import { schemasByFormat } from "../traces/format/read.ts";
 import { writeViewerBundles } from "../traces/render/html/page.tsx";
+import { bundleSources } from "./bundle.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = join(root, "dist");
 
-/** Entry points of worker threads. worker-entry.ts expects their bundles directly in `dist/`. */
-const workers = readdirSync(join(root, "checker"), { recursive: true, encoding: "utf8" })
-  .filter((name) => name.endsWith("-worker.ts"))
-  .map((name) => join("checker", name));
-
-/** These packages are not bundled: BullMQ is optional, and esbuild has a native binary. */
-const external = ["bullmq", "esbuild"];
-
-/** Bundled CommonJS packages need `require` to load Node's built-in modules. */
-const banner = `import { createRequire as requireFrom } from "node:module"; const require = requireFrom(import.meta.url);`;
-
-/**
- * Bundles the entry points with code splitting, so that each command loads only what it needs, and
- * the script and style sheet of the HTML reports.
- */
+/** Bundles the entry points for the package, and the script and style sheet of the HTML reports. */
 export async function bundleEntryPoints(outdir: string): Promise<Metafile> {
-  const { metafile } = await build({
-    absWorkingDir: root,
-    entryPoints: ["checker/cli.ts", "checker/api.ts", ...workers].map((path) => ({
-      in: path,
-      out: basename(path, ".ts"),
-    })),
-    outdir,
-    bundle: true,
-    splitting: true,
-    metafile: true,
-    minifyWhitespace: true,
-    format: "esm",
-    platform: "node",
-    target: "node20",
-    define: { QUORATE_RULES_VERSION: JSON.stringify(hashSourceFiles()) },
-    banner: { js: banner },
-    chunkNames: "[name]-[hash]",
-    jsx: "automatic",
-    jsxImportSource: "preact",
-    external,
-    logLevel: "warning",
-  });
+  const define = { QUORATE_RULES_VERSION: JSON.stringify(hashSourceFiles()) };
+  const metafile = await bundleSources({ outdir, define });
   await writeViewerBundles(outdir);
   return metafile;
 }

@@ -1,6 +1,4 @@
-/**
- * Whether quorate is running from its TypeScript source under tsx, rather than from the package.
- */
+/** Whether quorate is running from a checkout, rather than from the package. */
 export const isRunningFromSource = import.meta.url.endsWith(".ts");
 
 /**

@@ -1,17 +1,15 @@
 /**
- * Locates the entry point of a worker thread: a source file under tsx, or a bundle in the package.
+ * Locates the entry point of a worker thread: a source file under tsx, or otherwise a bundle.
  *
- * An entry point is a file under `checker/` whose name ends in `-worker.ts`. `.ci/build.ts` bundles
- * each one directly into `dist/`.
+ * An entry point is a file under `checker/` whose name ends in `-worker.ts`. `.ci/bundle.js` bundles
+ * each one next to the other entry points.
  */
-
-import { isRunningFromSource } from "../command-hint.ts";
 
 type WorkerName = `${string}-worker`;
 
 /** Returns the URL to pass to `new Worker`, for a name such as "jobs/job-worker". */
 export function resolveWorkerUrl(name: WorkerName): URL {
-  return isRunningFromSource
+  return import.meta.url.endsWith(".ts")
     ? createTsxLoaderUrl(name)
     : new URL(`./${name.replace(/^.*\//, "")}.js`, import.meta.url);
 }

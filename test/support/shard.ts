@@ -4,6 +4,8 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe } from "node:test";
 
+import { tuneCompiler } from "../../checker/jobs/tune-compiler.ts";
+
 /**
  * Sequentially runs each of `files` that no other process has claimed. Each file becomes a
  * suite, so its hooks apply to that file only.
@@ -16,6 +18,7 @@ export async function runUnclaimedTestFiles(
   files: readonly string[],
   claimDirectory: string,
 ): Promise<void> {
+  tuneCompiler();
   for (const file of files) {
     try {
       mkdirSync(join(claimDirectory, encodeURIComponent(file)));
