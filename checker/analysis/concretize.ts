@@ -5,11 +5,10 @@ import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 
 import { clusterStateKey } from "../../model/cluster/cluster.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
-import { createReducedCluster } from "../../model/reductions/compose.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
+import { memoizeByObject } from "../../model/memoize.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import type {
   RecordableClusterModel,
@@ -18,6 +17,7 @@ import type {
 } from "../../traces/format/record.ts";
 import { canonicalizeState, computeSuccessors, applyRelabeling } from "../explore/successors.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
+import { createReferenceSystem } from "../variants/transition-system.ts";
 
 const hashDigits = 12;
 
@@ -160,18 +160,22 @@ export function concretizeGraphPath(
   let state: ModelClusterState = cluster.initial[0];
   let representative = canonicalizeState(cluster, state);
   const steps: ClusterStepWithOutputs[] = [];
-  for (const { to, edgeLabels } of edges) {
+  // A lasso repeats the edges of its cycle, and finding a position is the expensive part.
+  const findPosition = memoizeByObject(({ to, edgeLabels }: StatePathEdge) => {
     const target = clusterStateKey(to);
     const reachesTarget = ({ after }: ClusterStepWithOutputs): boolean =>
       clusterStateKey(canonicalizeState(cluster, after)) === target;
-    const position = listEnabledSteps(cluster, representative).findIndex(
+    return listEnabledSteps(cluster, representative).findIndex(
       (step) => step.edgeLabels === edgeLabels && reachesTarget(step.step),
     );
+  });
+  for (const edge of edges) {
+    const position = findPosition(edge);
     const found: LabeledStep | undefined = listEnabledSteps(cluster, state)[position];
     if (found === undefined) return null;
     steps.push(found.step);
     state = found.step.after;
-    representative = to;
+    representative = edge.to;
   }
   return steps;
 }
@@ -221,13 +225,8 @@ export const createClusterForTrace = ({
   bounds,
   reductions,
 }: TraceSetup): ClusterTransitionSystem =>
-  createReducedCluster(
-    variant,
-    { ...rules, ...getScenarioClusterSettings(scenarioSettings) },
-    scenarioSettings,
-    {
-      network,
-      bounds,
-      reductions,
-    },
-  );
+  createReferenceSystem({
+    variant: { name: variant, rules, description: "", caughtBy: null },
+    scenario: scenarioSettings,
+    searchConfig: { network, bounds, reductions },
+  });

@@ -16,7 +16,7 @@ import {
 } from "../analysis/concretize.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../variants/step-call.ts";
-import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
+import { createReferenceSystem } from "../variants/transition-system.ts";
 import { isPlainDataEqual } from "./plain-data.ts";
 import { ScheduleRunner } from "./runner.ts";
 import type { ScheduleAction, ScheduleStart } from "./runner.ts";
@@ -46,7 +46,7 @@ export function recordCounterexample(
   new ScheduleRunner(start, recordingStep, [property]).run(schedule);
 
   const setup = allowFaults(start.setup, calls);
-  const cluster = createTransitionSystemForSetup(setup);
+  const cluster = createReferenceSystem(setup);
   const machine = createUnreducedStateMachine(cluster);
   const path = followCalls(machine, calls);
   for (const [i, { after }] of path.entries()) {

@@ -12,6 +12,7 @@
 import { groupBy } from "es-toolkit";
 
 import type { TimeoutDrawOutcome } from "../../model/cluster/variant-modules.ts";
+import { withTimeoutDraws } from "../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
@@ -39,7 +40,7 @@ export function callStepForAllTimeouts(
   const calls: StepCallWithProbability[] = [];
 
   function run(node: NodeState, draws: readonly number[]): StepFunctionCall {
-    const input = { ...openInput, draws };
+    const input = withTimeoutDraws(openInput, draws);
     return { node, input, rules, result: step(node, input, rules) };
   }
 

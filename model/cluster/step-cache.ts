@@ -3,11 +3,12 @@
 import { extractRaftStepEffects } from "./member-transition.ts";
 import type { RaftStepEffects } from "./member-transition.ts";
 import type { StateInterners } from "./member.ts";
+import { withTimeoutDraws } from "../raft/inputs.ts";
 import type { TimeoutDraws, InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts";
 import { createHashConsTables } from "./hash-consing.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import type { NodeState } from "../raft/node.ts";
-import { stepNode } from "../raft/step.ts";
+import { stepNodeUnfrozen } from "../raft/step.ts";
 import {
   getVariantModuleTransitions,
   filterTickOutcomesByTimeoutExpiry,
@@ -43,12 +44,15 @@ export interface StepCache {
 /**
  * Creates a cache of steps. If `timeouts` is "eager", each possible value of a random election
  * timeout yields a separate outcome.
+ *
+ * @param stepNode - Computes the steps of built-in rules.
  */
 export function createStepCache(
   memberRules: readonly RaftRules[],
   timeouts: "lazy" | "eager",
   interners: StateInterners,
   normalizedFromTerm: number | null = null,
+  stepNode = stepNodeUnfrozen,
 ): StepCache {
   /** The cached outcomes, indexed by interned node ID and then by input. */
   const outcomesByNode: Map<number | string, readonly StepOutcomeWithProbability[]>[] = [];
@@ -57,7 +61,7 @@ export function createStepCache(
   const rulesOf = ({ id }: NodeState): RaftRules => rulesForMember(memberRules, id - 1);
   const run: RunStep = (node, input, draws) => {
     runs += 1;
-    return stepNode(node, { ...input, draws }, rulesOf(node));
+    return stepNode(node, withTimeoutDraws(input, draws), rulesOf(node));
   };
   const module = getVariantModuleTransitions(rulesForMember(memberRules, 0));
   const options = { timeouts, normalizedFromTerm };

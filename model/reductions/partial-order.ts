@@ -29,8 +29,6 @@
  * not apply to those ticks, so only case 1 holds while a member has a tick advance pending.
  */
 
-import { produce } from "immer";
-
 import { getMaxMessageDelayTicks } from "../cluster/config.ts";
 import type { RaftStepResult } from "../raft/inputs.ts";
 import type { Message, MessageType } from "../raft/message.ts";
@@ -123,9 +121,10 @@ export function isAmpleDelivery(
 }
 
 /** Returns the node with the message's sender marked as recently active. */
-const markSenderActive = (node: NodeState, { from, type }: Message): NodeState =>
-  produce(node, (draft) => {
-    const isCounted = type === "MsgAppResp" || type === "MsgHeartbeatResp";
-    const progress = draft.progress.find(({ id }) => id === from);
-    if (isCounted && progress !== undefined) progress.recentActive = true;
-  });
+function markSenderActive(node: NodeState, { from, type }: Message): NodeState {
+  const isCounted = type === "MsgAppResp" || type === "MsgHeartbeatResp";
+  const index = node.progress.findIndex(({ id, recentActive }) => id === from && !recentActive);
+  if (!isCounted || index === -1) return node;
+  const peer = { ...node.progress[index]!, recentActive: true };
+  return { ...node, progress: node.progress.with(index, peer) };
+}

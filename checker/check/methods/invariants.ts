@@ -20,7 +20,10 @@ import {
   describeStepViolation,
   substituteMemberNames,
 } from "../../analysis/concretize.ts";
-import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import {
+  createReferenceSystem,
+  createTransitionSystemForSetup,
+} from "../../variants/transition-system.ts";
 import { labelSearch, noStepsVacuity, toMethodSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import type { FinishedSearch } from "./finished-search.ts";
@@ -100,10 +103,9 @@ export async function searchInvariants(
 const createClusterForProperties = (
   setup: ModelSetup,
   properties: readonly ClusterInvariant[],
+  create = createTransitionSystemForSetup,
 ): ClusterTransitionSystem =>
-  properties.some(isUserProperty)
-    ? withFullStateObservation(createTransitionSystemForSetup(setup))
-    : createTransitionSystemForSetup(setup);
+  properties.some(isUserProperty) ? withFullStateObservation(create(setup)) : create(setup);
 
 /**
  * Describes what a search that found no violation of an invariant has shown.
@@ -198,9 +200,10 @@ async function findShortestViolations(
  * merged distinct states.
  */
 function recordCounterexample(
-  { setup, cluster, explored, violation }: Counterexample,
+  { setup, explored, violation }: Counterexample,
   property: ClusterInvariant,
 ): Trace | null {
+  const cluster = createClusterForProperties(setup, [property], createReferenceSystem);
   let reason: string | null = null;
   const [initial] = cluster.initial;
   const path = concretizePath(cluster, violation.path().slice(1), (before, after) => {

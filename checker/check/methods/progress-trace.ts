@@ -2,6 +2,7 @@
 
 import { memberKey } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { memoizeByObject } from "../../../model/memoize.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import type {
@@ -13,7 +14,7 @@ import type { StatePathEdge } from "../../analysis/concretize.ts";
 import { findShortestPath } from "../../analysis/paths.ts";
 import type { GraphPath } from "../../analysis/paths.ts";
 import type { WorstCasePathOrLasso } from "../../analysis/progress.ts";
-import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import { createReferenceSystem } from "../../variants/transition-system.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import { withoutAbstraction } from "./reductions.ts";
 
@@ -25,11 +26,12 @@ function concretizeSearchPath(
   { cluster, explored }: FinishedSearch,
   paths: readonly GraphPath[],
 ): readonly ClusterStepWithOutputs[] | null {
-  const edgesOf = ({ edges, states }: GraphPath): readonly StatePathEdge[] =>
+  const edgesOf = memoizeByObject(({ edges, states }: GraphPath): readonly StatePathEdge[] =>
     edges.map((edge, i) => ({
       to: explored.stateAt(states[i + 1]!),
       edgeLabels: explored.graph!.edgeLabels[edge]!,
-    }));
+    })),
+  );
   return concretizeGraphPath(cluster, paths.flatMap(edgesOf));
 }
 
@@ -54,7 +56,7 @@ export function recordProgressTrace(
   property: string,
   reason: string,
   execution: WorstCasePathOrLasso,
-  prefix?: readonly ClusterStepWithOutputs[],
+  prefix: readonly ClusterStepWithOutputs[] = [],
 ): Trace | null {
   const { setup, cluster, explored } = search;
   const handleSpuriousPath = (problem: string): null => {
@@ -67,12 +69,10 @@ export function recordProgressTrace(
     searchConfig: withoutAbstraction(setup.searchConfig),
   };
   const header = { ...concreteSetup, kind: execution.kind, property, reason };
-  const machine = createUnreducedStateMachine(createTransitionSystemForSetup(concreteSetup));
+  const machine = createUnreducedStateMachine(createReferenceSystem(concreteSetup));
   const concretize = (paths: readonly GraphPath[]): readonly ClusterStepWithOutputs[] | null => {
     const steps = concretizeSearchPath(search, paths);
-    return steps === null || prefix === undefined
-      ? steps
-      : repeatSteps(machine, [...prefix, ...steps]);
+    return steps && repeatSteps(machine, [...prefix, ...steps]);
   };
   if (execution.kind === "witness") {
     const steps = concretize([execution.path]);

@@ -24,6 +24,7 @@ import {
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import type { StepCache } from "../../../model/cluster/step-cache.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
+import { withTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
@@ -226,9 +227,9 @@ const allowAllFaults = (scenario: Scenario): Scenario => ({
 });
 
 /** Runs each step anew. That is faster than the model's cache, because few states recur here. */
-export const createUncachedSteps = (rules: RaftRules): StepCache => ({
+export const createUncachedSteps = (rules: RaftRules, stepNode = stepNodeUnfrozen): StepCache => ({
   outcomes: (node, input) => {
-    const step = stepNodeUnfrozen(node, { ...input, draws: "open" }, rules);
+    const step = stepNode(node, withTimeoutDraws(input, "open"), rules);
     return [{ draws: "open", step, result: extractRaftStepEffects(node, step), probability: 1 }];
   },
   expiryProbability: () => null,

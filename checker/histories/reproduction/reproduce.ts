@@ -11,13 +11,14 @@ import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
+import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import type { SourceLocation } from "../../../traces/logs/history/history.ts";
 import { createUnreducedStateMachine, describeStepViolation } from "../../analysis/concretize.ts";
-import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import { createReferenceSystem } from "../../variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { applyTransition } from "../../explore/successors.ts";
 import { findInvariant } from "../../properties/properties.ts";
@@ -94,7 +95,7 @@ export function reproduceEpisode(
       ? recordRoundsCounterexample(setup, actions, electionRounds)
       : recordTrace(
           { ...setup, kind: "walk", property: "MatchesLogs", reason: summary },
-          createUnreducedStateMachine(createTransitionSystemForSetup(setup)),
+          createUnreducedStateMachine(createReferenceSystem(setup)),
           path,
         );
   return { match, trace: { ...trace, history } };
@@ -195,7 +196,7 @@ function takeActions(
   actions: readonly ClusterAction[],
 ): ClusterStepWithOutputs[] | null {
   const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
-  const steps = createUncachedSteps(rules);
+  const steps = createUncachedSteps(rules, stepNode);
   const cluster = createUnreducedCluster(
     variant.name,
     rules,
@@ -235,7 +236,7 @@ function recordRoundsCounterexample(
     searchConfig: overrideSearchConfig(baseSetup.searchConfig, { maxCampaigns: rounds }),
   };
   const property = findInvariant(`ElectionRounds:${rounds - 1}`)!;
-  const cluster = createTransitionSystemForSetup(setup);
+  const cluster = createReferenceSystem(setup);
   const machine = createUnreducedStateMachine(cluster);
   const path = takeActions(setup, actions) ?? [];
   for (const [violatedAt, { after }] of path.entries()) {

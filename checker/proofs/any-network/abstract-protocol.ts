@@ -10,7 +10,7 @@
 import { uniqWith } from "es-toolkit";
 
 import { asTerm, incrementTerm } from "../../../model/raft/ids.ts";
-import { stepWithoutOutput } from "../../../model/raft/inputs.ts";
+import { stepWithoutOutput, withTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "../../../model/raft/node.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
@@ -126,7 +126,7 @@ export class AbstractProtocol {
     { ids, own, timers }: Variation,
   ): RaftStepResult {
     const rules = timers?.rules ?? this.rules;
-    let real = { ...input, draws: timers?.input.draws ?? this.#draws };
+    let real: InputWithChosenTimeouts = withTimeoutDraws(input, timers?.input.draws ?? this.#draws);
     let before = own === undefined ? node : { ...node, own };
     if (timers !== undefined) before = copyTimers(timers.node, before);
     if (ids !== undefined) {

@@ -10,6 +10,7 @@ import { groupBy } from "es-toolkit";
 
 import { asLogIndex, asTerm, incrementIndex, noNode } from "../../../model/raft/ids.ts";
 import type { Term } from "../../../model/raft/ids.ts";
+import { withTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
 import { lastIndex, lastIndexOfEntries } from "../../../model/raft/log.ts";
 import type { Message } from "../../../model/raft/message.ts";
@@ -153,7 +154,7 @@ export class SimulationAudit {
     const own = this.choose(4) === 0 ? protocol.ownValues.at(-1) : this.#pick(protocol.ownValues);
     if (own !== undefined) node.own = own;
 
-    const input = relabelInput({ ...abstractInput, draws: real.input.draws }, relabeling);
+    const input = relabelInput(withTimeoutDraws(abstractInput, real.input.draws), relabeling);
     const result = protocol.runMadeUpStep(node, input, real.rules);
     const call = { node, input, rules: real.rules, result };
     this.coverage?.record(call, "madeUp");
