@@ -17,6 +17,7 @@ import {
 import { analyzeLogHistory } from "../../../../checker/histories/incident/analysis.ts";
 import { filterElectionEventsByKind } from "../../../../traces/logs/history/observations.ts";
 import { estimateTimers } from "../../../../traces/logs/history/timers.ts";
+import { repositoryRoot } from "../../../support/repository.ts";
 import { readLogHistoryOrThrow } from "../helpers.ts";
 import { readHistoryFromTexts } from "../../../traces/logs/fixtures.ts";
 
@@ -86,7 +87,9 @@ test("every statement about an outage cites lines, with names in place of IDs", 
 });
 
 test("does not report a killed leader as the current leader", async () => {
-  const { end, downtimes } = await explainPath(join(dirname(incident), "two-killed"));
+  const { end, downtimes } = await explainPath(
+    join(repositoryRoot, "test/traces/logs/samples/two-killed"),
+  );
   assert.equal(end.state, "none");
   assert.deepEqual(
     downtimes.map(({ member, exit }) => `${member} ${exit}`),
