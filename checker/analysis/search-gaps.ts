@@ -27,7 +27,7 @@ const truncatingBounds: Readonly<Record<string, (times: string) => string>> = {
     `the limit on campaigns was reached ${times}; increase --max-campaigns to search further`,
   largeGap: (times) =>
     `term normalization may have merged distinct states with widely diverging logs (${times}); ` +
-    "use --no-term-normalization with --max-campaigns to keep these states separate",
+    "use --no-reduction term-normalization with --max-campaigns to keep these states separate",
 };
 
 export const stopDescriptions = {

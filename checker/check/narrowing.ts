@@ -32,8 +32,8 @@ const withTicks = ({ scenario }: ModelSetup, ticks: number): OptionChanges =>
 
 /** The ways to make a question smaller, starting with those that change its meaning least. */
 const narrowingSteps: readonly ((setup: ModelSetup) => OptionChanges)[] = [
-  () => ({ maxEntries: undefined, timeouts: undefined, por: undefined, symmetry: undefined }),
-  () => ({ abstraction: undefined, termNormalization: undefined, skew: undefined }),
+  () => ({ maxEntries: undefined, noReduction: undefined }),
+  () => ({ skew: undefined }),
   ({ searchConfig }) => atMost("delay", searchConfig.network.delay, 0),
   ({ scenario }) => atMost("members", scenario.members, 5),
   (setup) => limitFaults(setup, 1),

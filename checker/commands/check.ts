@@ -101,7 +101,7 @@ async function runCheckCommand(
       `--verbose has no effect with --format ${options.format}. It applies only to the text report.`,
     );
   }
-  const properties = await loadProperties(options.property);
+  const properties = loadProperties(options.property);
   const modelOptions = pickDefined(
     options,
     Object.keys(modelOptionSchemas) as (keyof ModelOptions)[],

@@ -7,7 +7,6 @@ import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
 import type { RaftRuleDefinition } from "../../model/raft/rules.ts";
 import { reductionRegistry } from "../../model/reductions/registry.ts";
-import { toFlagName } from "../../traces/format/options.ts";
 import { propertyCatalog, livenessGroupPropertyNames } from "../properties/properties.ts";
 import { wrapText } from "../../traces/util/format.ts";
 import { UsageError } from "../usage-error.ts";
@@ -54,7 +53,7 @@ const topics = {
   ],
   reductions: Object.entries(reductionRegistry).map(([name, { description, option }]) => ({
     name,
-    description: `${description} Disable it with ${option === "timeouts" ? "--timeouts eager" : `--no-${toFlagName(option)}`}.`,
+    description: `${description} Disable it with --no-reduction ${option}.`,
   })),
   exports: traceExporters,
 } as const;

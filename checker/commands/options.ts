@@ -76,27 +76,28 @@ export function addCheckOptions(command: Command): Command {
   return command;
 }
 
-function addFlags(
-  command: Command,
-  flag: string,
-  { syntax, help, alias }: OptionDefinition,
-): Command {
-  const flags = alias === undefined ? `--${flag}` : `--${alias}, --${flag}`;
+function addFlags(command: Command, flag: string, { syntax, help }: OptionDefinition): Command {
   switch (syntax) {
     case "n":
-      return command.option(`${flags} <n>`, help, (text) =>
+      return command.option(`--${flag} <n>`, help, (text) =>
         /^\d+$/.test(text) ? Number(text) : text,
       );
     case "name":
-      return command.option(`${flags} <name>`, help);
-    case "list":
-      return command.option(`${flags} <list>`, help, collectRepeatedOption);
+      return command.option(`--${flag} <name>`, help);
+    case "list": {
+      const option = new Option(`--${flag} <list>`, help).argParser(collectRepeatedOption);
+      // Commander would take --no-reduction for the negation of a switch.
+      option.negate = false;
+      return command.addOption(option);
+    }
     case "milliseconds":
-      return command.option(`${flags} <time>`, help, createMillisecondsParser(1));
+      return command.option(`--${flag} <time>`, help, createMillisecondsParser(1));
     case "seconds":
-      return command.option(`${flags} <time>`, help, parseDurationSeconds);
+      return command.option(`--${flag} <time>`, help, parseDurationSeconds);
     case "switch":
-      return command.option(flags, `enable ${help}`).option(`--no-${flag}`, `disable ${help}`);
+      return command
+        .option(`--${flag}`, `enable ${help}`)
+        .option(`--no-${flag}`, `disable ${help}`);
     case "negation":
       // Commander would set the option to true, which is indistinguishable from a given value.
       return command

@@ -5,9 +5,8 @@ import type { Command } from "commander";
 import type { Trace } from "../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../traces/format/read.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../check/replay.ts";
-import { importUserProperties, readTextFile } from "../options/user-files.ts";
+import { loadUserProperties, readTextFile } from "../options/user-files.ts";
 import { findInvariant } from "../properties/properties.ts";
-import { adaptUserProperty } from "../properties/user-property.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import { resolveVariant } from "../options/setup.ts";
 import type { CommandContext } from "./options.ts";
@@ -31,8 +30,8 @@ export function addReplayCommand(program: Command, { out, setExitCode }: Command
       "--property <file>",
       "the file that defines the trace's property, if it is not built in",
     )
-    .action(async (path: string, options: ReplayCommandOptions) => {
-      setExitCode(await runReplayCommand(path, out, options));
+    .action((path: string, options: ReplayCommandOptions) => {
+      setExitCode(runReplayCommand(path, out, options));
     });
 }
 
@@ -40,14 +39,14 @@ export function addReplayCommand(program: Command, { out, setExitCode }: Command
  * Replays a trace and rechecks its property. Returns exit code 0 if the trace is valid in the
  * model, and 1 otherwise.
  */
-export async function runReplayCommand(
+export function runReplayCommand(
   path: string,
   out: (text: string) => void,
   { property: file, variant }: ReplayCommandOptions = {},
-): Promise<number> {
+): number {
   const trace = readTraceFile(path, variant);
   const property =
-    file === undefined ? findInvariant(trace.property) : await loadUserProperty(trace, file);
+    file === undefined ? findInvariant(trace.property) : loadUserProperty(trace, file);
   const found = verifyTrace(trace, property);
   if (!found.ok) {
     out(`${path}: ${found.error}`);
@@ -78,13 +77,13 @@ export async function runReplayCommand(
   return 0;
 }
 
-async function loadUserProperty(
+function loadUserProperty(
   { property: name }: Trace,
   file: string,
-): Promise<ReturnType<typeof adaptUserProperty>> {
-  const properties = await importUserProperties(file);
+): ReturnType<typeof loadUserProperties>[number] {
+  const properties = loadUserProperties(file);
   const found = properties.find((property) => property.name === name);
-  if (found !== undefined) return adaptUserProperty(found, file);
+  if (found !== undefined) return found;
   const names = properties.map((property) => property.name).join(", ");
   throw new UsageError(
     `--property ${file}: this file exports ${names}. Pass the file that defines ${name}.`,

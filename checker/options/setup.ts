@@ -17,6 +17,7 @@ import {
   scenarioNames,
   builtInScenarios,
   initialStatesByScenario,
+  resizeTargets,
 } from "../../model/cluster/scenarios.ts";
 import type {
   LinkAndPauseFaultConfig,
@@ -25,6 +26,7 @@ import type {
 } from "../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
+import { reductionSwitches } from "../../model/reductions/registry.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/format/documents.ts";
 import { budgetFieldSchemas } from "../../traces/format/model-schema.ts";
 import { modelOptionSchemas, pickDefined, toFlagName } from "../../traces/format/options.ts";
@@ -84,12 +86,12 @@ export function buildModel(
 ): ModelSetup {
   const variant = withPreVote(toVariant(given), options.preVote);
   const scenario = resolveScenario(options.scenario ?? "rejoin");
-  const { members = scenario.members, term = scenario.term, tickMs = scenario.tickMs } = options;
+  const { members = scenario.members, heartbeatInterval: tickMs = scenario.tickMs } = options;
   const { electionTimeout } = options;
   const ticks =
     electionTimeout === undefined ? scenario.electionTick : Math.floor(electionTimeout / tickMs);
   const { electionTick = ticks } = options;
-  validateScenarioOptions(scenario, options, { members, term, electionTick });
+  validateScenarioOptions(scenario, options, { members, electionTick });
   if (electionTimeout !== undefined && electionTick !== ticks) {
     throw new UsageError(
       `--election-tick ${electionTick} conflicts with --election-timeout ${electionTimeout}ms ` +
@@ -101,7 +103,7 @@ export function buildModel(
   const names = listScenarioMembers({ ...scenario, members }).map(({ name }) => name);
   const targets =
     options.targets?.map((name) => parseMemberNameOrNumber(name, names, "--targets")) ??
-    scenario.targets;
+    resizeTargets(scenario.targets, members);
   if (variant.rules.module !== undefined && searchConfig.network.timers === "free") {
     throw new UsageError(
       `${variant.name}: reads on the asynchronous network use a timer abstraction that is not verified for variant modules. Use --network sync or --delay N.`,
@@ -113,10 +115,9 @@ export function buildModel(
       ...scenario,
       members,
       electionTick,
-      term,
       tickMs,
       budgets,
-      targets: targets.filter((id) => id <= members),
+      targets,
       ...(options.changes && { steps: options.changes }),
       ...parseFaultOptions(options, names),
     },
@@ -206,26 +207,20 @@ function withPreVote(variant: RaftVariant, preVote: boolean | undefined): RaftVa
 function validateScenarioOptions(
   scenario: Scenario,
   given: ModelOptions,
-  { members, term, electionTick }: Pick<Scenario, "members" | "term" | "electionTick">,
+  { members, electionTick }: Pick<Scenario, "members" | "electionTick">,
 ): void {
   const reject = (message: string): never => {
     throw new UsageError(message);
   };
-  const { sizes, minTerm } = initialStatesByScenario[scenario.start];
-  if (scenario.cluster !== undefined) {
-    for (const name of ["members", "term"] as const) {
-      if (given[name] !== undefined && given[name] !== scenario[name])
-        reject(
-          `--${name}: ${scenario.name} defines every member explicitly; edit its "cluster" field instead.`,
-        );
-    }
-  } else if (members !== scenario.members && !sizes.includes(members)) {
+  const { minMembers } = initialStatesByScenario[scenario.start];
+  if (scenario.cluster === undefined) {
+    if (members < minMembers)
+      reject(
+        `--members ${members}: scenario ${scenario.name} requires ${minMembers} to 7 members.`,
+      );
+  } else if (members !== scenario.members) {
     reject(
-      `--members ${members}: scenario ${scenario.name} requires ${sizes.slice(0, -1).join(", ")} or ${sizes.at(-1)} members.`,
-    );
-  } else if (minTerm === null ? term !== scenario.term : term < minTerm) {
-    reject(
-      `--term ${term}: the initial term of scenario ${scenario.name} ${minTerm === null ? "cannot be changed" : `must be at least ${minTerm}`}.`,
+      `--members: ${scenario.name} defines every member explicitly; edit its "cluster" field instead.`,
     );
   }
   const { broken = [], flappingLinks = [], memberOverrides = {} } = scenario;
@@ -244,7 +239,7 @@ function validateScenarioOptions(
     );
   }
   if (electionTick < 2) {
-    const { electionTimeout, tickMs = scenario.tickMs } = given;
+    const { electionTimeout, heartbeatInterval: tickMs = scenario.tickMs } = given;
     if (given.electionTick === undefined && electionTimeout !== undefined) {
       reject(
         `--election-timeout ${electionTimeout}ms: expected at least two heartbeat intervals (${2 * tickMs}ms).`,
@@ -256,7 +251,7 @@ function validateScenarioOptions(
   }
 }
 
-const budgetNames = Object.keys(budgetFieldSchemas) as (keyof FaultBudgets)[];
+const budgetNames = Object.keys(budgetFieldSchemas) as (keyof FaultBudgets & keyof ModelOptions)[];
 
 function buildSearchConfig(
   options: ModelOptions,
@@ -271,10 +266,9 @@ function buildSearchConfig(
   const { skew = delay === "async" ? "async" : 1 } = options;
   const overrides: SearchConfigOverrides = {
     ...pickDefined(options, ["order", "loss", "dup", "capacity", "maxCampaigns"]),
-    ...pickDefined(options, ["timeouts", "termNormalization", "por", "symmetry"]),
     ...(options.fairTimeouts === false && { fairTimeouts: false }),
-    ...(options.abstraction === false && { abstraction: "none" }),
   };
+  for (const name of options.noReduction ?? []) Object.assign(overrides, reductionSwitches[name]);
   const config = overrideSearchConfig(defaultSearchConfig, { ...overrides, delay, skew });
   // With `timers: "free"`, a timer may expire at any time and only the `expiries` budget limits how
   // often. That mode is therefore selected only if the budget is set.

@@ -1,8 +1,6 @@
 /** Loads variants and scenarios from JSON files, and properties from modules. */
 
-import { existsSync, readFileSync } from "node:fs";
-import { resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import { readFileSync } from "node:fs";
 
 import {
   mutantVariants,
@@ -48,6 +46,7 @@ import {
 import { adaptUserProperty } from "../properties/user-property.ts";
 import type { UserProperty } from "../properties/user-property.ts";
 import type { Property } from "../properties/properties.ts";
+import { compileModule, evaluateModule, isModulePath } from "../variants/compile.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
 
@@ -128,10 +127,10 @@ function buildScenario(text: string, where: string): Scenario {
   const names = listMemberNames(file.cluster, size, where);
   const cluster =
     file.cluster === undefined ? null : parseInitialMembers(file.cluster, names, where);
-  const minSize = Math.min(...initialStatesByScenario[base.start].sizes);
-  if (cluster === null && size < minSize) {
+  const { minMembers, minTerm } = initialStatesByScenario[base.start];
+  if (cluster === null && size < minMembers) {
     throw new UsageError(
-      `${where}: members: expected at least ${minSize} for the initial state of ${base.name}. Describe a smaller cluster in "cluster".`,
+      `${where}: members: expected at least ${minMembers} for the initial state of ${base.name}. Describe a smaller cluster in "cluster".`,
     );
   }
   if (cluster !== null && file.term !== undefined) {
@@ -139,14 +138,13 @@ function buildScenario(text: string, where: string): Scenario {
       `${where}: remove the top-level "term" field, because each member in "cluster" has its own term.`,
     );
   }
-  if (
-    initialStatesByScenario[base.start].minTerm === null &&
-    (file.term ?? base.term) !== base.term
-  ) {
+  if (minTerm === null && (file.term ?? base.term) !== base.term) {
     throw new UsageError(
       `${where}: remove the "term" field, because the initial term of scenario ${base.name} cannot be changed.`,
     );
   }
+  if (minTerm !== null && (file.term ?? base.term) < minTerm)
+    throw new UsageError(`${where}: term: expected at least ${minTerm}.`);
   if (cluster === null && (file.voters !== undefined || (file.changes && !base.steps))) {
     throw new UsageError(
       `${where}: the "${file.voters ? "voters" : "changes"}" field can only be used together with "cluster".`,
@@ -376,9 +374,7 @@ function rejectBuiltInName(
  * Loads the properties to check. Each element of `given` is the name of a built-in property or
  * group, the path of a module, or a property object.
  */
-export async function loadProperties(
-  given: readonly (string | UserProperty)[],
-): Promise<Property[]> {
+export function loadProperties(given: readonly (string | UserProperty)[]): Property[] {
   const names: string[] = [];
   const userProperties: ReturnType<typeof adaptUserProperty>[] = [];
   for (const [i, entry] of given.entries()) {
@@ -387,8 +383,7 @@ export async function loadProperties(
         adaptUserProperty(validateUserProperty(entry, `properties[${i}]`), entry.name),
       );
     } else if (isModulePath(entry)) {
-      for (const property of await importUserProperties(entry))
-        userProperties.push(adaptUserProperty(property, entry));
+      userProperties.push(...loadUserProperties(entry));
     } else names.push(entry);
   }
   const duplicate = userProperties.find(
@@ -428,42 +423,18 @@ export function resolveProperties(given: readonly string[]): Property[] {
   });
 }
 
-const isModulePath = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);
-
-/** Imports a module's `property` or `properties` export. TypeScript types are not checked. */
-export async function importUserProperties(path: string): Promise<readonly UserProperty[]> {
-  const exported = await importModule(path);
-  // Node exposes the exports of a CommonJS module as `default`.
-  const { property, properties }: typeof exported = {
-    ...(exported["default"] as object),
-    ...exported,
-  };
+/** Loads a module's `property` or `properties` export. TypeScript types are not checked. */
+export function loadUserProperties(path: string): ReturnType<typeof adaptUserProperty>[] {
+  const { exports, locateError } = evaluateModule(path, compileModule(path).script);
+  const { property, properties } = exports;
   const found = [property, properties].flat().filter((value) => value !== undefined);
-  if (found.length > 0) return found.map((value) => validateUserProperty(value, path));
+  if (found.length > 0)
+    return found.map((value) =>
+      adaptUserProperty(validateUserProperty(value, path), path, locateError),
+    );
   throw new UsageError(
     `${path}: the module does not export a property. Add "export const property = { name, description, checkState }".`,
   );
-}
-
-async function importModule(path: string): Promise<Readonly<Record<string, unknown>>> {
-  const file = resolve(path);
-  if (!existsSync(file)) {
-    throw new UsageError(`${path}: no such file; expected the path of a property module.`);
-  }
-  try {
-    return (await import(pathToFileURL(file).href)) as Record<string, unknown>;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ERR_UNKNOWN_FILE_EXTENSION") {
-      throw new UsageError(
-        `${path}: Node ${process.versions.node} cannot import TypeScript. ` +
-          "Use Node 22.18 or later, or write the property in JavaScript (.mjs).",
-      );
-    }
-    const cause = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    throw new UsageError(
-      `${path}: cannot be imported (${cause.split("\n").slice(0, 3).join(" ")}).`,
-    );
-  }
 }
 
 /**

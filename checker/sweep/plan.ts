@@ -18,7 +18,7 @@ import { quoteForShell } from "../../traces/util/format.ts";
 import { resolveQuestions } from "../check/questions.ts";
 import { resolveProperties, readTextFile } from "../options/user-files.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
-import { isVariantModulePath } from "../variants/load.ts";
+import { isModulePath } from "../variants/compile.ts";
 import { createCheckJob } from "../jobs/job.ts";
 import type { CheckJob } from "../jobs/job.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
@@ -84,15 +84,16 @@ function createSweepJob(
   directory: string,
 ): SweepJob {
   const resolvePath = (name: string): string =>
-    (name.endsWith(".json") || isVariantModulePath(name)) && !isAbsolute(name)
+    (name.endsWith(".json") || isModulePath(name)) && !isAbsolute(name)
       ? join(directory, name)
       : name;
-  const { variant, property, scenario, ...others } = parameters;
+  const { variant, property, scenario, noReduction, ...others } = parameters;
   if (variant === undefined) throw new UsageError('include: missing required field "variant".');
   // The plan's schema has validated each parameter against the schema of its option.
   const options = {
     ...others,
     scenario: scenario && resolvePath(scenario),
+    noReduction: noReduction?.split(","),
   } as unknown as ModelOptions;
   const properties = resolveProperties(property?.split(",") ?? []);
   const job = createCheckJob(resolveQuestions(resolvePath(variant), options, properties), limits);

@@ -1,4 +1,4 @@
-/** Bundles a variant module with its imports, and evaluates the result. */
+/** Bundles a user's module (a variant or properties) with its imports, and evaluates the result. */
 
 import { createHash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
@@ -15,6 +15,9 @@ import { UsageError } from "../usage-error.ts";
 import { runWithoutClocksOrRandomness } from "./purity.ts";
 import type { ModuleTopLevelVariables } from "./purity.ts";
 
+/** Tests whether a name has the extension of a JavaScript or TypeScript file. */
+export const isModulePath = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);
+
 /**
  * Returns the first 96 bits of the SHA-256 hash of the source texts, in hexadecimal. Line endings
  * are normalized first.
@@ -30,13 +33,13 @@ export function hashSourceTexts(texts: readonly string[]): string {
  *
  * @throws UsageError if the file is missing or does not compile.
  */
-export function compileVariantModule(file: string): {
+export function compileModule(file: string): {
   readonly script: string;
   readonly hash: string;
 } {
   const path = resolve(file);
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
-    throw new UsageError(`${file}: no such file; expected a variant module.`);
+    throw new UsageError(`${file}: no such file; expected a TypeScript or JavaScript module.`);
   }
   // Load esbuild on demand, so that commands without a variant module start faster.
   const esbuild = createRequire(import.meta.url)("esbuild") as typeof Esbuild;
@@ -72,10 +75,9 @@ export function compileVariantModule(file: string): {
   }
 }
 
-/** A variant module that has been run, but not yet validated. */
-export interface EvaluatedVariantModule {
-  /** The value that the module exports as `variant`. */
-  readonly exported: unknown;
+/** A module that has been run, but not yet validated. */
+export interface EvaluatedModule {
+  readonly exports: Readonly<Record<string, unknown>>;
   /** The compiled JavaScript code. */
   readonly code: string;
   /** Returns the current values of the module's top-level variables. */
@@ -92,14 +94,14 @@ export function formatThrownValue(thrown: unknown): string {
 }
 
 /** The file name of a compiled module in stack traces. */
-const scriptName = "variant-module";
+const scriptName = "user-module";
 
 /**
- * Runs a script that `compileVariantModule` returned.
+ * Runs a script that `compileModule` returned.
  *
  * @throws UsageError if the module throws.
  */
-export function evaluateVariantModule(file: string, script: string): EvaluatedVariantModule {
+export function evaluateModule(file: string, script: string): EvaluatedModule {
   const [code, sourceMap] = script.split(/^\/\/# sourceMappingURL=.*base64,(?=.*\n$)/m) as [
     string,
     string,
@@ -116,12 +118,11 @@ export function evaluateVariantModule(file: string, script: string): EvaluatedVa
     return "originalSource" in entry ? ` at ${entry.originalSource}:${entry.originalLine + 1}` : "";
   }
   function requireExternal(name: string): unknown {
-    if (name === "quorate")
-      throw new Error('a variant module can import only types from "quorate"');
+    if (name === "quorate") throw new Error('a module can import only types from "quorate"');
     return createRequire(resolve(file))(name);
   }
 
-  const module: { exports: { variant?: unknown } } = { exports: {} };
+  const module = { exports: {} };
   // In strict mode a write to a frozen argument throws instead of being ignored.
   const body = `"use strict";${code}\nreturn () => ({ ${listTopLevelVariables(code).join()} });`;
   try {
@@ -134,7 +135,7 @@ export function evaluateVariantModule(file: string, script: string): EvaluatedVa
           requireExternal,
         ]) as () => ModuleTopLevelVariables,
     );
-    return { exported: module.exports.variant, code, readVariables, locateError };
+    return { exports: { ...module.exports }, code, readVariables, locateError };
   } catch (error) {
     throw new UsageError(
       `${file}: the module threw an exception while loading${locateError(error)}: ${formatThrownValue(error)}`,

@@ -141,7 +141,7 @@ export const faultBudgetDescriptions = {
   restarts: "restarts of a member that is down",
   partitions: "partitions that isolate one member",
   heals: "healed partitions",
-  soloCampaigns: "campaigns of partitioned members; default: the scenario's limit, if it has one",
+  soloCampaigns: "campaigns of partitioned members",
   proposals: "client writes",
   transfers: "leader transfers",
 };

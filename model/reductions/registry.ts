@@ -3,7 +3,7 @@
  * if `selectReductions` returns it, so reports name exactly the reductions that were applied.
  */
 
-import type { ReductionOptions, SearchConfig } from "../cluster/config.ts";
+import type { SearchConfig, SearchConfigOverrides } from "../cluster/config.ts";
 import { resolveMemberRules } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { RaftRules } from "../raft/rules.ts";
@@ -12,6 +12,17 @@ import type { SoundnessArgumentName } from "./applicability.ts";
 import { createStableLeaderReduction } from "./stable-leader.ts";
 import { computeSymmetryClasses } from "./symmetry.ts";
 
+/** The values of `--no-reduction`, and what each changes in the configuration. */
+export const reductionSwitches = {
+  "lazy-timeouts": { timeouts: "eager" },
+  "term-normalization": { termNormalization: false },
+  symmetry: { symmetry: false },
+  "partial-order": { por: false },
+  abstraction: { abstraction: "none" },
+} satisfies Record<string, SearchConfigOverrides>;
+export type ReductionSwitch = keyof typeof reductionSwitches;
+export const reductionSwitchNames = Object.keys(reductionSwitches) as ReductionSwitch[];
+
 interface Model extends SearchConfig {
   readonly rules: RaftRules;
   readonly scenario: Scenario;
@@ -19,8 +30,8 @@ interface Model extends SearchConfig {
 
 interface ReductionDefinition {
   readonly description: string;
-  /** The option that disables the reduction. */
-  readonly option: keyof ReductionOptions;
+  /** The value of `--no-reduction` that disables the reduction. */
+  readonly option: ReductionSwitch;
   /** The soundness argument that must cover the model. It is absent if none is needed. */
   readonly argument?: SoundnessArgumentName;
   /** Tests whether the reduction is requested and its remaining preconditions hold. */
@@ -33,13 +44,13 @@ const allowsAbstraction = ({ reductions: { abstraction }, scenario }: Model): bo
 const definitions = {
   "lazy timeouts": {
     description: "Draws a random timeout only when its value is first needed.",
-    option: "timeouts",
+    option: "lazy-timeouts",
     isEnabled: ({ reductions, network }) =>
       reductions.timeouts === "lazy" && network.timers !== "free",
   },
   "term normalization": {
     description: "Merges states that differ only in the numbering of terms and log indexes.",
-    option: "termNormalization",
+    option: "term-normalization",
     argument: "renumbering",
     isEnabled: ({ reductions }) => reductions.termNormalization,
   },
@@ -53,7 +64,7 @@ const definitions = {
   },
   "partial order": {
     description: "Explores only one order of independent deliveries.",
-    option: "por",
+    option: "partial-order",
     argument: "partialOrder",
     isEnabled: ({ reductions }) => reductions.por,
   },

@@ -84,7 +84,7 @@ const benchmarks: readonly Benchmark[] = [
   },
   {
     name: "search: bootstrap without symmetry",
-    args: "etcd-3.4 --scenario bootstrap --members 5 --max-campaigns 1 --property safety --no-symmetry",
+    args: "etcd-3.4 --scenario bootstrap --members 5 --max-campaigns 1 --property safety --no-reduction symmetry",
   },
 ];
 

@@ -4,7 +4,7 @@
  * camelCase form of that flag.
  */
 
-import { mapValues, pickBy } from "es-toolkit";
+import { mapValues, omit, pickBy } from "es-toolkit";
 import Type from "typebox";
 import type { TSchema } from "typebox";
 
@@ -14,6 +14,8 @@ import {
   readAndExpiryBudgetDescriptions,
 } from "../../model/cluster/config.ts";
 import type { FaultBudgets, MemberReplacementStep } from "../../model/cluster/config.ts";
+import { reductionSwitchNames } from "../../model/reductions/registry.ts";
+import type { ReductionSwitch } from "../../model/reductions/registry.ts";
 import type { ScenarioFile } from "./documents.ts";
 import {
   clusterSizeSchema,
@@ -28,22 +30,18 @@ import { countSchema, createIntegerSchema, nameSchema, stringEnum } from "./shar
  * The options that define a model. Omitted values come from the scenario. A fault budget, such as
  * `crashes`, is the maximum number of faults of that kind in one execution.
  */
-export interface ModelOptions extends Partial<FaultBudgets> {
+export interface ModelOptions extends Partial<Omit<FaultBudgets, "soloCampaigns">> {
   /**
    * The name of a built-in scenario, the path of a scenario file, or the parsed contents of such a
    * file. Default: "rejoin".
    */
   readonly scenario?: string | ScenarioFile;
-  /**
-   * The number of members: 3, 5 or 7 in general, or 2 to 7 in a scenario that replaces a member.
-   */
+  /** The number of members, from 2 to 7. Some scenarios need more than 2. */
   readonly members?: number;
-  /** The initial term. */
-  readonly term?: number;
   /** Overrides the variant's PreVote setting. */
   readonly preVote?: boolean;
-  /** The length of a tick (etcd's heartbeat interval), in milliseconds. */
-  readonly tickMs?: number;
+  /** The length of a tick, in milliseconds. */
+  readonly heartbeatInterval?: number;
   /** The base election timeout, in ticks. */
   readonly electionTick?: number;
   /** The base election timeout, in milliseconds. It is rounded down to whole ticks, as in etcd. */
@@ -102,20 +100,8 @@ export interface ModelOptions extends Partial<FaultBudgets> {
    * same report. Default: 1.
    */
   readonly seed?: number;
-  /**
-   * Selects when a randomized election timeout is chosen. With "eager", it is chosen when the timer
-   * is reset, which enlarges the state space. With "lazy", the choice is deferred until the timer
-   * can expire. Default: "lazy".
-   */
-  readonly timeouts?: "lazy" | "eager";
-  /** Whether to use term normalization wherever it is sound. Default: true. */
-  readonly termNormalization?: boolean;
-  /** Whether to use partial-order reduction wherever it is sound. Default: true. */
-  readonly por?: boolean;
-  /** Whether to use symmetry reduction wherever it is sound. Default: true. */
-  readonly symmetry?: boolean;
-  /** Whether to use property-specific state abstraction wherever it is sound. Default: true. */
-  readonly abstraction?: boolean;
+  /** The reductions to disable. By default, each is used wherever it is sound. */
+  readonly noReduction?: readonly ReductionSwitch[];
 }
 
 /** Limits on a check. When one is reached, undecided properties get the verdict "unknown". */
@@ -135,8 +121,6 @@ export interface OptionDefinition {
    * "negation" has only the negated form.
    */
   readonly syntax: "n" | "name" | "list" | "milliseconds" | "seconds" | "switch" | "negation";
-  /** A second flag with the same meaning, such as etcd's name for the option. */
-  readonly alias?: string;
 }
 
 const positiveInteger = createIntegerSchema("a positive integer", 1);
@@ -164,36 +148,22 @@ const defineCount = (help: string, schema: TSchema = countSchema): OptionDefinit
   help,
 });
 
-const defineReduction = (help: string): OptionDefinition => ({
-  schema: Type.Boolean(),
-  syntax: "negation",
-  help,
-});
-
 const initialStateOptions = {
   scenario: {
     schema: nameOrDocumentSchema,
     syntax: "name",
     help: 'a name from "quorate list scenarios" or a .json file; default: rejoin',
   },
-  members: {
-    ...defineCount(
-      "cluster size: 3, 5 or 7, or 2 to 7 when a member is replaced",
-      clusterSizeSchema,
-    ),
-    alias: "nodes",
-  },
-  term: defineCount("initial term"),
+  members: defineCount("cluster size, from 2 to 7", clusterSizeSchema),
   preVote: {
     schema: Type.Boolean(),
     syntax: "switch",
     help: "PreVote; default: the variant's setting",
   },
-  tickMs: {
+  heartbeatInterval: {
     schema: tickMsSchema,
     syntax: "milliseconds",
     help: "length of a tick, such as 100ms",
-    alias: "heartbeat-interval",
   },
   electionTimeout: {
     schema: createIntegerSchema("a positive integer (milliseconds)", 1),
@@ -236,8 +206,9 @@ const networkOptions = {
 } as const;
 
 const faultOptions = {
-  ...mapValues({ ...faultBudgetDescriptions, ...readAndExpiryBudgetDescriptions }, (help) =>
-    defineCount(help),
+  ...mapValues(
+    { ...omit(faultBudgetDescriptions, ["soloCampaigns"]), ...readAndExpiryBudgetDescriptions },
+    (help) => defineCount(help),
   ),
   targets: {
     schema: listOf(nameSchema, "members"),
@@ -276,25 +247,12 @@ const boundOptions = {
     "seed of the random schedules when checking safety on any network; default: 1",
     createIntegerSchema("an integer from 0 to 2147483647", 0, 2 ** 31 - 1),
   ),
-} as const;
-
-const reductionOptions = {
-  timeouts: {
-    schema: stringEnum("lazy", "eager"),
-    syntax: "name",
-    help: "when a random timeout is drawn: lazy (when first needed) or eager (at every reset)",
+  noReduction: {
+    schema: listOf(stringEnum(...reductionSwitchNames), "reductions"),
+    syntax: "list",
+    help: `reductions of the exact search to disable: ${reductionSwitchNames.join(", ")}; without term-normalization, --max-campaigns defaults to 4`,
   },
-  termNormalization: defineReduction(
-    "keep states apart that differ only in terms and log indexes; --max-campaigns then defaults to 4, because a livelock has infinitely many states",
-  ),
-  por: defineReduction("explore every order of independent deliveries"),
-  symmetry: defineReduction("keep states apart that differ only by a permutation of members"),
-  abstraction: defineReduction("keep states apart that are equivalent for the checked properties"),
 } as const;
-
-export const reductionOptionNames = Object.keys(
-  reductionOptions,
-) as (keyof typeof reductionOptions)[];
 
 const limitOptions: Record<keyof SearchLimitOptions, OptionDefinition> = {
   maxStates: defineCount("stop each search after this many states", positiveInteger),
@@ -310,8 +268,7 @@ export const optionGroups: Readonly<Record<string, Readonly<Record<string, Optio
   "Initial state and timing:": initialStateOptions,
   "Network and clocks:": networkOptions,
   "Faults and client requests (maximum per execution):": faultOptions,
-  "Bounds:": boundOptions,
-  "Reductions of the exact search (each is used wherever it is sound):": reductionOptions,
+  "Bounds and reductions:": boundOptions,
   "Search limits (undecided properties are reported as unknown):": limitOptions,
 };
 
@@ -320,7 +277,6 @@ const modelOptions: Record<keyof ModelOptions, OptionDefinition> = {
   ...networkOptions,
   ...faultOptions,
   ...boundOptions,
-  ...reductionOptions,
 };
 
 export const modelOptionSchemas = mapValues(modelOptions, ({ schema }) => schema);
@@ -343,7 +299,7 @@ export const pickDefined = <Options extends object, Name extends keyof Options>(
     ),
   ) as Pick<Options, Name>;
 
-/** Converts a name such as `soloCampaigns` to `solo-campaigns`. */
+/** Converts a name such as `readRetries` to `read-retries`. */
 export const toFlagName = (name: string): string =>
   name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
@@ -351,8 +307,7 @@ export const toFlagName = (name: string): string =>
 export const toCliArguments = (options: object): readonly string[] =>
   Object.entries(options).flatMap(([name, value]): readonly string[] => {
     const flag = name === "delay" && typeof value === "string" ? "network" : toFlagName(name);
-    const isOnByDefault = name in reductionOptions || name === "fairTimeouts";
-    if (value === undefined || (value === true && isOnByDefault)) return [];
+    if (value === undefined || (value === true && name === "fairTimeouts")) return [];
     return typeof value === "boolean"
       ? [value ? `--${flag}` : `--no-${flag}`]
       : [`--${flag}`, String(value)];

@@ -29,6 +29,7 @@ const parameterSchemas = {
     minLength: 1,
     maxLength: 1000,
   }),
+  noReduction: Type.String({ description: "a comma-separated list of reductions", maxLength: 100 }),
 };
 
 export type SweepParameterName = keyof typeof parameterSchemas;
@@ -37,7 +38,7 @@ export type SweepParameterValue = string | number | boolean;
 const cellParameters = Type.Unsafe<
   Partial<
     Record<SweepParameterName, SweepParameterValue> &
-      Record<"variant" | "scenario" | "property", string>
+      Record<"variant" | "scenario" | "property" | "noReduction", string>
   >
 >(Type.Partial(Type.Object(parameterSchemas), noAdditionalProperties));
 export type SweepParameters = InferReadonly<typeof cellParameters>;

@@ -139,7 +139,7 @@ function describeAbsenceOfViolation(
 }
 
 const notShortestNote =
-  "a shorter counterexample may exist. Use --no-por to find the shortest one, at the cost of a longer search";
+  "a shorter counterexample may exist. Use --no-reduction partial-order to find the shortest one, at the cost of a longer search";
 
 /** A violation, and the search that found it. */
 interface Counterexample extends FinishedSearch {

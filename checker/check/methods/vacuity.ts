@@ -47,7 +47,7 @@ export function listTimeGaps(
   const alwaysHeals = hasEnoughHeals && isolated.every((id) => targets.includes(id));
   if (!alwaysHeals && (explored.boundHits["soloCampaigns"] ?? 0) > 0) {
     return [
-      "time cannot advance if the --solo-campaigns limit is reached and the partition cannot heal; increase --heals",
+      "time cannot advance if the scenario's soloCampaigns limit is reached and the partition cannot heal; increase --heals",
     ];
   }
   if (setup.variant.rules.module !== undefined && hasTimelock(explored))

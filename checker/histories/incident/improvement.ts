@@ -352,7 +352,11 @@ const preventionProperties = [liveness, "ElectionRounds", "StepDowns"];
  * A write that it misses and delayed messages are affordable only with three members.
  */
 function createPreventionOptions({ cluster, tickMs, electionTick }: ScenarioFile): ModelOptions {
-  const options = { scenario: "partition", tickMs: tickMs!, electionTick: electionTick! };
+  const options = {
+    scenario: "partition",
+    heartbeatInterval: tickMs!,
+    electionTick: electionTick!,
+  };
   return cluster!.length >= 5 ? { ...options, members: 5 } : { ...options, proposals: 1, delay: 1 };
 }
 

@@ -93,7 +93,7 @@ for (const reason of ["time", "interrupted"]) {
 
 fastTest("a scope is not complete if only a stricter network was searched", async () => {
   const { checks, results, explorations } = await check(
-    { variant: "etcd-3.4", electionTick: 3, loss: 1, symmetry: false },
+    { variant: "etcd-3.4", electionTick: 3, loss: 1, noReduction: ["symmetry"] },
     { properties: ["EventuallyStableLeader"] },
   );
   assert.deepEqual(

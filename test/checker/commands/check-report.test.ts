@@ -66,7 +66,7 @@ fastTest("reports the bounds of an incomplete search in every output format", as
     "etcd-3.5",
     "--scenario",
     "partition",
-    "--nodes",
+    "--members",
     "5",
     "--loss",
     "2",

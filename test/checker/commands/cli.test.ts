@@ -20,8 +20,8 @@ fastTest("an invalid argument prints one error and exits with 2", async () => {
       /unknown property "Luck"\. Known values: safety, liveness, ElectionSafety/,
     ],
     [
-      ["check", "etcd-3.4", "--members", "4"],
-      /--members 4: scenario rejoin requires 3, 5 or 7 members/,
+      ["check", "etcd-3.4", "--scenario", "figure-8", "--members", "2"],
+      /--members 2: scenario figure-8 requires 3 to 7 members/,
     ],
     [["check", "etcd-3.4", "--expect", "ElectionSafety=maybe"], /expected NAME=VERDICT/],
     [["list", "colors"], /unknown topic "colors"/],

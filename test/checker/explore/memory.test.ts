@@ -106,7 +106,15 @@ slowTest("a search stops if a Map reaches the size limit of V8", async () => {
 });
 
 slowTest("quorate check reports the memory limit and exits with 3 when the heap is full", () => {
-  const args = ["check", "etcd-3.4", "--delay", "1", "--no-abstraction", "--no-por", "--quiet"];
+  const args = [
+    "check",
+    "etcd-3.4",
+    "--delay",
+    "1",
+    "--no-reduction",
+    "abstraction,partial-order",
+    "--quiet",
+  ];
   const { status, stdout } = spawnSync(
     process.execPath,
     [

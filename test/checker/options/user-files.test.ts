@@ -10,7 +10,7 @@ import { Budget } from "../../../checker/explore/budget.ts";
 import { exploreStateSpace } from "../../../checker/explore/explore.ts";
 import type { MemberView, UserProperty, ScenarioFile } from "../../../checker/api.ts";
 import { parseTrace, replay } from "../../../checker/api.ts";
-import { importUserProperties } from "../../../checker/options/user-files.ts";
+import { loadUserProperties } from "../../../checker/options/user-files.ts";
 import {
   adaptUserInvariant,
   withFullStateObservation,
@@ -157,7 +157,7 @@ test("reports a user property that throws or returns an invalid value", async ()
   }
 });
 
-test("imports TypeScript and JavaScript property modules, and rejects invalid ones", async (context) => {
+test("imports TypeScript and JavaScript property modules, and rejects invalid ones", (context) => {
   const base = createTempDirectory(context);
   const sources: readonly (readonly [string, string, RegExp | string])[] = [
     [
@@ -180,8 +180,12 @@ test("imports TypeScript and JavaScript property modules, and rejects invalid on
       "export const propertty = 1;",
       /e\.ts: the module does not export a property\. Add "export/,
     ],
-    ["f.ts", "export const property = (;", /f\.ts: cannot be imported \(.+\)\./],
-    ["g.ts", "throw new Error('load failed');", /g\.ts: cannot be imported \(Error: load failed\)/],
+    ["f.ts", "export const property = (;", /f\.ts: the module does not compile: f\.ts:1:\d+/],
+    [
+      "g.ts",
+      "throw new Error('load failed');",
+      /g\.ts: .* while loading at g\.ts:1: Error: load failed/,
+    ],
     ["h.ts", "export const property = () => null;", /h\.ts: expected an object with name/],
     [
       "i.ts",
@@ -222,16 +226,30 @@ test("imports TypeScript and JavaScript property modules, and rejects invalid on
   for (const [name, source, expected] of sources) {
     const path = join(base, name);
     writeFileSync(path, source);
-    if (typeof expected !== "string")
-      await assert.rejects(importUserProperties(path), expected, name);
+    if (typeof expected !== "string") assert.throws(() => loadUserProperties(path), expected, name);
     else
       assert.deepEqual(
-        (await importUserProperties(path)).map((property) => property.name),
+        loadUserProperties(path).map((property) => property.name),
         [expected],
         name,
       );
   }
-  await assert.rejects(importUserProperties(join(base, "none.ts")), /none\.ts: no such file/);
+  assert.throws(() => loadUserProperties(join(base, "none.ts")), /none\.ts: no such file/);
+});
+
+test("an error in a TypeScript property names its source line", async (context) => {
+  const path = join(createTempDirectory(context), "mine.ts");
+  const lines = [
+    'import type { UserProperty } from "quorate";',
+    "enum Kind { Bad }",
+    "const checkState = (): null => { throw new TypeError(Kind[0]); };",
+    'export const property: UserProperty = { name: "Mine", description: "s", checkState };',
+  ];
+  writeFileSync(path, lines.join("\n"));
+  await assert.rejects(
+    check(syncRejoin, { properties: [path] }),
+    /Mine: checkState threw TypeError: Bad at mine\.ts:3\./,
+  );
 });
 
 /** A copy of the built-in "rejoin" scenario that lists the initial state of every member. */

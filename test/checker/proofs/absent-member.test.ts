@@ -24,7 +24,7 @@ const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
   resolveModelOptions(variant, {
     scenario: "partition",
     electionTick: 3,
-    termNormalization: false,
+    noReduction: ["term-normalization"],
     ...options,
   });
 
@@ -92,7 +92,7 @@ slowTest(
     ];
     for (const options of cases) {
       const { results } = await check(
-        { variant: "etcd-3.5", scenario: "partition", abstraction: false, ...options },
+        { variant: "etcd-3.5", scenario: "partition", noReduction: ["abstraction"], ...options },
         { properties: ["ElectionRounds:0"] },
       );
       const proof = await verify(partition("etcd-3.5", options));

@@ -108,15 +108,9 @@ test("throws a usage error when relevant() does not return a boolean", () => {
   });
 });
 
-test("reports the function name and line number when a user's function throws", () => {
-  const errorAt = (frame: string) =>
-    Object.assign(new TypeError("bad"), {
-      stack: `TypeError: bad\n at other.ts:1:1\n at ${frame}`,
-    });
+test("reports the function name when a user's function throws", () => {
   const cases: [unknown, string][] = [
-    [errorAt("f (/a/mine.ts:12:34)"), "TypeError: bad (line 12)."],
-    [errorAt("/a:1:2/mine.ts:7:1"), "TypeError: bad (line 7)."],
-    [errorAt("native"), "TypeError: bad."],
+    [new TypeError("bad"), "TypeError: bad."],
     [42, "42."],
     ["no leader", '"no leader".'],
   ];

@@ -218,14 +218,14 @@ fastTest("gives two cells the same ID only if they are equivalent", () => {
     { electionTick: [6] },
     { loss: [1] },
     { property: ["RecoveryTime"] },
-    { term: [9] },
+    { noReduction: ["symmetry"] },
     { crashes: [1] },
   ];
   const all = changes.flatMap(ids);
   assert.equal(new Set(all).size, all.length);
   assert.deepEqual(
     ids({}),
-    ids({ electionTick: [5], tickMs: [300] }),
+    ids({ electionTick: [5], heartbeatInterval: [300] }),
     "explicit defaults should not change the ID",
   );
   assert.throws(
@@ -271,13 +271,16 @@ fastTest("reports the location of an error in a plan", () => {
       /or a range such as "3\.\.20"/,
     ],
     [
-      { ...plan, matrix: { variant: ["etcd-3.4"], members: [4] } },
-      /--members 4: scenario rejoin requires 3, 5 or 7 members/,
+      { ...plan, matrix: { variant: ["etcd-3.4"], noReduction: ["symmetry,luck"] } },
+      /--no-reduction\[1\]: expected .*"partial-order"/,
     ],
     [{ ...plan, matrix: { variant: ["etcd-3.4"], property: ["Luck"] } }, /unknown property "Luck"/],
     [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cells/],
     [
-      { ...plan, matrix: { ...plan.matrix, term: ["1..1000"], tickMs: ["1..1000"] } },
+      {
+        ...plan,
+        matrix: { ...plan.matrix, capacity: ["1..1000"], heartbeatInterval: ["1..1000"] },
+      },
       /1,000,000 cells exceed the limit of 100,000/,
     ],
     [{ ...plan, format: "quorate-sweep" }, /expected "quorate-sweep-plan", got "quorate-sweep"/],

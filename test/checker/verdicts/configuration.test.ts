@@ -71,7 +71,6 @@ fastTest(
     const cases = {
       "--restarts 1": /--restarts has no effect/,
       "--heals 1": /--heals has no effect/,
-      "--solo-campaigns 1": /--solo-campaigns has no effect/,
       "--pause-ticks 2": /--pause-ticks has no effect/,
       "--targets mn-0": /--targets has no effect/,
       "--read-retries 1": /--read-retries has no effect/,
@@ -80,15 +79,14 @@ fastTest(
       "--flapping 1--2 --partitions 1": /--partitions has no effect/,
       "--scenario partition --flapping 1--2": /cannot be combined/,
       "--scenario replace-dead-member --crashes 1 --targets mn-1": /--crashes has no effect/,
-      "--scenario bootstrap --term 5": /cannot be changed/,
       "--election-tick 4 --election-timeout 9s": /conflicts/,
       "--network sync --delay 1": /conflicts/,
       "--skew async --property TimeToStableLeader:0": /no notion of elapsed time/,
       "--scenario rejoin --property LinearizableReads": /no client reads/,
       "--scenario bootstrap --broken 1--2,1--3,2--3 --proposals 1": /--proposals has no effect/,
       "--scenario bootstrap --broken 1->2,1->3,2->3 --transfers 1": /--transfers has no effect/,
-      "--network async --no-symmetry": /--no-symmetry has no effect/,
-      "--property RecoveryTime --timeouts eager": /--timeouts eager has no effect/,
+      "--network async --no-reduction symmetry": /--no-reduction has no effect/,
+      "--property RecoveryTime --no-reduction lazy-timeouts": /--no-reduction has no effect/,
       "--property RecoveryTime --capacity 1": /without .*--capacity/,
       "--verbose --json": /--verbose has no effect/,
       "--property ,": /without empty items/,
@@ -268,7 +266,8 @@ fastTest(
   "reports unknown when the limit on an isolated member's campaigns blocks further ticks",
   async () => {
     const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
-    assert.equal(await verdicts({ ...config, soloCampaigns: 0 }, "ElectionRounds:0"), "holds");
+    const scenario = scenarioFile({ extends: "partition", budgets: { soloCampaigns: 0 } });
+    assert.equal(await verdicts({ ...config, scenario }, "ElectionRounds:0"), "holds");
     assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");
   },
 );
@@ -308,15 +307,14 @@ fastTest(
     const applied = await listApplied({});
     for (const [name, { option }] of Object.entries(reductionRegistry)) {
       assert.ok(applied.includes(name), name);
-      const disabled = { [option]: option === "timeouts" ? "eager" : false };
-      assert.ok(!(await listApplied(disabled)).includes(name), name);
+      assert.ok(!(await listApplied({ noReduction: [option] })).includes(name), name);
     }
   },
 );
 
 fastTest("a flag that disables a reduction never narrows what is checked", async () => {
-  const flags = ["symmetry", "abstraction", "term-normalization", "por"].map(
-    (name) => `--no-${name}`,
+  const flags = ["symmetry", "abstraction", "term-normalization", "partial-order"].map(
+    (name) => `--no-reduction=${name}`,
   );
   const mutant = "mutant:vote-not-kept-over-restart --pre-vote --property VoteOncePerTerm";
   for (const flag of flags) {
@@ -325,7 +323,11 @@ fastTest("a flag that disables a reduction never narrows what is checked", async
     assert.match(out, /^VoteOncePerTerm +any network +violated$/m);
   }
   // Without term normalization, campaigns are limited to 4 unless the property bounds them itself.
-  const config = { variant: "etcd-3.4", electionTick: 2, termNormalization: false };
+  const config = {
+    variant: "etcd-3.4",
+    electionTick: 2,
+    noReduction: ["term-normalization"],
+  } as const;
   assert.equal(await verdicts(config, "ElectionRounds:5"), "violated");
 });
 

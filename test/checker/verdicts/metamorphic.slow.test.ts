@@ -19,6 +19,7 @@ import type {
   UserProperty,
   VariantFile,
 } from "../../../checker/api.ts";
+import { reductionSwitchNames } from "../../../model/reductions/registry.ts";
 import { toCliArguments } from "../../../traces/format/options.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
@@ -125,7 +126,6 @@ const relaxations = [
   "restarts",
   "partitions",
   "heals",
-  "soloCampaigns",
   "proposals",
   "transfers",
   "reads",
@@ -205,15 +205,15 @@ relation(
   fc.oneof(anyCase, anyDefaultScenarioCase),
   async (given) => {
     const { network, bounds, scenarioSettings } = await summarize(given.config, given.properties);
-    const { members, term, tickMs, electionTick, budgets } = scenarioSettings;
+    const { members, tickMs, electionTick } = scenarioSettings;
+    const { soloCampaigns, ...budgets } = scenarioSettings.budgets;
     const { delay, order, loss, dup, skew } = network;
     const explicit: ModelConfig = {
       scenario: scenarioSettings.name,
       ...given.config,
       ...budgets,
       members,
-      term,
-      tickMs,
+      heartbeatInterval: tickMs,
       electionTick,
       electionTimeout: electionTick * tickMs,
       delay,
@@ -222,7 +222,6 @@ relation(
       dup,
       skew,
       capacity: bounds.capacity,
-      timeouts: "lazy",
     };
     const options = { properties: given.properties, maxStates };
     const implicit = await check(given.config, options);
@@ -333,17 +332,8 @@ relation(
 
 relation(
   "disabling a reduction changes no verdict",
-  fc.tuple(
-    anyCase,
-    fc.constantFrom(
-      { abstraction: false },
-      { por: false },
-      { symmetry: false },
-      { termNormalization: false },
-      { timeouts: "eager" },
-    ),
-  ),
-  ([given, option]) => compare(given, { ...given.config, ...option }),
+  fc.tuple(anyCase, fc.constantFrom(...reductionSwitchNames)),
+  ([given, name]) => compare(given, { ...given.config, noReduction: [name] }),
 );
 
 const faults = {
@@ -387,7 +377,8 @@ relation(
     };
     try {
       const { variant, scenario, ...options } = config;
-      const { budgets, broken, pauseTicks, electionTick, ...file } = scenario;
+      const { broken, pauseTicks, electionTick, ...file } = scenario;
+      const { soloCampaigns, ...budgets } = scenario.budgets ?? {};
       const flags = {
         ...options,
         ...budgets,
@@ -395,7 +386,7 @@ relation(
         pauseTicks,
         electionTick,
         maxStates,
-        scenario: save("scenario.json", file),
+        scenario: save("scenario.json", { ...file, budgets: { soloCampaigns } }),
         property: properties,
       };
       const { out, err } = await runQuorate(

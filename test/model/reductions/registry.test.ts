@@ -16,7 +16,11 @@ import { mutationNames } from "../../../model/raft/rules.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { isReductionApplicable, mayTermsDiverge } from "../../../model/reductions/applicability.ts";
 import type { SoundnessArgumentName } from "../../../model/reductions/applicability.ts";
-import { reductionRegistry, selectReductions } from "../../../model/reductions/registry.ts";
+import {
+  reductionRegistry,
+  reductionSwitches,
+  selectReductions,
+} from "../../../model/reductions/registry.ts";
 import type { ReductionName } from "../../../model/reductions/registry.ts";
 import { assertAcceptsAndRejects } from "../../support/assertions.ts";
 import { buildSearchConfig, buildRules, buildScenario } from "../../support/builders.ts";
@@ -133,7 +137,7 @@ test("each reduction is selected when requested and disabled by its option", () 
     const { option, description } = reductionRegistry[name];
     assert.match(description, /^[A-Z].+\.$/);
     assert.ok(select(config, scenario).includes(name), name);
-    assert.ok(!select({ ...config, [option]: off[option] }, scenario).includes(name), name);
+    assert.ok(!select({ ...config, ...reductionSwitches[option] }, scenario).includes(name), name);
   }
   assert.deepEqual(select(off), []);
   assert.deepEqual(select({}), ["lazy timeouts", "term normalization", "partial order"]);
