@@ -9,6 +9,7 @@ import { UsageError } from "../usage-error.ts";
 import type { Question } from "./methods/method.ts";
 import { countFaults, estimateExactSearch } from "./methods/reductions.ts";
 import { untimedProof } from "./methods/untimed.ts";
+import { planRuns } from "./order.ts";
 import { resolveQuestions } from "./questions.ts";
 
 /** Changes to options. A field that is undefined returns to its default. */
@@ -97,7 +98,8 @@ function isLikelyToFinish(question: Question): boolean {
     const isEtcd31 = setup.variant.rules.wording === "3.1";
     return isSmall && !isEtcd31 && properties.every(({ kind }) => kind === "progress");
   }
-  const provable = untimedProof.plan(question).flat();
+  const provable =
+    planRuns(question).find(({ method }) => method === untimedProof)?.properties ?? [];
   return (
     setup.variant.rules.preVote &&
     faults <= provableFaults[members]! &&

@@ -17,17 +17,15 @@ export const absentMemberProof: Method = {
   name: "absent-member",
 
   plan(question) {
-    const { setup } = question;
-    const isDisabled = setup.searchConfig.reductions.abstraction === "none";
     const properties = selectScenarioProperties(question, "counter", "progress").filter(
       (property) => property.kind !== "progress" || property.followsFromUnchangedLeader,
     );
-    return isDisabled || !hasOneFaultyMember(setup) || properties.length === 0 ? [] : [properties];
+    return hasOneFaultyMember(question.setup) ? [properties] : [];
   },
 
-  async run({ setup, properties }, context) {
+  async run({ setup, properties }, budget) {
     const searchConfig = withoutStateSpaceReductions(setup.searchConfig);
-    const proof = await verifyAbsentMemberCannotDisrupt({ ...setup, searchConfig }, context);
+    const proof = await verifyAbsentMemberCannotDisrupt({ ...setup, searchConfig }, budget);
     if (proof === null) return { findings: [], searches: [] };
     const entries = formatCountWithNoun(proof.automaton.maxWrites, "write");
     const bound =

@@ -23,10 +23,10 @@ export interface FinishedSearch {
 export const labelSearch = ({ variant, scenario }: ModelSetup): string =>
   `${variant.name}, ${scenario.name}`;
 
-/** Explores all states of a model within the limits, and records the graph. */
+/** Explores all states of a model within the budget, and records the graph. It needs a state to start from. */
 export function exploreStateGraph(
   cluster: Omit<ClusterTransitionSystem, "initial"> & {
-    readonly initial: readonly ModelClusterState[];
+    readonly initial: readonly [ModelClusterState, ...ModelClusterState[]];
   },
   budget: Budget,
   isDecided: (

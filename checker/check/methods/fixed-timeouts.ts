@@ -19,7 +19,7 @@ import { selectScenarioProperties } from "./method.ts";
 import type { Finding, Method, MethodOutcome, MethodSearch } from "./method.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
-import { estimateExactSearch, hasDefaultReductions, withProgressReductions } from "./reductions.ts";
+import { withProgressReductions } from "./reductions.ts";
 
 /** The state limit for one assignment of timeouts, which takes about a second to reach. */
 const maxStatesPerAssignment = 20_000;
@@ -29,17 +29,15 @@ const limitToOneAssignment = (budget: Budget): Budget =>
 
 function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> {
   return {
-    name: "fixed-timeouts",
+    name: hasFaults ? "fixed-timeouts-faults" : "fixed-timeouts",
 
     plan(question) {
       const { setup } = question;
       const hasBudget = Object.values({ ...setup.scenario.budgets }).some((count) => count > 0);
-      // The exact search of a small model finds a shorter lasso.
-      if (estimateExactSearch(setup) === "instant" || !hasDefaultReductions(setup)) return [];
       const properties = selectScenarioProperties(question, "progress").filter(
         ({ hasLassoSearch }) => hasLassoSearch,
       );
-      return properties.length === 0 || (hasFaults && !hasBudget) ? [] : [properties];
+      return hasFaults && !hasBudget ? [] : [properties];
     },
 
     run: ({ setup, properties }, budget) =>

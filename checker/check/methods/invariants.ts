@@ -37,17 +37,16 @@ import {
 } from "./reductions.ts";
 
 export const invariantSearch: Method<ClusterInvariant> = {
-  name: "exact",
+  name: "exact-invariants",
 
   // Each kind of invariant allows different reductions. A counter multiplies the number of states,
   // so each invariant that needs one is checked in a separate search.
-  plan: (question) =>
-    [
-      selectScenarioProperties(question, "safety"),
-      selectScenarioProperties(question, "reads"),
-      ...selectScenarioProperties(question, "counter").map((invariant) => [invariant]),
-      selectScenarioProperties(question, "user"),
-    ].filter((group) => group.length > 0),
+  plan: (question) => [
+    selectScenarioProperties(question, "safety"),
+    selectScenarioProperties(question, "reads"),
+    ...selectScenarioProperties(question, "counter").map((invariant) => [invariant]),
+    selectScenarioProperties(question, "user"),
+  ],
 
   run({ setup, properties }, budget) {
     const searchConfig = withInvariantReductions(setup.searchConfig, properties[0]!);

@@ -29,7 +29,7 @@ export interface Question<Asked extends Property = Property> {
 /** A way to decide properties: a proof, a search for counterexamples, or the exact search. */
 export interface Method<Decidable extends Property = Property> {
   readonly name: MethodName;
-  /** Returns the properties of a question that the method may decide, in one group per run. */
+  /** Returns the properties of a question that the method can decide, in one group per run. Empty groups are ignored. */
   plan(question: Question): (readonly Decidable[])[];
   /** Examines the properties of one group that no earlier method has decided. */
   run(question: Question<Decidable>, budget: Budget): Promise<MethodOutcome>;

@@ -37,7 +37,9 @@ export async function continueWithFixedTimeouts(
 
   const timeouts = search.cluster.memberRules.map(({ electionTick }) => electionTick);
   const fixed = withFixedTimeouts(search.cluster, timeouts, false);
-  const initial = starts.map((state) => search.explored.stateAt(state));
+  const [first, ...others] = starts.map((state) => search.explored.stateAt(state));
+  if (first === undefined) return [];
+  const initial = [first, ...others] as const;
   const all = await exploreStateGraph({ ...fixed, initial }, budget);
   const trapped = findStateOnFairCycle(all.graph!, flagStatesWithLeader(all));
   if (trapped === null) return [];

@@ -35,7 +35,10 @@ export async function searchClientWrite(
   budget: Budget,
 ): Promise<MethodOutcome> {
   const settled = listSettledStates(search.explored);
-  if (settled.length === 0)
+  const [first, ...others] = settled.map((state) =>
+    prepareForWrite(search.explored.stateAt(state)),
+  );
+  if (first === undefined)
     return { findings: [{ ...finding, vacuity: "no leader ever becomes stable" }], searches: [] };
 
   const { scenario } = search.setup;
@@ -45,7 +48,7 @@ export async function searchClientWrite(
   const ordersDeliveries =
     abstraction !== "none" && timeouts === "lazy" && setup.variant.rules.module === undefined;
   const cluster = withClientWrite(createTransitionSystemForSetup(setup), ordersDeliveries);
-  const initial = settled.map((state) => prepareForWrite(search.explored.stateAt(state)));
+  const initial = [first, ...others] as const;
   const explored = await exploreStateGraph({ ...cluster, initial }, budget);
   const { reductions = [], ...size } = toMethodSearch({ setup, cluster, explored });
   const searches = [

@@ -29,10 +29,9 @@ import { withProgressReductions } from "./reductions.ts";
 import { findProgressVacuity, listTimeGaps } from "./vacuity.ts";
 
 export const progressSearch: Method<ProgressProperty> = {
-  name: "exact",
+  name: "exact-progress",
 
-  plan: (question) =>
-    [selectScenarioProperties(question, "progress")].filter((group) => group.length > 0),
+  plan: (question) => [selectScenarioProperties(question, "progress")],
 
   run({ setup, properties }, budget) {
     const searchConfig = withProgressReductions(setup.searchConfig);
@@ -60,7 +59,7 @@ export const stricterNetworkSearch: Method<ProgressProperty> = {
     const properties = selectScenarioProperties(question, "progress").filter(
       ({ expectation }) => expectation !== "alwaysReachable",
     );
-    return progressSearch.plan({ ...question, properties });
+    return [properties];
   },
 
   async run(question, budget) {

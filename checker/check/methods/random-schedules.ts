@@ -1,5 +1,6 @@
 /** Searches for violations of safety on any network with random schedules. */
 
+import type { MethodName } from "../../../traces/format/documents.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { termByTermInvariants } from "../../properties/properties.ts";
 import { searchRandomSchedules } from "../../schedules/random-search.ts";
@@ -16,16 +17,16 @@ export const selectAnyNetworkInvariants = ({
     : [termByTermInvariants.filter((invariant) => properties.includes(invariant))];
 
 /** Creates a method that has findings only if it has found a violation. */
-const createRandomSearch = (executions: number): Method<ClusterInvariant> => ({
-  name: "random-schedules",
+const createRandomSearch = (name: MethodName, executions: number): Method<ClusterInvariant> => ({
+  name,
   plan: selectAnyNetworkInvariants,
 
-  async run({ setup, anyNetwork, properties }, context) {
+  async run({ setup, anyNetwork, properties }, budget) {
     const step = loadStepFunction(setup.variant);
     const maxExecutions = executions * anyNetwork!.effort;
     const { counterexamples, ...search } = await searchRandomSchedules(
       { ...anyNetwork!, setup, step, properties, maxExecutions },
-      context,
+      budget,
     );
     const findings = properties.map((property): Finding => {
       const trace = counterexamples.get(property);
@@ -45,7 +46,7 @@ const createRandomSearch = (executions: number): Method<ClusterInvariant> => ({
 });
 
 /** Runs in every check of safety on any network, independently of the proof. */
-export const shortRandomSearch = createRandomSearch(150);
+export const shortRandomSearch = createRandomSearch("random-schedules", 150);
 
 /** Runs if the proof has failed, to turn its suspicion or broken assumption into a trace. */
-export const longRandomSearch = createRandomSearch(4000);
+export const longRandomSearch = createRandomSearch("long-random-schedules", 4000);

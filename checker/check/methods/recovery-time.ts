@@ -16,8 +16,7 @@ import type { Finding, Method, MethodOutcome, MethodSearch } from "./method.ts";
 export const markovChainAnalysis: Method<RecoveryTimeProperty> = {
   name: "markov-chain",
 
-  plan: (question) =>
-    [selectScenarioProperties(question, "recovery")].filter((group) => group.length > 0),
+  plan: (question) => [selectScenarioProperties(question, "recovery")],
 
   async run({ setup, properties }, budget) {
     const { maxStates } = budget.limits;

@@ -116,22 +116,6 @@ export function listAppliedReductions({
   );
 }
 
-/**
- * Tests whether the user left the reductions and the limit on campaigns as they are. Those options
- * configure the exact search, so changing one of them selects that search.
- */
-export function hasDefaultReductions({ searchConfig }: ModelSetup): boolean {
-  const { timeouts, termNormalization, por, symmetry, abstraction } = searchConfig.reductions;
-  return (
-    timeouts === "lazy" &&
-    termNormalization &&
-    por &&
-    symmetry !== false &&
-    abstraction !== "none" &&
-    searchConfig.bounds.maxCampaigns === null
-  );
-}
-
 /** Returns the total number of faults and client requests that a setup allows. */
 export function countFaults({ scenario, searchConfig: { network } }: ModelSetup): number {
   const { budgets, broken = [], flappingLinks = [] } = scenario;

@@ -17,9 +17,9 @@ export const termByTermProof: Method<ClusterInvariant> = {
   name: "term-by-term",
   plan: selectAnyNetworkInvariants,
 
-  async run({ setup, anyNetwork, properties }, context) {
+  async run({ setup, anyNetwork, properties }, budget) {
     const request = { ...anyNetwork!, setup, properties, step: loadStepFunction(setup.variant) };
-    const outcome = await checkAsyncSafety(request, context);
+    const outcome = await checkAsyncSafety(request, budget);
     const { states, transitions, depth, frontier, stopReason, testedSteps } = outcome;
     const steps = formatWithThousandsSeparators(testedSteps);
     const note = `the proof's assumptions about this code were tested on ${steps} steps, not proved`;

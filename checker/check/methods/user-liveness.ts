@@ -25,7 +25,7 @@ import { listTimeGaps } from "./vacuity.ts";
  * normalization therefore runs first, and its lasso counts if the concrete states confirm it.
  */
 export const userLivenessSearch: Method<UserLivenessProperty> = {
-  name: "exact",
+  name: "exact-eventually",
 
   plan: (question) => selectScenarioProperties(question, "eventually").map((one) => [one]),
 

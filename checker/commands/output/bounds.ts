@@ -72,12 +72,16 @@ export const listAssumptions = ({
 
 const methodTitles: Readonly<Record<MethodName, string>> = {
   "random-schedules": "random schedules",
+  "long-random-schedules": "random schedules",
   "term-by-term": "term-by-term proof",
   "absent-member": "absent-member proof",
   "fixed-timeouts": "search with fixed timeouts",
+  "fixed-timeouts-faults": "search with fixed timeouts",
   untimed: "proof without tick counters",
   "stricter-network": "search on a stricter network",
-  exact: "exact search",
+  "exact-invariants": "exact search",
+  "exact-progress": "exact search",
+  "exact-eventually": "exact search",
   "markov-chain": "Markov chain",
 };
 
@@ -85,9 +89,10 @@ function describeSearches(
   { complete, notes }: CheckConfigurationSummary,
   searches: readonly SearchStatistics[],
 ): LabeledFields["fields"] {
-  const sizes = Object.values(groupBy(searches, ({ method }) => method)).map((group) => {
-    const { method, seed, testedSteps } = group[0]!;
-    const parts = [methodTitles[method]];
+  const byTitle = groupBy(searches, ({ method }) => methodTitles[method]);
+  const sizes = Object.entries(byTitle).map(([title, group]) => {
+    const { seed, testedSteps } = group[0]!;
+    const parts = [title];
     const states = sumBy(group, (search) => search.states);
     if (seed !== undefined) {
       // A later random search repeats the executions of an earlier one.

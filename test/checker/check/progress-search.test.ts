@@ -11,6 +11,9 @@ import { silentProgressReporter } from "../../../checker/explore/progress.ts";
 import { check } from "../../support/api.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
+import { exploreStateGraph } from "../../../checker/check/methods/finished-search.ts";
+import { continueWithFixedTimeouts } from "../../../checker/check/methods/progress-continuation.ts";
+import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { searchProgress } from "../../../checker/check/methods/progress.ts";
 import { findProgressProperty } from "../../../checker/properties/properties.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
@@ -101,4 +104,14 @@ fastTest("a scope is not complete if only a stricter network was searched", asyn
     [["stricter-network", 0]],
   );
   assert.deepEqual([results[0]?.verdict, checks[0]?.complete], ["violated", false]);
+});
+
+fastTest("the continuation finds nothing if there is no state to continue from", async () => {
+  const setup = buildModelSetup("etcd-3.5", { scenario: "partition" });
+  const cluster = createTransitionSystemForSetup(setup);
+  // Each of these states has a leader.
+  const explored = await exploreStateGraph(cluster, new Budget({ maxStates: 5 }));
+  const properties = [findProgressProperty("EventuallyFollowed")!];
+  const search = { setup, cluster, explored };
+  assert.deepEqual(await continueWithFixedTimeouts(search, 0, properties, new Budget()), []);
 });

@@ -162,7 +162,7 @@ slowTest(
       [
         ["any network", "random-schedules"],
         ["any network", "term-by-term"],
-        ["rejoin, sync", "exact"],
+        ["rejoin, sync", "exact-invariants"],
       ],
     );
     assert.ok(report.value.explorations.every(({ stopReason }) => stopReason === null));
@@ -288,7 +288,7 @@ fastTest("an incomplete search reports unknown and exits with 3", async () => {
   const report = parseQuorateDocument("quorate-report", out);
   assert.ok(report.ok);
   assert.deepEqual([...new Set(report.value.results.map(({ verdict }) => verdict))], ["unknown"]);
-  const exploration = report.value.explorations.find(({ method }) => method === "exact");
+  const exploration = report.value.explorations.find(({ method }) => method === "exact-progress");
   assert.equal(exploration?.stopReason, "states");
   assert.ok((exploration.frontier ?? 0) > 0);
 });

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { check } from "../../../checker/check/check.ts";
+import { methodOrder, planRuns } from "../../../checker/check/order.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { buildCheckReport } from "../../../checker/check/results.ts";
 import { formatScopeBounds } from "../../../checker/commands/output/bounds.ts";
@@ -41,4 +42,21 @@ test("the report lists a proof that ran out of time, and does not call its scope
   const report = buildCheckReport([await check(questions, budget)]);
   const text = formatScopeBounds(report).flat().join(" ").replaceAll(/\s+/g, " ");
   assert.match(text, /proof without tick counters, stopped \(time\);.* incomplete/);
+});
+
+test("methods that use all of their time leave some for every later method", async (context) => {
+  let nowMs = 0;
+  const shares: number[] = [];
+  for (const { method } of methodOrder) {
+    context.mock.method(method, "run", (_question: unknown, { remainingMs }: Budget) => {
+      shares.push(remainingMs);
+      nowMs += remainingMs;
+      return Promise.resolve({ findings: [], searches: [] });
+    });
+  }
+  const questions = resolveQuestions("etcd-3.6", { proposals: 2, crashes: 1, restarts: 1 });
+  await check(questions, new Budget({ deadlineMs: 30_000, nowMs: () => nowMs }));
+  assert.equal(shares.length, questions.flatMap(planRuns).length);
+  assert.ok(Math.min(...shares) > 300, shares.join());
+  assert.equal(Math.round(nowMs), 30_000);
 });

@@ -96,7 +96,7 @@ slowTest(
         { properties: ["ElectionRounds:0"] },
       );
       const proof = await verify(partition("etcd-3.5", options));
-      assert.equal(results[0]?.method, "exact");
+      assert.equal(results[0]?.method, "exact-invariants");
       assert.equal(
         results[0]?.verdict,
         proof === null ? "violated" : "holds",

@@ -113,7 +113,7 @@ fastTest(
       results.map(({ property, method, verdict }) => [property, method, verdict]),
       [
         ["ElectionSafety", "term-by-term", "holds"],
-        ["OneLeader", "exact", "unknown"],
+        ["OneLeader", "exact-invariants", "unknown"],
       ],
     );
     const alone = resolveQuestions("etcd-3.4", { network: "async" }, [oneLeader]);

@@ -26,7 +26,7 @@ const orNull = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | null> => fc.opt
 const amount = fc.double({ min: 0, max: 1e9, noNaN: true });
 const probability = fc.double({ min: 0, max: 1, noNaN: true });
 const counts = fc.dictionary(name, count, { maxKeys: 4 });
-const method = fc.constantFrom("exact", "term-by-term", "markov-chain");
+const method = fc.constantFrom("exact-progress", "term-by-term", "markov-chain");
 
 const recovery: fc.Arbitrary<RecoveryTimeOdds> = fc.record({
   tickMs: count,

@@ -1,0 +1,40 @@
+/** Runs the table of methods in checker/README.md: each question with its method, and without. */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+
+import { methodOrder } from "../../../checker/check/order.ts";
+import type { CheckReport } from "../../../traces/format/documents.ts";
+import { repositoryRoot } from "../../support/repository.ts";
+import { runQuorate } from "../commands/in-process.ts";
+
+const readme = readFileSync(join(repositoryRoot, "checker/README.md"), "utf8");
+const rows = [...readme.matchAll(/^\| `(\S+)` \|.*\| `(.+)` \| (holds|violated) \|$/gm)];
+
+async function decide(question: string) {
+  const args = question
+    .split(" ")
+    .map((arg) => (arg.includes("/") ? join(repositoryRoot, arg) : arg));
+  const { out, err } = await runQuorate("check", ...args, "--format", "json", "--quiet");
+  assert.equal(err, "");
+  return (JSON.parse(out) as CheckReport).results[0]!;
+}
+
+test("the table lists every method, in order", () => {
+  assert.deepEqual(
+    rows.map(([, name]) => name),
+    methodOrder.map(({ method }) => method.name),
+  );
+});
+
+for (const [, name, question, verdict] of rows) {
+  test(`only ${name} decides ${question}`, async (context) => {
+    const result = await decide(question!);
+    assert.deepEqual([result.method, result.verdict], [name, verdict]);
+    const { method } = methodOrder.find((row) => row.method.name === name)!;
+    context.mock.method(method, "plan", () => []);
+    assert.notEqual((await decide(question!)).verdict, verdict);
+  });
+}
