@@ -1,17 +1,17 @@
 /**
- * Measures the CPU time and peak memory of typical checks, each in a separate process. CPU time
- * varies with the machine and its load, so compare with a baseline measured in the same run. For
- * the options, see `npm run bench -- --help`.
+ * Measures the wall time of the README's commands, and the CPU time and peak memory of typical
+ * checks. Times vary with the machine and its load, so compare with a baseline measured in the same
+ * run. For the options, see `npm run bench -- --help`.
  */
 
-import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { execSync, spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { InvalidArgumentError, program } from "commander";
-import { sumBy } from "es-toolkit";
+import { median, sumBy } from "es-toolkit";
 
 import { formatUsage, usageReporter } from "./usage.ts";
 
@@ -89,7 +89,31 @@ const benchmarks: readonly Benchmark[] = [
 ];
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const checkCommand = ["--import", "tsx", "checker/cli.ts", "check"];
+
+/** The README's commands, with their targets in wall time on two idle cores. */
+const readmeCommands = [
+  { name: "npm run incident", target: "6 s", runs: 3 },
+  { name: "npm run check -- etcd-3.4+prevote", target: "4 s", runs: 3 },
+  { name: "npm run -s quorate -- list", target: "0.8 s", runs: 3 },
+  { name: "npm test", target: "60 s", runs: 1 },
+];
+
+/** Returns the median wall time of a shell command as a table cell. */
+function measureWallTime(checkout: string, command: string, runs: number): string {
+  const seconds = Array.from({ length: runs }, () => {
+    const startMs = performance.now();
+    execSync(command, { cwd: checkout, stdio: "ignore" });
+    return (performance.now() - startMs) / 1000;
+  });
+  return `${median(seconds).toFixed(1)} s`;
+}
+
+/** Returns the arguments with which a checkout's `npm run check` starts Node. */
+function readCheckArguments(checkout: string): string[] {
+  const manifest = readFileSync(join(checkout, "package.json"), "utf8");
+  return (JSON.parse(manifest) as { scripts: { check: string } }).scripts.check.split(" ").slice(1);
+}
+
 const outcomeByExitCode: Readonly<Record<number, string>> = {
   0: "holds",
   1: "violated",
@@ -113,7 +137,7 @@ function countStates(json: string): number {
  */
 function measure(checkout: string, args: string, maxCpuSeconds: number): string {
   const out = mkdtempSync(join(tmpdir(), "quorate-bench-"));
-  const command = [process.execPath, "--import", usageReporter, ...checkCommand];
+  const command = [process.execPath, "--import", usageReporter, ...readCheckArguments(checkout)];
   command.push(
     ...args.split(" "),
     "--max-seconds",
@@ -157,7 +181,8 @@ const { baseline, only, limit } = program
 
 const isSelected = (name: string): boolean => only?.test(name) ?? true;
 const selected = benchmarks.filter(({ name }) => isSelected(name));
-if (selected.length === 0 && !isSelected("REJOIN-T"))
+const commands = readmeCommands.filter(({ name }) => isSelected(name));
+if (selected.length + commands.length === 0 && !isSelected("REJOIN-T"))
   program.error(`--only ${only?.source}: no benchmark name matches`, { exitCode: 2 });
 
 const checkouts = new Map([["this checkout", root]]);
@@ -173,18 +198,28 @@ const columnWidths = [43, 11, 42, 42];
 const printRow = (cells: readonly string[]): void =>
   console.log(`| ${cells.map((cell, i) => cell.padEnd(columnWidths[i] ?? 0)).join(" | ")} |`);
 
-if (selected.length > 0) {
-  const headings = ["benchmark (CPU time, peak memory)", "target", ...checkouts.keys()];
+function printTable<Row extends Omit<Benchmark, "args">>(
+  title: string,
+  rows: readonly Row[],
+  measureRow: (checkout: string, row: Row) => string,
+): void {
+  if (rows.length === 0) return;
+  const headings = [title, "target", ...checkouts.keys()];
   printRow(headings);
   printRow(headings.map(() => "---"));
-  for (const { name, target = "", args } of selected)
-    printRow([
-      name,
-      target,
-      ...[...checkouts.values()].map((checkout) => measure(checkout, args, limit)),
-    ]);
+  for (const row of rows) {
+    const cells = [...checkouts.values()].map((checkout) => measureRow(checkout, row));
+    printRow([row.name, row.target ?? "", ...cells]);
+  }
   console.log();
 }
+
+printTable("command (wall time)", commands, (checkout, { name, runs }) =>
+  measureWallTime(checkout, name, runs),
+);
+printTable("benchmark (CPU time, peak memory)", selected, (checkout, { args }) =>
+  measure(checkout, args, limit),
+);
 if (isSelected("REJOIN-T")) {
   const args = ["--import", "tsx", "test/bench/spin.ts"];
   if (baseline !== undefined) args.push("--baseline", resolve(baseline));

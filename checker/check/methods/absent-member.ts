@@ -1,6 +1,6 @@
 /**
  * Decides the properties that hold if the leader never changes, with the proof that a partitioned
- * or restarting ("absent") member cannot disrupt the leader (see proofs/absent-member.ts).
+ * or restarting ("absent") member cannot disrupt the leader (see proofs/absent-member/).
  */
 
 import { formatCountWithNoun } from "../../../traces/util/format.ts";

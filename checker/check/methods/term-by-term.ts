@@ -1,6 +1,6 @@
 /**
  * Decides the safety invariants on any network with the term-by-term search, which explores an
- * over-approximation of the protocol one term at a time (see proofs/async-safety.ts).
+ * over-approximation of the protocol one term at a time (see proofs/any-network/).
  */
 
 import { formatWithThousandsSeparators } from "../../../traces/util/format.ts";
