@@ -7,9 +7,12 @@ import type { ModelConfig } from "../../../checker/api.ts";
 import { check } from "../../support/api.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 
-async function assertReplayableLasso(config: ModelConfig): Promise<void> {
+async function assertReplayableLasso(
+  config: ModelConfig,
+  method = "fixed-timeouts",
+): Promise<void> {
   const { results, traces } = await check(config, { properties: ["EventuallyStableLeader"] });
-  assert.deepEqual([results[0]!.verdict, results[0]!.method], ["violated", "fixed-timeouts"]);
+  assert.deepEqual([results[0]!.verdict, results[0]!.method], ["violated", method]);
   const trace = traces["EventuallyStableLeader"]!;
   assert.equal(trace.kind, "lasso");
   assert.equal(replay(trace).ok, true);
@@ -24,5 +27,8 @@ slowTest("finds the livelock without PreVote with seven members and etcd's defau
 );
 
 slowTest("finds a livelock that needs a fault", () =>
-  assertReplayableLasso({ variant: "etcd-3.1.4", scenario: "partition", members: 5 }),
+  assertReplayableLasso(
+    { variant: "etcd-3.1.4", scenario: "partition", members: 5 },
+    "fixed-timeouts-faults",
+  ),
 );
