@@ -73,6 +73,9 @@ export const etcd3_6RaftRules: VersionRules = {
   staleRejection: "aboveMatch",
 };
 
+/** The rules of etcd 3.7, whose library is go.etcd.io/raft 3.7.0. */
+export const etcd3_7RaftRules: VersionRules = { ...etcd3_6RaftRules };
+
 /** A named set of protocol rules that can be checked. */
 export interface RaftVariant {
   readonly name: string;
@@ -157,6 +160,7 @@ export const etcdVariants: readonly RaftVariant[] = [
     "The default options: CheckQuorum and PreVote. Reads behave as in 3.6.9 and later.",
     etcd3_6RaftRules,
   ),
+  ...withOptions("etcd-3.7", "The default options: CheckQuorum and PreVote.", etcd3_7RaftRules),
   variant(
     "raft-basic",
     "Raft as in the paper, without CheckQuorum, PreVote or a tick advance after a restart.",
@@ -249,6 +253,7 @@ const releases: Readonly<
       { from: 9, rules: {} },
     ],
   },
+  "3.7": { baseVariant: "etcd-3.7", changes: [] },
 };
 
 /**
@@ -262,6 +267,7 @@ export const latestKnownPatchVersions: Readonly<Record<string, number>> = {
   "3.4": 45,
   "3.5": 33,
   "3.6": 14,
+  "3.7": 4,
 };
 
 /**

@@ -393,7 +393,7 @@ function matchTemplate(
 }
 
 /**
- * Parses a Raft log line of etcd 3.1 to 3.6, from which the logger's prefix has been removed.
+ * Parses a Raft log line of etcd 3.1 to 3.7, from which the logger's prefix has been removed.
  * Returns null for other text.
  */
 export function parseRaftLine(text: string): ParsedRaftLine | null {

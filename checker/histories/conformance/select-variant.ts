@@ -140,7 +140,7 @@ function findUnsupportedFeature({ members, sources }: LogHistory): string | null
   if (old !== undefined) return `${old.name} runs etcd ${old.version}, which is older than 3.1`;
   const [unknown] = sources.flatMap((source) => source.unknown);
   if (unknown === undefined) return null;
-  return `${unknown.file}:${unknown.line} is a Raft line that etcd 3.1 to 3.6 do not print`;
+  return `${unknown.file}:${unknown.line} is a Raft line that etcd 3.1 to 3.7 do not print`;
 }
 
 /** Scores a validation. The best score, 0, means that all lines match and none is missing. */

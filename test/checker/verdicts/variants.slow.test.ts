@@ -16,12 +16,12 @@ const properties = [
 ];
 
 /**
- * The variants of 3.5 and 3.6 with non-default options are omitted, because they give the same
- * results as their 3.4 counterparts.
+ * The variants of 3.5 and 3.6 with non-default options, and those of 3.7, are omitted, because they
+ * give the same results as their older counterparts.
  */
 const models = [
   ...etcdVariants
-    .filter(({ name }) => !/^etcd-3\.[56]./.test(name))
+    .filter(({ name }) => !/^etcd-3\.(?:[56].|7)/.test(name))
     .map(({ name }) => ({ variant: name, electionTick: 5 })),
   ...[3, 4].map((electionTick) => ({ variant: "etcd-3.1.4", electionTick })),
   ...[3, 4, 6, 10].map((electionTick) => ({ variant: "etcd-3.4+prevote", electionTick })),

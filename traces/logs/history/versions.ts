@@ -31,7 +31,7 @@ export function toComparableVersion(version: string | null): number | null {
 
 /**
  * Returns the name of the model variant for an etcd version and its settings, or null if the
- * version is unknown. Unknown settings take their defaults, and a range such as "3.4-3.6" counts as
+ * version is unknown. Unknown settings take their defaults, and a range such as "3.4-3.7" counts as
  * its first version.
  */
 export function selectVariantForEtcdVersion(
@@ -49,5 +49,5 @@ export function selectVariantForEtcdVersion(
   if (minor === 303) return "etcd-3.1.4+lead-fix";
   const advance = tickAdvance === false ? "+no-tick-advance" : "";
   if (minor === 304) return `etcd-3.4${preVote === true ? "+prevote" : ""}${advance}`;
-  return `etcd-3.${minor === 305 ? 5 : 6}${preVote === false ? "+no-prevote" : ""}${advance}`;
+  return `etcd-3.${Math.min(minor - 300, 7)}${preVote === false ? "+no-prevote" : ""}${advance}`;
 }

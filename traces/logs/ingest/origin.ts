@@ -77,11 +77,11 @@ function parsePidFromFields(fields: StructuredLogFields): number | null {
 
 /** Infers the etcd release, such as "3.5", from a line's caller field, or returns null. */
 function inferReleaseFromCaller(text: string): string | null {
-  const caller = /(?:^|")(raft|etcdserver|v3@v3\.6[.\d]*)\/([a-z_]+)\.go:/.exec(text);
+  const caller = /(?:^|")(raft|etcdserver|v3@v(3\.[67])[.\d]*)\/([a-z_]+)\.go:/.exec(text);
   if (caller === null) return null;
   if (caller[1] === "raft") return "3.4";
-  if (caller[1] === "etcdserver") return caller[2] === "zap_raft" ? "3.5" : null;
-  return "3.6";
+  if (caller[1] === "etcdserver") return caller[3] === "zap_raft" ? "3.5" : null;
+  return caller[2]!;
 }
 
 /** The keys under which log shippers record the pod, container or host, most specific first. */

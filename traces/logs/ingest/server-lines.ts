@@ -79,7 +79,7 @@ const peerIdGroup = "(?<peer>[0-9a-f]{1,16})";
 
 /**
  * Each row has an event factory and the lines that it applies to. A string is the exact message of
- * a zap line (3.4 with --logger=zap, 3.5 and 3.6). A regular expression matches a text line (3.0 to
+ * a zap line (3.4 with --logger=zap, 3.5 and later). A regular expression matches a text line (3.0 to
  * 3.4). Regular expressions are tried in table order.
  */
 const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegExp)[])])[] = [

@@ -35,7 +35,7 @@ function inferVersionRange(records: readonly LogRecord[]): string | null {
       parsed?.kind === "switchedConfiguration" ||
       (parsed?.kind === "tally" && !parsed.wordings.includes("3.1")),
   );
-  if (isAtLeast34) return "3.4-3.6";
+  if (isAtLeast34) return "3.4-3.7";
   if (reportsFalseLeader(records)) return "3.1-3.2";
   if (has(({ parsed }) => parsed?.kind === "tally" && !parsed.wordings.includes("3.4")))
     return "3.1-3.3";
