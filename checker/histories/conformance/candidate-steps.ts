@@ -154,6 +154,9 @@ function takeStepLines(
     const isPeerVote = line.kind === "receivedVote" && line.fields["from"] !== line.fields["node"];
     const previous = rest[offset - 1];
     if (previous === undefined) return false;
+    // Since etcd 3.5, MsgTimeoutNow starts an election in the same way as a timeout.
+    if (previous.kind === "startedElectionForTransfer" && line.kind === "startingElection")
+      return false;
     if (line.kind === "newRaft" && previous.kind === "becameFollower") return false;
     if (line.kind === "switchedConfiguration") return previous.kind !== "restoringSnapshot";
     if (previous.kind === "switchedConfiguration" && !previous.beginsProcess)

@@ -144,6 +144,42 @@ const toExpectedLine = (
   beginsProcess: all[lineIndex - 1]?.process !== line.process,
 });
 
+/**
+ * Moves each candidate's own vote and its tally to the end of the step that began the campaign, as
+ * in the model. Since etcd 3.6, that vote is counted only once it is persisted, and the member
+ * handles other messages in the meantime. The tallies are adjusted to the new order.
+ */
+export function hoistOwnVotes<Line extends LogLineToReproduce>(lines: readonly Line[]): Line[] {
+  const result: Line[] = [];
+  const adjust = (line: Line, granted: number, rejected: number): Line => {
+    if (line.kind !== "tally") return line;
+    granted += getNumericLogField(line, "granted");
+    rejected += getNumericLogField(line, "rejected");
+    return { ...line, fields: { ...line.fields, granted, rejected } };
+  };
+  let stepEnd: number | null = null;
+  for (const line of lines) {
+    const vote = result.at(-1);
+    const endsStep =
+      line.kind === "sentVoteRequest" || (line.kind === "lostLeader" && stepEnd === result.length);
+    if (line.kind.startsWith("became")) stepEnd = null;
+    result.push(line);
+    if (endsStep) stepEnd = result.length;
+    const isOwnVote = vote?.kind === "receivedVote" && vote.fields["from"] === vote.fields["node"];
+    if (stepEnd === null || line.kind !== "tally" || !isOwnVote) continue;
+    const between = result.splice(stepEnd).slice(0, -2);
+    const count = (kind: string): number => between.filter((other) => other.kind === kind).length;
+    const tally = adjust(line, -count("receivedVote"), -count("receivedVoteRejection"));
+    const { timestamp } = result.at(-1)!.line;
+    result.push(
+      ...[vote, tally].map((own) => ({ ...own, line: { ...own.line, timestamp } })),
+      ...between.map((other) => adjust(other, 1, 0)),
+    );
+    stepEnd = null;
+  }
+  return result;
+}
+
 /** Returns a numeric field of a line, or 0 if the line has no such field. */
 export const getNumericLogField = (
   { fields }: Pick<LogLineToReproduce, "fields">,

@@ -104,6 +104,7 @@ export function findInvariantViolationsInLogs(
         },
       ),
       ...member.raft.flatMap((line) => checkLine(member, line, nameOf)),
+      ...findEntriesOfSkippedTerms(member),
     ]),
   ];
   return uniqBy(violations, ({ message }) => message);
@@ -220,9 +221,13 @@ function findForeignEntries(facts: LoggedFacts, nameOf: NameOf): InvariantViolat
       isSameProcess && isFirstHand(leader) && isFirstHand(end) && end.term > end.logTerm;
     if (hasSteppedDown && !lastCreated.has(end.logTerm)) lastCreated.set(end.logTerm, end);
   }
+  // The entries with which a cluster is bootstrapped were created by no leader.
+  const initial = facts.logEnds.filter(({ term }) => term === 0);
+  const bootstrapTerm = initial.reduce((max, { logTerm }) => Math.max(max, logTerm), 1);
   return facts.logEnds.flatMap((end) => {
+    if (end.logTerm <= bootstrapTerm) return [];
     const entry = `${nameOf(end.subject)} has the entry ${formatEntry(end)}`;
-    if (end.logTerm > end.term && end.term > 0)
+    if (end.logTerm > end.term)
       return createViolation("LogMatching", `${entry} in term ${end.term}`, end);
     const [request] = elected.get(end.logTerm) ?? [];
     if (request !== undefined && end.index <= request.index) {
@@ -235,6 +240,19 @@ function findForeignEntries(facts: LoggedFacts, nameOf: NameOf): InvariantViolat
     return createViolation("LogMatching", message, last, end);
   });
 }
+
+/** Finds responses that show an entry of a term which the voter had not reached before the request. */
+const findEntriesOfSkippedTerms = (member: MemberHistory): InvariantViolationInLogs[] =>
+  member.raft.flatMap((line, i) => {
+    const change = member.raft[i - 2];
+    if (change?.parsed.kind !== "higherTerm") return [];
+    if (line.parsed.kind !== "castVote" && line.parsed.kind !== "rejectedVote") return [];
+    const [{ type, from, term, messageTerm }, vote] = [change.parsed.fields, line.parsed.fields];
+    const isResponse = vote.type === type && vote.from === from && vote.term === messageTerm;
+    if (!isResponse || term === 0 || vote.logTerm <= term) return [];
+    const message = `${member.name} went from term ${term} to ${messageTerm}, yet has an entry of term ${vote.logTerm}`;
+    return createViolation("LogMatching", message, { member, line: change }, { member, line });
+  });
 
 /** Finds the votes and campaigns that a peer logs, but that the sender's own log rules out. */
 function findUnsentVotes(

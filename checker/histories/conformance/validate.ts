@@ -12,7 +12,12 @@ import type { ClockSkewEstimate } from "../../../traces/logs/history/clock-skew.
 import type { LogHistory, MemberHistory } from "../../../traces/logs/history/history.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { describeRejectedCandidateSteps } from "./near-misses.ts";
-import { getNumericLogField, getStringLogField, listMembersSeenInLogs } from "./expected-lines.ts";
+import {
+  getNumericLogField,
+  getStringLogField,
+  hoistOwnVotes,
+  listMembersSeenInLogs,
+} from "./expected-lines.ts";
 import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
 import { leaderChangeKinds } from "./candidate-steps.ts";
 import { matchMemberLogAgainstModel, maxMissingLines } from "./match-member.ts";
@@ -49,7 +54,10 @@ export function validateHistory(
   { variant, electionTick, allowsAnyGap = false }: ValidationTarget,
   budget: Budget,
 ): VariantValidation {
-  const members = listMembersSeenInLogs(history);
+  const members = listMembersSeenInLogs(history).map((member) => ({
+    ...member,
+    lines: member.lines && hoistOwnVotes(member.lines),
+  }));
   const rules: RaftRules = {
     ...variant.rules,
     members: members.map(({ node }) => node),

@@ -10,6 +10,7 @@ import { computeCausalOrder } from "../../../traces/logs/history/causal-order.ts
 import {
   getNumericLogField,
   getStringLogField,
+  hoistOwnVotes,
   listMembersSeenInLogs,
 } from "../conformance/expected-lines.ts";
 import type { LogLineToReproduce, MemberSeenInLogs } from "../conformance/expected-lines.ts";
@@ -211,7 +212,7 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
         // The trace needs an ID and a name even for a member that never appears in the logs.
         ...(member.id === "" && { id: String(i + 1), name: `unknown-${i + 1}` }),
         node: asNodeId(i + 1),
-        lines: member.lines === null || beginsLater ? null : current[i]!.lines,
+        lines: member.lines === null || beginsLater ? null : hoistOwnVotes(current[i]!.lines),
         followedBy: classifyNextLine(cursor),
         clockOffset: {
           estimateMs: Math.round(clock?.offsetMs ?? 0),
