@@ -70,10 +70,11 @@ test("a log may hold several membership changes of one term", async () => {
 
 test("a file may resize a built-in initial state", () => {
   const { cluster, ...file } = createScenario([]);
-  const resize = (members: number) =>
-    resolveModelOptions("etcd-3.5", { scenario: { ...file, members } }).scenario.members;
-  assert.equal(resize(4), 4);
-  assert.throws(() => resize(2), /members: expected at least 3 .* in "cluster"/);
+  const resize = (base: string, members: number) =>
+    resolveModelOptions("etcd-3.5", { scenario: { ...file, extends: base, members } }).scenario
+      .members;
+  assert.deepEqual([resize("rejoin", 2), resize("rejoin", 4)], [2, 4]);
+  assert.throws(() => resize("figure-8", 2), /members: expected at least 3 .* in "cluster"/);
 });
 
 test("names the field of an inconsistent cluster", () => {
