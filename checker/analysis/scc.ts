@@ -54,6 +54,16 @@ export function findSccsCached(graph: StateGraph, excludedLabels: number): SccDe
   return components;
 }
 
+/** Tests whether the edges without any of the `excludedLabels` form a cycle, such as a self-loop. */
+export function hasCycle(graph: StateGraph, excludedLabels: number): boolean {
+  const { states, starts, targets, edgeLabels } = graph;
+  for (let state = 0; state < states; state += 1) {
+    for (let edge = starts[state]!; edge < starts[state + 1]!; edge += 1)
+      if (targets[edge] === state && (edgeLabels[edge]! & excludedLabels) === 0) return true;
+  }
+  return findSccs(graph, { excludedLabels, excludedStates: null }).count < states;
+}
+
 /** Returns the label bits that occur on at least one edge. */
 export function unionOfEdgeLabels({ edgeLabels }: StateGraph): number {
   let union = 0;
