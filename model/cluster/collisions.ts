@@ -4,7 +4,8 @@
  * A collision is an election timeout that expires while another election is under way: a vote or
  * pre-vote message, or a new leader's first append, is in flight. If messages take time, a scheduler
  * that picks the timeouts can split every vote. Raft randomizes its timeouts to make that
- * improbable (Raft §5.2), and the assumption of fair timeouts stands in for this randomness.
+ * improbable (Raft §5.2), and the assumption of fair timeouts stands in for this randomness. The
+ * checker drops it for rules and timers that lack such randomness.
  */
 
 import type { NetworkModel } from "./config.ts";

@@ -66,7 +66,8 @@ export function getVariantModuleTransitions(rules: VersionRules): VariantModuleT
   return transitions;
 }
 
-function startsElection({ step }: TimeoutDrawOutcome): boolean {
+/** Tests whether a step asks for votes or pre-votes. */
+export function startsElection({ step }: TimeoutDrawOutcome): boolean {
   return step.sent.some(({ type }) => type === "MsgVote" || type === "MsgPreVote");
 }
 

@@ -4,6 +4,9 @@ import assert from "node:assert/strict";
 
 import { replay } from "../../../checker/api.ts";
 import type { ModelConfig, UserProperty, VariantModule } from "../../../checker/api.ts";
+import { explainUnfairTimeouts } from "../../../checker/check/fair-timeouts.ts";
+import { buildModel, resolveVariant } from "../../../checker/options/setup.ts";
+import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
 import { check } from "../../support/api.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 
@@ -150,6 +153,40 @@ fastTest(
     assert.match(JSON.stringify(replay({ ...lasso, network })), /collision/);
   },
 );
+
+const fixTimeoutOf = (...roles: string[]): VariantModule => ({
+  extends: "etcd-3.5",
+  step(before, input, rules, base) {
+    const { node, ...result } = base(before, input, rules);
+    const timeout = roles.includes(node.role) ? rules.electionTick : node.timeout;
+    return { ...result, node: { ...node, timeout } };
+  },
+});
+
+fastTest("timeouts are fair only if they are random and can outlast a round trip", () => {
+  const load = (variant: VariantModule) =>
+    loadVariantModuleObject(variant, (base) => resolveVariant(base).rules);
+  const explain = (variant: VariantModule | string, options: { delay: number }) =>
+    explainUnfairTimeouts(
+      buildModel(typeof variant === "string" ? variant : load(variant), options),
+    );
+  for (const variant of ["etcd-3.1.4", "etcd-3.6", fixTimeoutOf()])
+    assert.equal(explain(variant, { delay: 3 }), null);
+  assert.match(explain("etcd-3.6", { delay: 4 })!, /round trip of 10 ticks/);
+  for (const role of ["follower", "candidate"])
+    assert.match(explain(fixTimeoutOf(role), { delay: 0 })!, /not random/);
+});
+
+fastTest("a module without random timeouts can split the vote forever", async () => {
+  const variant = fixTimeoutOf("follower", "preCandidate", "candidate");
+  const { results, traces, checks } = await check(
+    { variant, scenario: afterLeaderCrash, delay: 1 },
+    { properties: ["EventuallyStableLeader"] },
+  );
+  assert.equal(results[0]!.verdict, "violated");
+  assert.match(checks[0]!.assumptions.summary, /collide forever, because they are not random/);
+  assert.ok(replay(traces["EventuallyStableLeader"]!, null, variant).ok);
+});
 
 fastTest("--no-fair-timeouts is an error if it has no effect", async () => {
   const config = { variant: "etcd-3.5", fairTimeouts: false };

@@ -1,0 +1,89 @@
+/**
+ * Tests the premise of fair timeouts (see model/cluster/collisions.ts): that chance can keep a
+ * timeout from colliding with an election. A variant module may compute its timeouts in any way, so
+ * they are measured by running each member alone.
+ */
+
+import { partition, uniq } from "es-toolkit";
+
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { StepCache } from "../../model/cluster/step-cache.ts";
+import { startsElection } from "../../model/cluster/variant-modules.ts";
+import { asTerm } from "../../model/raft/ids.ts";
+import { createMessage } from "../../model/raft/message.ts";
+import type { MessageType } from "../../model/raft/message.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
+import { withoutStateSpaceReductions } from "./methods/reductions.ts";
+
+/** A member that does not campaign within this many base election timeouts is taken never to. */
+const maxBaseTimeouts = 8;
+
+/**
+ * Returns why timeouts must not be assumed to be fair under a bounded delay, or null if they may.
+ * Each member is measured as a follower and as a candidate. Its possible timeouts must differ by
+ * more than the delay, and the longest must outlast a round trip.
+ */
+export function explainUnfairTimeouts(setup: ModelSetup): string | null {
+  const { delay, skew } = setup.searchConfig.network;
+  if (typeof delay !== "number" || skew === "async") return null;
+  const searchConfig = withoutStateSpaceReductions(setup.searchConfig);
+  const { initial, steps, memberRules } = createTransitionSystemForSetup({
+    ...setup,
+    searchConfig,
+  });
+  const roundTrip = 2 * (delay + skew);
+  for (const [i, { node }] of initial[0].localStates.entries()) {
+    const { members, electionTick } = memberRules[i]!;
+    const peers = members.filter((id) => id !== node.id);
+    const deliver = (nodes: NodeState[], type: MessageType, from = peers[0]!): NodeState[] =>
+      nodes.flatMap((receiver) => {
+        const message = createMessage(node.id, type, receiver, {
+          from,
+          term: asTerm(receiver.term + 1),
+        });
+        return steps.outcomes(receiver, { kind: "deliver", message }).map(({ step }) => step.node);
+      });
+    const maxTicks = maxBaseTimeouts * electionTick;
+    const follower = measureTimeouts(steps, deliver([node], "MsgHeartbeat"), maxTicks);
+    let candidates = follower.firstExpired;
+    for (const peer of peers) {
+      if (candidates[0]?.role === "preCandidate")
+        candidates = uniq(deliver(candidates, "MsgPreVoteResp", peer));
+    }
+    for (const { timeouts } of [follower, measureTimeouts(steps, candidates, maxTicks)]) {
+      if (timeouts.length === 0) continue;
+      const [shortest, longest] = [timeouts[0]!, timeouts.at(-1)!];
+      if (shortest === longest) return "they are not random";
+      if (longest <= roundTrip) return `none outlasts a round trip of ${roundTrip} ticks`;
+      if (longest - shortest <= delay) return "they differ by no more than the delay";
+    }
+  }
+  return null;
+}
+
+/**
+ * Ticks the possible states of one member until it asks for votes or pre-votes.
+ *
+ * @returns The possible numbers of ticks, in ascending order, and the states after the lowest one.
+ */
+function measureTimeouts(
+  steps: StepCache,
+  start: readonly NodeState[],
+  maxTicks: number,
+): { timeouts: number[]; firstExpired: NodeState[] } {
+  const expiredByTick = new Map<number, NodeState[]>();
+  let waiting = start;
+  for (let tick = 1; tick <= maxTicks; tick += 1) {
+    const outcomes = waiting.flatMap((node) =>
+      [false, true].flatMap((fires) => steps.outcomes(node, { kind: "tick", fires })),
+    );
+    const [expired, others] = partition(outcomes, startsElection);
+    if (expired.length > 0) expiredByTick.set(tick, uniq(expired.map(({ step }) => step.node)));
+    waiting = uniq(others.map(({ step }) => step.node));
+  }
+  return {
+    timeouts: [...expiredByTick.keys()],
+    firstExpired: [...expiredByTick.values()][0] ?? [],
+  };
+}
