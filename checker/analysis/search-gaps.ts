@@ -41,7 +41,7 @@ export const stopDescriptions = {
 
 /**
  * Treats the bound on campaigns as part of the scope instead of a gap. A user's invariant can read
- * the terms, so a livelock has no finite search, and the verdict is about executions within the bound.
+ * the terms, so a livelock has no finite search, and it can hold only within `--max-campaigns`.
  */
 export const withinCampaignBound = <Search extends Pick<SearchExtent, "boundHits">>(
   search: Search,

@@ -2,6 +2,9 @@
 
 import { basename } from "node:path";
 
+import { partition } from "es-toolkit";
+
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -50,14 +53,41 @@ export const invariantSearch: Method<ClusterInvariant> = {
 
   run({ setup, properties }, budget) {
     const searchConfig = withInvariantReductions(setup.searchConfig, properties[0]!);
+    const isUnbounded =
+      isUserProperty(properties[0]!) && setup.searchConfig.bounds.maxCampaigns === null;
     return searchWithModuleSafeguards(
-      searchInvariants,
+      isUnbounded ? searchWithGrowingBound : searchInvariants,
       { ...setup, searchConfig },
       properties,
       budget,
     );
   },
 };
+
+/**
+ * Checks a user's invariants for any number of campaigns. They can read the terms, so a livelock has
+ * no finite search. The bound on campaigns is doubled until no execution reaches it, every invariant
+ * is violated, or the budget is spent.
+ */
+async function searchWithGrowingBound(
+  setup: ModelSetup,
+  properties: readonly ClusterInvariant[],
+  budget: Budget,
+): Promise<MethodOutcome> {
+  const outcome = await searchInvariants(setup, properties, budget);
+  const [violated, open] = partition(outcome.findings, ({ violation }) => violation !== null);
+  const { stopReason, boundHits } = outcome.searches[0]!;
+  if (open.length === 0 || stopReason !== null || !boundHits?.["campaigns"]) return outcome;
+  const bound = setup.searchConfig.bounds.maxCampaigns!;
+  const searchConfig = overrideSearchConfig(setup.searchConfig, { maxCampaigns: 2 * bound });
+  const rest = properties.filter((asked) => open.some(({ property }) => property === asked));
+  const larger = await searchWithGrowingBound({ ...setup, searchConfig }, rest, budget);
+  const note = `no violation was found within ${bound} campaigns; add --max-campaigns ${bound} to check only that many`;
+  const findings = larger.findings.map((finding) =>
+    finding.gaps.length > 0 && !finding.notes?.length ? { ...finding, notes: [note] } : finding,
+  );
+  return { findings: [...violated, ...findings], searches: larger.searches };
+}
 
 /** Checks invariants in one search, with the reductions that `setup` enables. */
 export async function searchInvariants(

@@ -8,6 +8,7 @@ import { replayTraceSteps } from "../../../traces/format/replay.ts";
 import { createUnreducedStateMachine } from "../../analysis/concretize.ts";
 import { analyzeGoal } from "../../analysis/progress.ts";
 import type { Budget } from "../../explore/budget.ts";
+import { repeatCycle, sampledCycleNote } from "../../properties/growing-cycle.ts";
 import { userLivenessViolationText } from "../../properties/user-property.ts";
 import type { UserLivenessProperty } from "../../properties/user-property.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
@@ -64,17 +65,16 @@ async function search(
     lasso && recordProgressTrace(finished, property.name, violation, { kind: "lasso", lasso });
   if (trace === null) return { findings: [finding], searches };
   const replayed = replayTraceSteps(trace, createUnreducedStateMachine(cluster));
-  if (!replayed.ok || replayed.states.slice(trace.loop).some(isGoal)) {
+  const iterations = replayed.ok ? replayed.states.slice(trace.loop) : [];
+  const repetition = replayed.ok
+    ? repeatCycle(property, iterations, cluster.members)
+    : "unconfirmed";
+  if (repetition === "unconfirmed") {
     gaps.push("the concrete states do not confirm the lasso that was found");
     return { findings: [finding], searches };
   }
   const propertyFile = basename(property.origin);
-  const repeatsWithHigherTerms = trace.steps
-    .slice(trace.loop)
-    .some(({ changes }) => Object.values(changes.members).some(({ term }) => term !== undefined));
-  const notes = repeatsWithHigherTerms
-    ? ["the cycle repeats with ever higher terms; the condition was evaluated on two iterations"]
-    : [];
+  const notes = repetition === "sampled" ? [sampledCycleNote] : [];
   return {
     findings: [{ ...finding, violation, notes, trace: { ...trace, propertyFile } }],
     searches,

@@ -28,7 +28,7 @@ test("a scope names the size and the faults that options changed", () => {
   const nameScopes = (options: ModelOptions) =>
     resolveQuestions("etcd-3.5", options).map(({ scope }) => scope);
   assert.deepEqual(nameScopes({ members: 5, crashes: 1, broken: ["1--2"] }), [
-    "any network, 5 members",
+    "any network, 5 members, 2 entries",
     "rejoin, sync, 5 members, crashes 1, broken links",
   ]);
   assert.deepEqual(nameScopes({ scenario: "partition", crashes: 1, transfers: 1 }), [

@@ -112,6 +112,56 @@ slowTest("a user's eventually is judged by concrete indexes, and can find a live
   ]);
 });
 
+/** One member campaigns forever, because its only peer is down. */
+const loneCandidate = {
+  variant: "etcd-3.4",
+  scenario: {
+    format: "quorate-scenario",
+    version: 2,
+    name: "lone",
+    extends: "rejoin",
+    electionTick: 2,
+    cluster: [
+      { name: "a", term: 1, log: [] },
+      { name: "b", condition: "down", term: 1, log: [] },
+    ],
+  },
+} as const;
+
+fastTest("a cycle with growing terms violates only a condition that stays false", async () => {
+  const conditions: NonNullable<UserProperty["eventually"]>[] = [
+    ({ members }) => members[0]!.term % 1000 === 0,
+    ({ members }) => members[0]!.term > 1e9,
+    ({ members }) => members[0]!.term === members[1]!.term,
+    ({ members }) => members[0]!.role === "leader",
+  ];
+  const verdicts = [];
+  for (const condition of conditions)
+    verdicts.push(...(await listVerdicts(loneCandidate, defineEventually(condition))));
+  assert.deepEqual(verdicts, ["unknown", "unknown", "violated", "violated"]);
+});
+
+fastTest(
+  "a user's invariant holds only within a bound on campaigns that the user chose",
+  async () => {
+    const checkTermsBelow = async (limit: number, options = {}) => {
+      const property: UserProperty = {
+        name: "LowTerm",
+        description: "",
+        checkState: ({ members }) => (members[0]!.term < limit ? null : "the term is high"),
+      };
+      const config = { ...loneCandidate, ...options };
+      return (await check(config, { properties: [property], maxStates: 500 })).results[0]!;
+    };
+    assert.equal((await checkTermsBelow(20)).verdict, "violated");
+    assert.equal((await checkTermsBelow(20, { maxCampaigns: 4 })).verdict, "holds");
+    assert.equal((await checkTermsBelow(20, { preVote: true })).verdict, "holds");
+    const { verdict, notes } = await checkTermsBelow(1e6, { noReduction: ["term-normalization"] });
+    assert.equal(verdict, "unknown");
+    assert.match(notes!.join(), /no violation was found within \d\d+ campaigns/);
+  },
+);
+
 slowTest("a member catches up although its snapshot or its response is lost", async () => {
   const config = { variant: "etcd-3.6", scenario: "rejoin-far-behind", electionTick: 3, loss: 1 };
   assert.deepEqual(await listVerdicts(config, "EventuallyCaughtUp"), ["holds"]);

@@ -13,9 +13,12 @@ const listSafetyScopes = (options: ModelOptions, names: readonly string[] = []):
     .map(({ scope }) => scope);
 
 test("with a delay, the scenario's invariants are checked only if the user asks for them", () => {
-  assert.deepEqual(listSafetyScopes({}), ["any network", "rejoin, sync"]);
-  assert.deepEqual(listSafetyScopes({ delay: 0 }), ["any network"]);
-  assert.deepEqual(listSafetyScopes({ delay: 0 }, ["safety"]), ["any network", "rejoin, delay 0"]);
+  assert.deepEqual(listSafetyScopes({}), ["any network, 2 entries", "rejoin, sync"]);
+  assert.deepEqual(listSafetyScopes({ delay: 0 }), ["any network, 2 entries"]);
+  assert.deepEqual(listSafetyScopes({ delay: 0 }, ["safety"]), [
+    "any network, 2 entries",
+    "rejoin, delay 0",
+  ]);
   assert.deepEqual(listSafetyScopes({ delay: 0, scenario: "rejoin" }), ["rejoin, delay 0"]);
   assert.equal(listSafetyScopes({ delay: 0, crashes: 1 }).length, 2);
 });

@@ -30,17 +30,17 @@ fastTest("prints and saves the etcd 3.1.4 livelock when run with the defaults", 
   );
   assert.equal(code, 1);
   assert.deepEqual(out.split("\n").slice(0, 5), [
-    "Property                Scope         etcd-3.1.4",
-    "Safety (10 invariants)  any network   holds",
-    "Safety (10 invariants)  rejoin, sync  holds",
-    "EventuallyStableLeader  rejoin, sync  violated",
-    "ElectionRounds          rejoin, sync  violated, unbounded",
+    "Property                Scope                 etcd-3.1.4",
+    "Safety (10 invariants)  any network, 1 entry  holds",
+    "Safety (10 invariants)  rejoin, sync          holds",
+    "EventuallyStableLeader  rejoin, sync          violated",
+    "ElectionRounds          rejoin, sync          violated, unbounded",
   ]);
   const [, , counterexample, bounds] = out.split("\n\n");
   assert.match(counterexample!, /^Counterexample/);
   assert.match(
     bounds!.replaceAll("\n  ", " "),
-    /^Scope "any network": 3 members; logs of up to 1 entry;.*\nScope "rejoin, sync": 3 members; synchronous.* 3 ticks of 300 ms; no further faults;.* liveness assumes .*$/,
+    /^Scope "any network, 1 entry": 3 members; logs of up to 1 entry;.*\nScope "rejoin, sync": 3 members; synchronous.* 3 ticks of 300 ms; no further faults;.* liveness assumes .*$/,
   );
   assert.ok(bounds!.split("\n").length <= 6, bounds);
   assert.match(out, /initial state +F 151 +F 152 +L 151\n/);

@@ -160,8 +160,8 @@ slowTest(
     assert.deepEqual(
       report.value.explorations.map(({ scope, method }) => [scope, method]),
       [
-        ["any network", "random-schedules"],
-        ["any network", "term-by-term"],
+        ["any network, 1 entry", "random-schedules"],
+        ["any network, 1 entry", "term-by-term"],
         ["rejoin, sync", "exact-invariants"],
       ],
     );

@@ -100,16 +100,14 @@ test("finds a violation of a user property that a reduction would hide", async (
 test("built-in properties keep their reductions when checked with a user property", async () => {
   const options = { properties: ["ElectionSafety", termsBelow153] };
   const { results, explorations } = await check(syncRejoin, options);
-  const labels = results.map(({ property, scope }) => [
+  const labels = results.map(({ property, scope }, i) => [
     property,
     scope,
-    explorations
-      .find((search) => search.scope === scope)
-      ?.reductions?.includes("term normalization"),
+    explorations[i]?.reductions?.includes("term normalization"),
   ]);
   assert.deepEqual(labels, [
     ["ElectionSafety", "rejoin, sync", true],
-    ["TermsBelow153", "rejoin, sync, 4 campaigns", false],
+    ["TermsBelow153", "rejoin, sync", false],
   ]);
   assert.equal(explorations.length, 2);
 });

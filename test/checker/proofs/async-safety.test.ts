@@ -71,7 +71,7 @@ fastTest(
     );
     assert.deepEqual(
       checks.map(({ scope, maxEntries, complete }) => [scope, maxEntries, complete]),
-      [["any network", 1, true]],
+      [["any network, 1 entry", 1, true]],
     );
     assert.deepEqual(
       results.map(({ verdict }) => verdict),
