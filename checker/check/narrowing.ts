@@ -40,6 +40,7 @@ const narrowingSteps: readonly ((setup: ModelSetup) => OptionChanges)[] = [
   (setup) => limitFaults(setup, 1),
   ({ scenario }) => atMost("members", scenario.members, 3),
   () => ({ order: undefined, dup: undefined, transfers: undefined }),
+  () => ({ compactions: undefined, reconfigurations: undefined }),
   (setup) => withTicks(setup, 5),
   () => ({ delay: undefined, network: undefined }),
   ({ scenario }) => atMost("proposals", scenario.budgets.proposals, 0),

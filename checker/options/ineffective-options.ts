@@ -3,6 +3,8 @@
  * property that the model cannot decide.
  */
 
+import { maxBy } from "es-toolkit";
+
 import { defaultSearchConfig } from "../../model/cluster/config.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type { FaultBudgets } from "../../model/cluster/config.ts";
@@ -11,10 +13,19 @@ import {
   createInitialState,
   resolveMemberRules,
   builtInScenarios,
+  listScenarioConfChanges,
+  scenarioHasMembershipChanges,
+  startsWithNewMember,
 } from "../../model/cluster/scenarios.ts";
 import { knowsLeader, isLinkUp } from "../../model/cluster/member.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { voterQuorumSize } from "../../model/raft/membership.ts";
+import {
+  applyConfChange,
+  isConfChangeInEffect,
+  membershipOf,
+  voterQuorumSize,
+} from "../../model/raft/membership.ts";
+import { lastIndex } from "../../model/raft/log.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";
 import { listFaultsWithoutProbability } from "../analysis/markov/recovery-time.ts";
 import { UsageError } from "../usage-error.ts";
@@ -66,6 +77,10 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
   if (!unlimitedFaults && flappingLinks.length > 0 && budgets.partitions + budgets.heals === 0) {
     reject("flappingLinks", "it requires unlimitedFaults, or a budget for partitions or heals");
   }
+  const problem = scenario.steps && findChangeProblem(setup);
+  if (problem) reject("changes", problem);
+  if (scenario.removedMembers !== undefined && !scenarioHasMembershipChanges(scenario))
+    reject("removedMembers", "the membership never changes");
   if (given.fairTimeouts === false && typeof setup.searchConfig.network.delay !== "number") {
     throw new UsageError("--no-fair-timeouts has no effect: it applies only with --delay N.");
   }
@@ -75,6 +90,22 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
       reject("preVote", "the scenario overrides it for every member");
     }
   }
+}
+
+/** Describes the first of a scenario's membership changes that can never be made, if any. */
+function findChangeProblem({ variant, scenario, searchConfig }: ModelSetup): string | null {
+  const { module, ...rules } = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
+  const nodes = createInitialState(rules, scenario, searchConfig).localStates.map(
+    ({ node }) => node,
+  );
+  const newest = maxBy(nodes, ({ log }) => lastIndex(log))!;
+  let membership = membershipOf({ ...newest, applied: lastIndex(newest.log) }, rules);
+  for (const [i, change] of listScenarioConfChanges(scenario, rules).entries()) {
+    if (isConfChangeInEffect(membership, change)) return `change ${i + 1} is already in effect`;
+    membership = applyConfChange(membership, change);
+    if (membership.voters.length === 0) return `change ${i + 1} would leave no voter`;
+  }
+  return null;
 }
 
 /** Returns the fault budgets that no execution can use, each mapped to the reason. */
@@ -98,7 +129,7 @@ export function findUnusableBudgets({
   // A member that is about to be added can start even if the restart budget is 0.
   const mayStart =
     budgets.restarts > 0 ||
-    (scenario.steps !== undefined && scenario.targets.includes(scenario.members));
+    (startsWithNewMember(scenario) && scenario.targets.includes(scenario.members));
   const hasRunningTarget = targets.some(({ up }) => up || mayStart);
   const mayIsolate =
     hasRunningTarget && pauseTicks === undefined && (budgets.partitions > 0 || unlimitedFaults);
@@ -125,7 +156,7 @@ export function findUnusableBudgets({
     }
   }
   if (!canAnyMemberKnowLeader({ variant, scenario, searchConfig }, members, mayStart)) {
-    for (const name of ["proposals", "transfers", "reads"] as const)
+    for (const name of ["proposals", "transfers", "reads", "reconfigurations"] as const)
       unusable.set(
         name,
         "no member knows who the leader is, and no member can reach a quorum to be elected",
@@ -159,7 +190,11 @@ function canAnyMemberKnowLeader(
   const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
   if (members.some(({ up, node }) => up && knowsLeader(node))) return true;
   // A variant module or a membership change may redefine the quorum, and a flapping link may heal.
-  if (rules.module !== undefined || scenario.steps !== undefined || flappingLinks.length > 0)
+  if (
+    rules.module !== undefined ||
+    scenarioHasMembershipChanges(scenario) ||
+    flappingLinks.length > 0
+  )
     return true;
   const mayHeal = budgets.heals > 0 || unlimitedFaults;
   const running = members

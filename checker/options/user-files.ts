@@ -145,12 +145,15 @@ function buildScenario(text: string, where: string): Scenario {
   }
   if (minTerm !== null && (file.term ?? base.term) < minTerm)
     throw new UsageError(`${where}: term: expected at least ${minTerm}.`);
-  if (cluster === null && (file.voters !== undefined || (file.changes && !base.steps))) {
+  if (cluster === null && file.voters !== undefined)
+    throw new UsageError(`${where}: the "voters" field can only be used together with "cluster".`);
+  if (file.changes?.some((step) => typeof step === "string") && cluster === null && !base.steps)
     throw new UsageError(
-      `${where}: the "${file.voters ? "voters" : "changes"}" field can only be used together with "cluster".`,
+      `${where}: changes: ${base.name} replaces no member; expected changes with a "kind" and a "member".`,
     );
-  }
-  for (const field of ["voters", "targets", "broken", "flappingLinks", "changes"] as const)
+  if (file.learners && !file.voters?.every((name) => !file.learners!.includes(name)))
+    throw new UsageError(`${where}: learners: expected only members that are not in "voters".`);
+  for (const field of ["voters", "learners", "targets", "broken", "flappingLinks"] as const)
     rejectDuplicate(file[field] ?? [], `${where}: ${field}:`);
   const { description, term, electionTick, tickMs, budgets, targets, oneEntryPerAppend } = file;
   const ids = cluster && listScenarioMembers({ members: size, cluster }).map(({ id }) => id);
@@ -171,12 +174,25 @@ function buildScenario(text: string, where: string): Scenario {
     oneEntryPerAppend: oneEntryPerAppend ?? base.oneEntryPerAppend,
     ...parseFaultFields(file, names, where),
     ...(cluster === null ? {} : { cluster }),
-    ...(file.changes && { steps: file.changes }),
-    ...(file.voters && {
-      voters: file.voters.map((name) =>
-        asNodeId(findMemberNumber(name, names, `${where}: voters`)),
-      ),
-    }),
+    ...parseMembershipFields(file, names, where),
+  };
+}
+
+function parseMembershipFields(
+  { voters, learners, changes, removedMembers }: ScenarioFile,
+  names: readonly string[],
+  where: string,
+): Partial<Scenario> {
+  const findId = (name: string, field: string) =>
+    asNodeId(findMemberNumber(name, names, `${where}: ${field}`));
+  const steps = changes?.map((step) =>
+    typeof step === "string" ? step : { ...step, member: findId(step.member, "changes") },
+  );
+  return {
+    ...(voters && { voters: voters.map((name) => findId(name, "voters")) }),
+    ...(learners && { learners: learners.map((name) => findId(name, "learners")) }),
+    ...(steps && { steps }),
+    ...(removedMembers && { removedMembers }),
   };
 }
 

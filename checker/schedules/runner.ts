@@ -3,7 +3,6 @@
  * start with empty logs, and the network may delay, lose, duplicate and reorder every message.
  */
 
-import { crashMember } from "../../model/cluster/member-transition.ts";
 import { createMember, toObservableMemberState } from "../../model/cluster/member.ts";
 import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
@@ -146,7 +145,7 @@ export class ScheduleRunner {
 
     const input = createInput(action, rules);
     const others = nodes.toSpliced(i, 1);
-    let node = action.kind === "restart" ? crashMember(createMember(before)).node : before;
+    let node = before;
     let stepsLeft = action.kind === "timeout" ? maxTimeoutsWithoutOutput * rules.electionTick : 1;
     let result: RaftStepResult;
     let violated: ClusterInvariant | undefined;

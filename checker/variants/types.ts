@@ -54,7 +54,8 @@ export interface VariantModule<Own = VariantModuleState> {
   readonly description?: string;
   /**
    * The initial value of `node.own`: an object whose fields are numbers, booleans, strings, or
-   * arrays of those types. A restart resets `node.own` to this value. The search terminates only if
+   * arrays of those types. On a restart, `step` sees the node as it was before the crash, and
+   * `base` resets `node.own` to this value with the other volatile state. The search terminates only if
    * `node.own` takes finitely many values, so counters must be capped.
    */
   readonly own?: Own;

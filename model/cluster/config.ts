@@ -144,6 +144,8 @@ export const faultBudgetDescriptions = {
   soloCampaigns: "campaigns of partitioned members",
   proposals: "client writes",
   transfers: "leader transfers",
+  compactions: "compactions of a member's log",
+  reconfigurations: "arbitrary single membership changes",
 };
 
 /** Help texts for the budgets of client reads and of timer expiries (see `NetworkModel.timers`). */
@@ -167,6 +169,10 @@ export interface FaultBudgets {
   readonly proposals: number;
   /** The number of leader transfers. */
   readonly transfers: number;
+  /** The number of times that a member compacts its log. The default is 0. */
+  readonly compactions?: number;
+  /** The number of requests for any single membership change. The default is 0. */
+  readonly reconfigurations?: number;
   /** The number of client reads. The default is 0. */
   readonly reads?: number;
   /** The number of ReadIndex retries. The default is 0. */

@@ -6,7 +6,8 @@
  * Differs from etcd: the server reports every transfer as soon as its HTTP request ends. In the
  * model, it reports only a transfer that is still unanswered after the longest round trip, and may
  * report either outcome, because either the snapshot or the response may have been lost. If delay
- * or clock skew is unbounded, there is no longest round trip, and nothing is reported.
+ * or clock skew is unbounded, there is no longest round trip, and nothing is overdue. With
+ * unbounded skew, a scenario with compactions allows a report at any time.
  */
 
 import type { NodeId } from "../raft/ids.ts";

@@ -7,7 +7,7 @@
 import { quorumSize } from "./node.ts";
 import type { ConfChange, RaftLog, Membership, NodeState } from "./node.ts";
 import type { LogIndex, NodeId } from "./ids.ts";
-import { entriesAfter, termAt } from "./log.ts";
+import { entriesAfter, lastIndex, termAt } from "./log.ts";
 import type { RaftRules, ClusterSettings } from "./rules.ts";
 
 /** Returns the voters and learners that are in effect at this member. */
@@ -63,7 +63,7 @@ export const listUnappliedConfChanges = ({
  * Applies a membership change. Adding an existing voter as a learner demotes that voter, although
  * the etcd server never requests such a change.
  */
-function applyConfChange(
+export function applyConfChange(
   { voters, learners }: Membership,
   { kind, member }: ConfChange,
 ): Membership {
@@ -79,6 +79,22 @@ function applyConfChange(
     case "remove":
       return { voters: withoutMember(voters), learners: withoutMember(learners) };
   }
+}
+
+/** Tests whether applying a change would leave the membership as it is. */
+export function isConfChangeInEffect(
+  { voters, learners }: Membership,
+  { kind, member }: ConfChange,
+): boolean {
+  if (voters.includes(member)) return kind === "addVoter";
+  return kind === (learners.includes(member) ? "addLearner" : "remove");
+}
+
+/** Returns the node with all applied entries compacted, or null if its log contains none. */
+export function compactNode(node: NodeState): NodeState | null {
+  const { log, commit, applied = commit } = node;
+  const hasEntries = applied > log.base.last && applied <= lastIndex(log);
+  return hasEntries ? { ...node, log: compactLog(log, applied) } : null;
 }
 
 /** Returns the log, compacted up to and including an index. */

@@ -12,7 +12,7 @@
  *   response can therefore have a later effect only if the leader appends an entry or a read ID is
  *   reused. An ID is reused when a message is duplicated or a member retries a read with the same
  *   ID. If the configuration allows the leader to append an entry or a read ID to be reused, such
- *   responses are kept.
+ *   responses are kept. So are they with compactions, where a snapshot report can end a pause.
  */
 
 import type { SearchConfig } from "../cluster/config.ts";
@@ -38,7 +38,8 @@ export function createDeadMessageFilter(
   normalizeTimers: (node: NodeState) => NodeState,
 ): (member: Member) => Member {
   const keepsAllResponses =
-    scenario.budgets.proposals > 0 || network.dup > 0 || scenarioHasMembershipChanges(scenario);
+    scenario.budgets.proposals + (scenario.budgets.compactions ?? 0) + network.dup > 0 ||
+    scenarioHasMembershipChanges(scenario);
   const reusesReadIds = memberRules.some(({ repeatedRead }) => repeatedRead === "sameId");
 
   function isDead({ node, serverReads }: Member, message: Message): boolean {

@@ -8,7 +8,7 @@
  *  1. An ignored message with a lower term. Terms never decrease, so the message is ignored in any
  *     order. Losing the message instead of delivering it would only reduce the remaining loss
  *     budget.
- *  2. With FIFO channels, delay 0, and no proposals, transfers or reads: a response with the
+ *  2. With FIFO channels, delay 0, and no requests or compactions: a response with the
  *     member's current term that changes nothing except its sender's `recentActive`. Only ticks
  *     read that flag, and the member cannot tick before the delivery. Another message that is
  *     delivered before the response can do one of the following.
@@ -45,6 +45,14 @@ const responseTypes: readonly MessageType[] = [
   "MsgPreVoteResp",
 ];
 
+const requestBudgets = [
+  "proposals",
+  "transfers",
+  "reads",
+  "compactions",
+  "reconfigurations",
+] as const;
+
 /** The preconditions of cases 2 and 3 in the comment at the top of this file. */
 export interface AmpleConditions {
   readonly areResponsesIndependent: boolean;
@@ -73,8 +81,7 @@ export function findAmpleTransition(
   const mayChangeMembers = changes.length > 0 && searchConfig.network.delay !== "sync";
   // Reads also rule out case 2: a heartbeat response may confirm a read that is requested after the
   // response was sent (etcd#20418), so the order of the two matters.
-  const mayReceiveRequests =
-    hasBudget("proposals") || hasBudget("transfers") || hasBudget("reads") || mayChangeMembers;
+  const mayReceiveRequests = requestBudgets.some(hasBudget) || mayChangeMembers;
   const deliversBeforeTick =
     getMaxMessageDelayTicks(searchConfig.network) === 0 && member.pendingAdvanceTicks === 0;
   const mayLose = hasBudget("losses") || (isTarget(processIndex) && hasBudget("partitions"));

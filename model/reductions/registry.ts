@@ -93,7 +93,7 @@ const definitions = {
     isEnabled: ({ reductions, scenario: { budgets, steps = [], cluster = [] } }) =>
       reductions.abstraction === "progress" &&
       reductions.termNormalization &&
-      budgets.crashes + budgets.restarts + steps.length === 0 &&
+      budgets.crashes + budgets.restarts + (budgets.reconfigurations ?? 0) + steps.length === 0 &&
       cluster.some(({ condition }) => condition === "down"),
   },
   "finished reads": {

@@ -101,6 +101,7 @@ const budgets = fc
     ),
     rarely(fc.constant({ proposals: 1 })),
     rarely(fc.constant({ transfers: 1 }), 9),
+    rarely(fc.constantFrom({ compactions: 1 }, { reconfigurations: 1 }), 9),
     rarely(fc.record({ reads: fc.constant(1), readRetries: fc.nat(1) }), 9),
   )
   .map(merge);

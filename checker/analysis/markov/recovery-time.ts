@@ -52,8 +52,16 @@ export function listFaultsWithoutProbability({
   steps,
   unlimitedFaults,
 }: Scenario): string[] {
-  const kinds = ["crashes", "restarts", "partitions", "heals", "transfers"] as const;
-  const faults: string[] = kinds.filter((kind) => budgets[kind] > 0);
+  const kinds = [
+    "crashes",
+    "restarts",
+    "partitions",
+    "heals",
+    "transfers",
+    "compactions",
+    "reconfigurations",
+  ] as const;
+  const faults: string[] = kinds.filter((kind) => (budgets[kind] ?? 0) > 0);
   if (unlimitedFaults === true) faults.push("recurring faults");
   if (steps !== undefined) faults.push("membership changes");
   return faults;

@@ -133,7 +133,7 @@ export async function verifyAbsentMemberCannotDisrupt(
 
 /**
  * Tests whether the proof applies: only one member is a fault target, delay and clock skew are
- * bounded, and there are no link faults, leader transfers or reads.
+ * bounded, and there are no link faults, leader transfers, compactions or reads.
  */
 export function hasOneFaultyMember({ scenario, searchConfig: { network } }: ModelSetup): boolean {
   const { targets, members, broken, flappingLinks, budgets } = scenario;
@@ -142,6 +142,7 @@ export function hasOneFaultyMember({ scenario, searchConfig: { network } }: Mode
     broken !== undefined ||
     flappingLinks !== undefined ||
     budgets.transfers > 0 ||
+    (budgets.compactions ?? 0) > 0 ||
     (budgets.reads ?? 0) > 0;
   return (
     targets.length === 1 && targets[0]! <= members && members >= 3 && isTimed && !hasOtherEvents

@@ -7,8 +7,7 @@
 
 import { sumBy } from "es-toolkit";
 
-import { crashMember } from "../../../model/cluster/member-transition.ts";
-import { createMember, messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
+import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { StepOutcomeWithProbability } from "../../../model/cluster/step-cache.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -217,9 +216,8 @@ export class MemberTimingAutomaton {
   readonly #transitions = memoizeByIds((source, inputId): readonly LocalTransition[] => {
     const node = this.#nodes[source]!;
     const input = this.#inputs[inputId]!;
-    const before = input.kind === "restart" ? crashMember(createMember(node)).node : node;
     const transitions: LocalTransition[] = [];
-    for (const outcome of this.cluster.steps.outcomes(before, input)) {
+    for (const outcome of this.cluster.steps.outcomes(node, input)) {
       const after = this.#isSuspicious(node, input, outcome) ? null : outcome.result.node;
       const target = after === null ? null : this.#nodeIds.idOf(after);
       if (node.id === this.absent) this.mayDisrupt ||= target === null;

@@ -76,8 +76,7 @@ export class SimulationAudit {
       const call = { node, input, rules, result: protocol.step(node, input, rules) };
       protocol.recordOwnValue(call.result.node);
       this.coverage?.record(call, "real");
-      // The timers of a member that has crashed are meaningless.
-      if (input.kind !== "restart") append(this.#callsByRole, node.role, call);
+      append(this.#callsByRole, node.role, call);
       for (const message of call.result.sent) {
         if (lastIndexOfEntries(message.entries, message.index) <= this.maxEntries + 1)
           append(this.#messagesByKind, `${message.type} ${message.reject}`, message);

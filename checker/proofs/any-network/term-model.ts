@@ -170,8 +170,9 @@ export function listSpontaneousInputs(
   rules: RaftRules,
 ): InputWithoutTimeoutDraws[] {
   if (node.term === currentTermPlaceholder) {
-    // A restart follows a crash, which has made the member step down.
-    const mayRestart = node.role === "follower" && node.lead === noNode;
+    // The built-in restart reads only what stepping down preserves. A module's may read anything.
+    const hasSteppedDown = node.role === "follower" && node.lead === noNode;
+    const mayRestart = hasSteppedDown || rules.module !== undefined;
     const inputs: InputWithoutTimeoutDraws[] = [tickInput, { kind: "propose" }];
     return mayRestart ? [...inputs, { kind: "restart", advance: 0 }] : inputs;
   }

@@ -47,6 +47,7 @@ const unsafeModules = {
     "term-plus-one",
   ],
   LeaderCompleteness: [
+    "ack-before-sync",
     "conflict-hint-as-match",
     "gap-three",
     "median-unsorted",

@@ -99,7 +99,10 @@ test("disables a reduction if its soundness argument does not cover the scenario
   })) {
     assert.deepEqual(
       listExcluded({}, { budgets: { [name]: 1 } }),
-      name === "heartbeats" ? ["partialOrder", "stableTimers"] : ["stableTimers"],
+      [
+        ...({ heartbeats: ["partialOrder"], reconfigurations: ["symmetry"] }[name] ?? []),
+        "stableTimers",
+      ],
       name,
     );
   }
