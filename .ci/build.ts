@@ -83,7 +83,7 @@ export async function buildPackage(): Promise<void> {
   });
   mkdirSync(join(dist, "schema"));
   for (const schema of Object.values(schemasByFormat)) {
-    const { $id } = schema as { readonly $id: string };
+    const { $id } = schema as unknown as { readonly $id: string };
     writeFileSync(join(dist, "schema", $id), `${JSON.stringify(schema, null, 1)}\n`);
   }
 }

@@ -4,12 +4,11 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 
 import { clusterStateKey } from "../../model/cluster/cluster.ts";
-import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import { memoizeByObject } from "../../model/memoize.ts";
 import type { Trace } from "../../traces/format/documents.ts";
+import { readScenario } from "../../traces/format/record.ts";
 import type {
   RecordableClusterModel,
   ModelClusterState,
@@ -102,14 +101,39 @@ export function describeStepViolation(
 }
 
 /**
- * Replaces member numbers with names in a violation message. For example, if member 2 is named
- * mn-1, "member 2 has" becomes "mn-1 has".
+ * Finds the first violation of an invariant in an execution.
+ *
+ * @param states - The initial state and the state after each step.
+ * @returns The claim of a trace and its wording, or null if there is no violation.
  */
-export const substituteMemberNames = (text: string, members: readonly MemberIdentity[]): string =>
-  text.replaceAll(
-    /\bmember (\d+)\b/g,
-    (match, number: string) => members.find(({ node }) => node === Number(number))?.name ?? match,
-  );
+export function findFirstViolation(
+  cluster: ClusterTransitionSystem,
+  property: ClusterInvariant,
+  states: readonly ModelClusterState[],
+): Pick<Trace, "claim" | "reason"> | null {
+  for (const [i, after] of states.entries()) {
+    const text = describeStepViolation(cluster, property, states[i - 1] ?? after, after);
+    if (text === null) continue;
+    const step = i === 0 ? null : i - 1;
+    const claim = { kind: "counterexample", property: property.name, step } as const;
+    if (property.kind === "user") return { claim, reason: text };
+    // Built-in invariants know no names, so they write "member 2" for the second member.
+    const members = new Set<string>();
+    const reason = text.replaceAll(/\bmember (\d)\b/g, (_, number: string) => {
+      const { name } = cluster.members[Number(number) - 1]!;
+      members.add(name);
+      return name;
+    });
+    return { claim: { ...claim, members: [...members].sort() }, reason };
+  }
+  return null;
+}
+
+/** Returns the initial state and the state after each step of a path. */
+export const listStates = (
+  { initial }: ClusterTransitionSystem,
+  path: readonly ClusterStepWithOutputs[],
+): ModelClusterState[] => [initial[0], ...path.map(({ after }) => after)];
 
 type StepPredicate = (before: ModelClusterState, after: ModelClusterState) => boolean;
 
@@ -213,20 +237,12 @@ function sortedSignatures(
   return JSON.stringify(signatures.sort());
 }
 
-/** The fields of a trace that determine its state machine. */
-export type TraceSetup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof SearchConfig>;
-
 /** Creates the transition system in which a trace was recorded. */
-export const createClusterForTrace = ({
-  variant,
-  rules,
-  scenarioSettings,
-  network,
-  bounds,
-  reductions,
-}: TraceSetup): ClusterTransitionSystem =>
-  createReferenceSystem({
+export function createClusterForTrace(trace: Trace): ClusterTransitionSystem {
+  const { variant, rules, network, bounds, reductions } = trace;
+  return createReferenceSystem({
     variant: { name: variant, rules, description: "", caughtBy: null },
-    scenario: scenarioSettings,
+    scenario: readScenario(trace),
     searchConfig: { network, bounds, reductions },
   });
+}

@@ -13,9 +13,11 @@ import { assumesFairTimeouts, awaitsElectionMessage } from "../../model/cluster/
 import { knowsLeader } from "../../model/cluster/member.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
-import type { Trace } from "../../traces/format/documents.ts";
+import type { Trace, TraceClaim } from "../../traces/format/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
-import { replayTraceSteps } from "../../traces/format/replay.ts";
+import { formatCountWithNoun } from "../../traces/util/format.ts";
+import { recordsAction } from "../../traces/format/record.ts";
+import { describeDifference, replayTraceSteps } from "../../traces/format/replay.ts";
 import type { ModelClusterState } from "../../traces/format/record.ts";
 import type { TraceReplayResult } from "../../traces/format/replay.ts";
 import { countExtraTickIfMidRound, timeDeadlockViolationText } from "../analysis/progress.ts";
@@ -35,15 +37,22 @@ import {
 import type { UserLivenessProperty } from "../properties/user-property.ts";
 import {
   createClusterForTrace,
-  substituteMemberNames,
   createUnreducedStateMachine,
   listEnabledSteps,
-  describeStepViolation,
+  findFirstViolation,
 } from "../analysis/concretize.ts";
 import { variantsAndMutants } from "../options/setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import { UsageError } from "../usage-error.ts";
+
+/** The result of a replay. `reason` words the verified claim, whatever the trace's own wording. */
+type Verification =
+  | (Extract<TraceReplayResult, { ok: true }> & { readonly reason: string })
+  | Extract<TraceReplayResult, { ok: false }>;
+
+/** What the steps of a trace demonstrate, or why they cannot demonstrate its kind of claim. */
+type Demonstration = Pick<Trace, "claim" | "reason"> | { readonly problem: string };
 
 /**
  * Verifies that a trace's rules and steps match the model, and that the steps lead to the result
@@ -55,7 +64,7 @@ import { UsageError } from "../usage-error.ts";
 export function verifyTrace(
   trace: Trace,
   property: ClusterInvariant | UserLivenessProperty | null,
-): TraceReplayResult {
+): Verification {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
   const builtIn = variantsAndMutants.find(({ name }) => name === trace.variant);
   if (
@@ -68,122 +77,95 @@ export function verifyTrace(
   }
   const cluster = createClusterForTrace(trace);
   const system =
-    property?.kind === "user" ? withFullStateObservation(cluster, trace.members) : cluster;
+    property?.kind === "user" ? withFullStateObservation(cluster, cluster.members) : cluster;
   const replayed = replayTraceSteps(trace, createUnreducedStateMachine(system));
   if (!replayed.ok) return replayed;
-  // A trace of kind "walk" is a plain execution that reports no result, so there is nothing more to
-  // verify.
-  if (trace.kind === "walk") return replayed;
-  const name = trace.property;
-  if (trace.kind !== "counterexample") {
-    const isUserDefined = trace.propertyFile !== undefined && findProgressProperty(name) === null;
-    const problem = isUserDefined
-      ? findUserLassoMismatch(trace, system, replayed.states, property)
-      : findResultMismatch(trace, system, replayed.states);
-    return problem === null
-      ? replayed
-      : { ok: false, step: -1, error: `all steps are valid, but ${problem}.` };
-  }
-  if (property?.kind === "eventually")
-    return { ok: false, step: -1, error: `a counterexample for ${name} must end in a cycle.` };
-  if (property === null) {
-    if (trace.propertyFile !== undefined && findProgressProperty(name) === null) return replayed;
-    return {
-      ok: false,
-      step: -1,
-      error: `unknown property "${name}". Run "quorate list properties" to see the built-in properties.`,
-    };
-  }
-  const { states } = replayed;
-  const reasons = states.map((after, i) =>
-    describeStepViolation(system, property, states[i - 1] ?? after, after),
-  );
-  const first = reasons.findIndex((reason) => reason !== null);
-  const reject = (problem: string): TraceReplayResult => ({
-    ok: false,
-    step: Math.max(-1, first - 1),
-    error: problem,
-  });
-  if (first === -1) return reject(`all steps are valid, but none violates ${name}.`);
-  const { violatedAt = trace.steps.length - 1 } = trace;
-  if (first - 1 !== violatedAt) {
-    return reject(
-      `all steps are valid, but ${name} is first violated by steps[${first - 1}], not by steps[${violatedAt}].`,
-    );
-  }
-  const reason = substituteMemberNames(reasons[first] ?? "", trace.members);
-  return reason === trace.reason
-    ? replayed
-    : reject(`the recorded reason differs from the reason that the model reports: ${reason}.`);
+  const found = deriveClaim(trace, system, replayed.states, property);
+  if ("problem" in found)
+    return { ok: false, step: -1, error: `all steps are valid, but ${found.problem}.` };
+  const { propertyFile, ...claim } = trace.claim;
+  const difference = describeDifference(claim, found.claim);
+  if (difference !== null) return { ok: false, step: -1, error: `claim${difference}` };
+  return { ...replayed, reason: found.reason };
 }
 
-/* Verification of lassos and worst-case witnesses. */
-
-/** Checks that a lasso violates a user's `eventually` property, unless `property` is null. */
-function findUserLassoMismatch(
+/** Derives the claim of a trace anew, from its steps and from the kind and property that it states. */
+function deriveClaim(
   trace: Trace,
   cluster: ClusterTransitionSystem,
   states: readonly ModelClusterState[],
   property: ClusterInvariant | UserLivenessProperty | null,
-): string | null {
-  if (trace.kind !== "lasso" || trace.reason !== userLivenessViolationText)
-    return `expected a lasso with the reason "${userLivenessViolationText}"`;
+): Demonstration {
+  const { kind, property: name, cycle, propertyFile } = trace.claim;
+  if (kind === "walk")
+    return { claim: { kind, property: name }, reason: "the execution claims no result" };
+  if (property !== null && property.kind !== "eventually" && kind === "counterexample")
+    return findFirstViolation(cluster, property, states) ?? { problem: `none violates ${name}` };
+  const progressProperty = findProgressProperty(name);
+  if (progressProperty !== null)
+    return deriveProgressClaim(trace, cluster, states, progressProperty);
+  if (property === null && propertyFile === undefined)
+    return { problem: `"${name}" is not a property; "quorate list properties" shows them` };
+  const unverified = `not verified, because the property is user-defined: ${trace.reason}`;
+  if (property === null && kind === "counterexample") {
+    const last = trace.steps.length === 0 ? null : trace.steps.length - 1;
+    return { claim: { kind, property: name, step: last }, reason: unverified };
+  }
+  if (kind !== "lasso") return { problem: `a ${kind} cannot violate ${name}` };
   const stepLabels = computeEdgeLabels(trace, cluster, states);
-  if (hasLabel(edgeLabelFlags.collision)(stepLabels.slice(trace.loop))) return unfairCycleText;
-  if (property === null) return null;
+  if (hasLabel(edgeLabelFlags.collision)(stepLabels.slice(cycle!.start))) return unfairCycle;
+  const claim = { kind, property: name, cycle: cycle! };
+  if (property === null) return { claim, reason: unverified };
   const isRefuted =
     property.kind === "eventually" &&
-    !states.slice(trace.loop).some(property.createGoal(trace.members));
-  return isRefuted ? null : `the cycle does not violate ${property.name}`;
+    !states.slice(cycle!.start).some(property.createGoal(cluster.members));
+  return isRefuted
+    ? { claim, reason: userLivenessViolationText }
+    : { problem: `the cycle does not violate ${name}` };
 }
 
-const unfairCycleText = "the cycle contains a collision, so it is unfair";
+const unfairCycle = { problem: "the cycle contains a collision, so it is unfair" };
 
-/**
- * Checks that a lasso (a path that ends in a cycle) or a worst-case witness demonstrates the result
- * that it reports. Returns a description of the discrepancy, or null if there is none.
- */
-function findResultMismatch(
+/** Derives the claim of a lasso (a path that ends in a cycle), a deadlock or a worst-case witness. */
+function deriveProgressClaim(
   trace: Trace,
   cluster: ClusterTransitionSystem,
   states: readonly ModelClusterState[],
-): string | null {
-  const { property: name, kind, loop = 0, loopIterations = 1, steps, reason } = trace;
-  const property = findProgressProperty(name);
-  if (property === null) return `"${name}" is not a known progress property`;
+  property: ProgressProperty,
+): Demonstration {
+  const { kind, property: name } = trace.claim;
+  const claim: TraceClaim = { kind, property: name };
   const stepLabels = computeEdgeLabels(trace, cluster, states);
   const isFair = assumesFairTimeouts(trace.network) && dependsOnFairTimeouts(property);
   const canChange = (state: ModelClusterState): boolean => canLeaderChange(cluster, state, isFair);
   const isStable = (state: ModelClusterState): boolean =>
     hasLeaderWithQuorum(state.localStates) && !canChange(state);
-  if (trace.violatedAt !== undefined)
-    return `a ${kind} must not have a "violatedAt" field, because it does not have a single violating step`;
   const { expectation, violation } = property;
-  if (kind === "witness") {
-    if (expectation === "boundedCount") {
-      const count = stepLabels.filter((labels) => (labels & property.label) !== 0).length;
-      return findCountMismatch(property.unit, reason, count);
-    }
-    if (expectation === "boundedTime") {
-      const findMismatch = (labels: readonly number[]): string | null =>
-        findCountMismatch(property.unit, reason, countRecoveryTicks(labels, states, isStable));
-      return (
-        findMismatch(stepLabels) ?? findMismatch(removeStableTime(stepLabels, states, isStable))
-      );
-    }
-    if (keepsTicking(cluster, states.at(-1) ?? cluster.initial[0]))
-      return `a counterexample for ${name} must end in a cycle or a deadlock`;
-    const expected = expectation === "alwaysReachable" ? violation : timeDeadlockViolationText;
-    return reason === expected ? null : `the recorded reason should be "${expected}"`;
+  if (kind === "witness" && "unit" in property) {
+    let count =
+      "label" in property
+        ? stepLabels.filter((labels) => (labels & property.label) !== 0).length
+        : countRecoveryTicks(stepLabels, states, isStable);
+    // The count must not depend on ticks that pass under a stable leader.
+    if (expectation === "boundedTime" && count === trace.claim.count)
+      count = countRecoveryTicks(removeStableTime(stepLabels, states, isStable), states, isStable);
+    const reason = `the execution takes ${formatCountWithNoun(count, property.unit)}`;
+    return { claim: { ...claim, count, unit: property.unit }, reason };
   }
-  const end = loop + (steps.length - loop) / loopIterations;
-  const [cycle, cycleStates] = [stepLabels.slice(loop, end), states.slice(loop, end + 1)];
-  if (isFair && hasLabel(edgeLabelFlags.collision)(cycle)) return unfairCycleText;
+  if (kind === "deadlock" && !keepsTicking(cluster, states.at(-1)!)) {
+    const reason = expectation === "alwaysReachable" ? violation : timeDeadlockViolationText;
+    return { claim, reason };
+  }
+  if (kind !== "lasso")
+    return { problem: `a counterexample for ${name} must end in a cycle or a deadlock` };
+  const { start, end } = trace.claim.cycle!;
+  const [cycle, cycleStates] = [stepLabels.slice(start, end), states.slice(start, end + 1)];
+  if (isFair && hasLabel(edgeLabelFlags.collision)(cycle)) return unfairCycle;
   const isRefuted =
     isRefutedByCycle(property, cycle, cycleStates, canChange) ||
     (submitsWrite(property) && dropsLastWrite(trace, stepLabels, states));
-  if (!isRefuted) return `the cycle does not violate ${name}`;
-  return reason === violation ? null : `the recorded reason should be "${violation}"`;
+  if (!isRefuted) return { problem: `the cycle does not violate ${name}` };
+  return { claim: { ...claim, cycle: { start, end } }, reason: violation };
 }
 
 /**
@@ -211,7 +193,7 @@ function keepsTicking(cluster: ClusterTransitionSystem, from: ModelClusterState)
  * followed, and that leader never appended it.
  */
 function dropsLastWrite(
-  { steps }: Trace,
+  { steps, members }: Trace,
   stepLabels: readonly number[],
   states: readonly ModelClusterState[],
 ): boolean {
@@ -219,7 +201,7 @@ function dropsLastWrite(
   if (write === -1 || hasLabel(faultOrRepairLabels)(stepLabels.slice(write))) return false;
   const linked = listMembersLinkedToLeader(states[write]!.localStates).map(({ node }) => node);
   const leader = linked.find(({ role }) => role === "leader");
-  const writer = linked.find(({ id }) => id === steps[write]!.action.member);
+  const writer = linked.find(({ id }) => members[id - 1]!.name === steps[write]!.member);
   if (leader === undefined || writer === undefined || !knowsLeader(writer)) return false;
   return states.slice(write).every(({ localStates }) => {
     const { role, term, log } = localStates[leader.id - 1]!.node;
@@ -240,14 +222,15 @@ const removeStableTime = (
 
 /** Returns the edge labels of each step. Collisions are labeled if timeouts are fair. */
 function computeEdgeLabels(
-  { steps, network }: Trace,
+  { steps, network, members }: Trace,
   cluster: ClusterTransitionSystem,
   states: readonly ModelClusterState[],
 ): readonly number[] {
   const { hashOf } = createUnreducedStateMachine(cluster);
-  return steps.map(({ action, hash }, i) => {
+  return steps.map((recorded, i) => {
     const { edgeLabels } = listEnabledSteps(cluster, states[i]!).find(
-      ({ step }) => isJsonEqual(step.action, action) && hashOf(step.after) === hash,
+      ({ step }) =>
+        recordsAction(recorded, step.action, members) && hashOf(step.after) === recorded.hash,
     )!;
     const collides = assumesFairTimeouts(network) && isCollision(states[i]!, edgeLabels);
     return edgeLabels | (collides ? edgeLabelFlags.collision : 0);
@@ -330,16 +313,6 @@ function countRecoveryTicks(
     .filter((labels) => (labels & edgeLabelFlags.time) !== 0).length;
   if (first > 0 || isStable(states[0]!)) return ticks;
   return ticks + countExtraTickIfMidRound(states[last]!.shared, stepLabels[last]!);
-}
-
-/**
- * Compares a witness's actual count with the count stated in its `reason`. Returns a description of
- * the mismatch, or null if they agree.
- */
-function findCountMismatch(unit: string, reason: string, count: number): string | null {
-  return new RegExp(`\\b${count} ${unit}s?(?!\\w)`).test(reason)
-    ? null
-    : `the trace has ${count} ${unit}${count === 1 ? "" : "s"}, which does not match the recorded reason`;
 }
 
 /** Throws `UsageError` unless `variant` is the module with which the trace was recorded. */

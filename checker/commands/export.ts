@@ -92,7 +92,8 @@ export async function verifyAndExportTrace(
         traceExporters.map(({ name }) => name),
       ),
     );
-  const found = verifyTrace(trace, findInvariant(trace.property));
+  const found = verifyTrace(trace, findInvariant(trace.claim.property));
   if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
-  return await exporter.write(trace, found.states);
+  // The wording in the file is not verified, so it must not be shown as a result.
+  return await exporter.write({ ...trace, reason: found.reason }, found.states);
 }

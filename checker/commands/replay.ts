@@ -46,23 +46,24 @@ export function runReplayCommand(
 ): number {
   const trace = readTraceFile(path, variant);
   const property =
-    file === undefined ? findInvariant(trace.property) : loadUserProperty(trace, file);
+    file === undefined ? findInvariant(trace.claim.property) : loadUserProperty(trace, file);
   const found = verifyTrace(trace, property);
   if (!found.ok) {
     out(`${path}: ${found.error}`);
     return 1;
   }
-  const { property: name, propertyFile, reason, steps, loop, kind } = trace;
+  const { steps, claim } = trace;
+  const { property: name, propertyFile, step, cycle, kind } = claim;
   const cycleNote =
-    loop === undefined
+    cycle === undefined
       ? ""
-      : `, including two iterations of the cycle that starts at step ${loop + 1}`;
+      : `, including two iterations of the cycle that starts at step ${cycle.start + 1}`;
   out(
     `${path}: ${steps.length} steps replayed${cycleNote}; every state, message and log line matches.`,
   );
   if (trace.history !== undefined)
     out('The trace was not compared with the original logs. Use "quorate validate" to check them.');
-  if (kind === "witness")
+  if (kind === "witness" || kind === "deadlock")
     out(
       `The verdict on ${name} was not checked, because that requires a search. Use "quorate check" to run one.`,
     );
@@ -72,13 +73,15 @@ export function runReplayCommand(
       `${name} is defined in ${propertyFile} and was not checked. To check the property, add --property ${propertyFile}.`,
     );
   } else if (kind === "counterexample") {
-    out(`${name} is violated at step ${(trace.violatedAt ?? steps.length - 1) + 1}: ${reason}`);
+    out(`${name} is violated at step ${(step ?? -1) + 1}: ${found.reason}`);
+  } else if (kind !== "walk") {
+    out(`${name}: ${found.reason}`);
   }
   return 0;
 }
 
 function loadUserProperty(
-  { property: name }: Trace,
+  { claim: { property: name } }: Trace,
   file: string,
 ): ReturnType<typeof loadUserProperties>[number] {
   const properties = loadUserProperties(file);

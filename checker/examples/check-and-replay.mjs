@@ -9,7 +9,7 @@ const report = await check(
 for (const { property, verdict, worst } of report.results)
   console.log(property, verdict, worst ?? "");
 const lasso = report.traces["StepDowns"];
-if (lasso !== undefined) console.log(lasso.kind, replay(lasso).ok);
+if (lasso !== undefined) console.log(lasso.claim.kind, replay(lasso).ok);
 // ElectionSafety holds
 // StepDowns violated unbounded
 // lasso true

@@ -16,7 +16,7 @@ import type { ClientReadEffect } from "../../model/cluster/environment.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import type { ModelClusterState } from "../../traces/format/record.ts";
-import { isJsonEqual } from "../../traces/util/json-diff.ts";
+import { recordsAction } from "../../traces/format/record.ts";
 import { createClusterForTrace } from "../analysis/concretize.ts";
 import { computeSuccessors } from "../explore/successors.ts";
 import { UsageError } from "../usage-error.ts";
@@ -71,7 +71,7 @@ export function formatClientHistory(trace: Trace, states: readonly ModelClusterS
   const reading = new Set<number>();
   for (const [i, read] of listReadEffects(trace, states).entries()) {
     const { action, member } = steps[i]!;
-    const process = action.member - 1;
+    const process = members.findIndex(({ name }) => name === member);
     if (faultKinds.includes(action.kind)) emit("nemesis", "info", action.kind, member);
     if (action.kind === "read") {
       reading.add(process);
@@ -90,9 +90,9 @@ function listReadEffects(
   states: readonly ModelClusterState[],
 ): (ClientReadEffect | undefined)[] {
   const cluster = createClusterForTrace(trace);
-  return trace.steps.map(({ action }, i) => {
+  return trace.steps.map((recorded, i) => {
     const { transition } = computeSuccessors(cluster, states[i]!).steps.find((step) =>
-      isJsonEqual(step.transition.action, action),
+      recordsAction(recorded, step.transition.action, trace.members),
     )!;
     return transition.sharedEffect?.read;
   });

@@ -10,9 +10,9 @@ import type { Trace } from "../../traces/format/documents.ts";
 import { recordTrace } from "../../traces/format/record.ts";
 import type { RecordableClusterModel, ClusterStepWithOutputs } from "../../traces/format/record.ts";
 import {
-  substituteMemberNames,
   createUnreducedStateMachine,
-  describeStepViolation,
+  findFirstViolation,
+  listStates,
 } from "../analysis/concretize.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../variants/step-call.ts";
@@ -49,18 +49,9 @@ export function recordCounterexample(
   const cluster = createReferenceSystem(setup);
   const machine = createUnreducedStateMachine(cluster);
   const path = followCalls(machine, calls);
-  for (const [i, { after }] of path.entries()) {
-    const before = path[i - 1]?.after ?? machine.initial;
-    const violation = describeStepViolation(cluster, property, before, after);
-    if (violation === null) continue;
-    const reason = substituteMemberNames(violation, machine.members);
-    return recordTrace(
-      { ...setup, kind: "counterexample", property: property.name, reason },
-      machine,
-      path.slice(0, i + 1),
-    );
-  }
-  return null;
+  const found = findFirstViolation(cluster, property, listStates(cluster, path));
+  if (found === null) return null;
+  return recordTrace({ ...setup, ...found }, machine, path.slice(0, (found.claim.step ?? -1) + 1));
 }
 
 function allowFaults(

@@ -84,7 +84,11 @@ const setup = buildModelSetup("etcd-3.1.4", {
 const machine = createUnreducedStateMachine(createTransitionSystemForSetup(setup));
 const steps = generateRandomWalk(machine, 5);
 const path = Array.from({ length: 40 }, () => steps.next().value ?? []).flat();
-const header = { ...setup, kind: "walk", property: "none", reason: "A random walk." } as const;
+const header = {
+  ...setup,
+  claim: { kind: "walk", property: "none" },
+  reason: "A random walk.",
+} as const;
 const walk = recordTrace(header, machine, path);
 
 export const fuzzSeedLogs: readonly string[] = [

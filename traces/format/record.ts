@@ -3,6 +3,8 @@
  * `RecordableClusterModel`.
  */
 
+import { maxBy, pickBy } from "es-toolkit";
+
 import { overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
@@ -11,19 +13,18 @@ import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { MemberIdentity, Scenario } from "../../model/cluster/scenarios.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { Message } from "../../model/raft/message.ts";
-import type { RaftLog, PeerProgress, LogEntryRun } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { formatRaftEventAsLogLine } from "./raft-lines.ts";
+import type { FieldChanges, TraceStateChanges, Trace, TraceClaim, TraceStep } from "./documents.ts";
+import { nameMembers, numberMembers } from "./member-names.ts";
 import type {
-  FieldChanges,
-  TraceStateChanges,
-  TraceInitialState,
-  Trace,
-  TraceKind,
-  TraceStep,
-} from "./documents.ts";
-import type { TraceEnvironmentState, TraceMemberState, TraceMessage } from "./model-schema.ts";
+  TraceAction,
+  TraceEnvironmentState,
+  TraceMemberState,
+  TraceMessage,
+} from "./model-schema.ts";
+import { createTickCounter, hasCommonTime } from "./step-times.ts";
 import { isJsonEqual } from "../util/json-diff.ts";
 
 /** The operations that recording and replay need from the model. */
@@ -64,100 +65,140 @@ export interface TraceHeader {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
   readonly scenario: Scenario;
   readonly searchConfig: SearchConfig;
-  readonly kind: TraceKind;
-  readonly property: string;
+  readonly claim: TraceClaim;
   readonly reason: string;
 }
 
-/**
- * Converts a path that starts at the model's initial state into a trace.
- *
- * @param loop - The index in `path` at which the cycle starts, or null if the path is not a lasso.
- *   The rest of the path must be exactly two iterations of the cycle.
- */
+type Members = readonly Pick<MemberIdentity, "name" | "id">[];
+
+/** Converts a path that starts at the model's initial state into a trace. */
 export function recordTrace(
-  header: TraceHeader,
+  { variant, scenario, searchConfig, claim, reason }: TraceHeader,
   machine: RecordableClusterModel,
   path: readonly ClusterStepWithOutputs[],
-  loop: number | null = null,
 ): Trace {
-  const { variant, scenario, searchConfig, kind, property, reason } = header;
-  const { wording } = variant.rules;
-  return {
-    format: "quorate-trace",
-    version: 2,
-    kind,
+  // A built-in scenario lists the targets of the largest cluster.
+  const targets = scenario.targets.filter((target) => target <= machine.members.length);
+  const settings = {
     variant: variant.name,
     rules: variant.rules,
     scenario: scenario.name,
-    scenarioSettings: scenario,
+    scenarioSettings: nameMembers({ ...scenario, targets }, machine.members),
     ...overrideSearchConfig(searchConfig),
-    property,
+  };
+  return {
+    format: "quorate-trace",
+    version: 3,
+    claim,
     reason,
-    members: machine.members,
-    initial: toTraceInitialState(machine),
-    steps: path.map((step, i) =>
-      toTraceStep(path[i - 1]?.after ?? machine.initial, step, machine, wording),
-    ),
-    ...(loop === null ? {} : { loop, loopIterations: 2 }),
+    ...settings,
+    ...recordStart(machine),
+    steps: path.map(createStepRecorder(settings, machine)),
   };
 }
 
-/** Converts the model's initial state to the trace format. */
-export function toTraceInitialState({
+/** Returns the scenario of a trace in the model's form. */
+export const readScenario = ({
+  scenarioSettings,
+  members,
+}: Pick<Trace, "scenarioSettings" | "members">): Scenario =>
+  numberMembers<Scenario>(scenarioSettings, members);
+
+/** Converts the model's members and initial state to the trace format. */
+export function recordStart({
   members,
   initial,
   hashOf,
-}: RecordableClusterModel): TraceInitialState {
-  const nameOf = createNameLookupByNodeNumber(members);
-  const fields = initial.localStates.map((localState) => [
-    nameOf(localState.node.id),
-    toTraceMemberState(localState, nameOf),
-  ]);
+}: RecordableClusterModel): Pick<Trace, "members" | "initial"> {
+  const states = initial.localStates.map((member) => toTraceMemberState(member, members));
   return {
-    members: Object.fromEntries(fields) as TraceInitialState["members"],
-    environment: toEnvironmentFields(initial.shared),
-    hash: hashOf(initial),
+    members: members.map(({ name, id }) => ({ name, id })),
+    initial: {
+      members: keyByName(states, members),
+      environment: toEnvironmentFields(initial.shared, members),
+      leader: findLeader(initial, members),
+      hash: hashOf(initial),
+    },
   };
 }
 
-/** Converts a step to the trace format. `wording` selects the etcd version of the log lines. */
-export function toTraceStep(
-  before: ModelClusterState,
-  { action, events, sent, after }: ClusterStepWithOutputs,
-  { members, hashOf }: RecordableClusterModel,
-  wording: VersionRules["wording"],
-): TraceStep {
-  const nameOf = createNameLookupByNodeNumber(members);
-  const idOf = (node: NodeId): string => (node === 0 ? "0" : identityOf(members, node).id);
-  const lines = events.flatMap((event) => formatRaftEventAsLogLine(event, wording, idOf) ?? []);
-  return {
-    action,
-    member: nameOf(action.member),
-    log: lines.filter(({ level }) => level !== "D").map(({ text }) => text),
-    changes: diffStates(before, after, nameOf),
-    sent: sent.map((message) => toTraceMessage(message, nameOf)),
-    hash: hashOf(after),
+/** Returns a function that converts the steps of one path. It must receive them all, in order. */
+export function createStepRecorder(
+  { rules, network, scenarioSettings }: Pick<Trace, "rules" | "network" | "scenarioSettings">,
+  { members, initial, hashOf }: RecordableClusterModel,
+): (step: ClusterStepWithOutputs, index: number) => TraceStep {
+  const idOf = (node: NodeId): string => (node === 0 ? "0" : members[node - 1]!.id);
+  const countTicks = createTickCounter();
+  let before = initial;
+  return ({ action, events, sent, after }, index) => {
+    const tick = countTicks(action, after.localStates);
+    const lines = events.flatMap(
+      (event) => formatRaftEventAsLogLine(event, rules.wording, idOf) ?? [],
+    );
+    const changes = diffStates(before, after, members);
+    const summaries = after.localStates.map(({ up, node: { term, role } }) => ({ up, term, role }));
+    before = after;
+    return {
+      index,
+      tick,
+      timeMs: hasCommonTime(network) ? tick * scenarioSettings.tickMs : null,
+      ...toTraceAction(action, members),
+      sent: sent.map((message) => toTraceMessage(message, members)),
+      log: lines.filter(({ level }) => level !== "D").map(({ text }) => text),
+      changes,
+      leader: findLeader(after, members),
+      members: keyByName(summaries, members),
+      hash: hashOf(after),
+    };
   };
+}
+
+function toTraceAction(
+  { member, ...action }: ClusterAction,
+  members: Members,
+): Pick<TraceStep, "member" | "action"> {
+  const named =
+    "message" in action
+      ? { ...action, message: toTraceMessage(action.message, members) }
+      : nameMembers(action, members);
+  return { member: members[member - 1]!.name, action: named as TraceAction };
+}
+
+/** Tests whether a step of a trace records this action of the model. */
+export const recordsAction = (step: TraceStep, action: ClusterAction, members: Members): boolean =>
+  step.action.kind === action.kind &&
+  isJsonEqual({ member: step.member, action: step.action }, toTraceAction(action, members));
+
+const keyByName = <Value>(values: readonly Value[], members: Members): Record<string, Value> =>
+  Object.fromEntries(values.map((value, i) => [members[i]!.name, value]));
+
+function findLeader({ localStates }: ModelClusterState, members: Members): string | null {
+  const leaders = localStates.filter(({ up, node }) => up && node.role === "leader");
+  const latest = maxBy(leaders, ({ node }) => node.term);
+  return latest === undefined ? null : members[latest.node.id - 1]!.name;
 }
 
 function diffStates(
   before: ModelClusterState,
   after: ModelClusterState,
-  nameOf: MemberNameLookup,
+  members: Members,
 ): TraceStateChanges {
-  const diffMember = (localState: Member, processIndex: number): readonly [string, object][] => {
-    const previous = before.localStates[processIndex];
-    if (previous === undefined || previous === localState) return [];
-    const changed = diffFields(
-      toTraceMemberState(previous, nameOf),
-      toTraceMemberState(localState, nameOf),
-    );
-    return Object.keys(changed).length === 0 ? [] : [[nameOf(localState.node.id), changed]];
-  };
+  const changes = after.localStates.map((member, i) => {
+    const previous = before.localStates[i]!;
+    if (previous === member) return {};
+    return diffFields(toTraceMemberState(previous, members), toTraceMemberState(member, members));
+  });
+  const leader = [findLeader(before, members), findLeader(after, members)] as const;
+  const changed = Object.entries(keyByName(changes, members)).filter(
+    ([, fields]) => Object.keys(fields).length > 0,
+  );
   return {
-    members: Object.fromEntries(after.localStates.flatMap(diffMember)),
-    environment: diffFields(toEnvironmentFields(before.shared), toEnvironmentFields(after.shared)),
+    members: Object.fromEntries(changed),
+    environment: diffFields(
+      toEnvironmentFields(before.shared, members),
+      toEnvironmentFields(after.shared, members),
+    ),
+    ...(leader[0] !== leader[1] && { leader }),
   };
 }
 
@@ -170,88 +211,46 @@ function diffFields<Fields extends object>(before: Fields, after: Fields): Field
   return pairs as FieldChanges<Fields>;
 }
 
-/**
- * Returns a function that maps a member's number to its name. That function throws if the number is
- * unknown.
- */
-export const createNameLookupByNodeNumber =
-  (members: readonly MemberIdentity[]): MemberNameLookup =>
-  (node) =>
-    identityOf(members, node).name;
-
-function identityOf(members: readonly MemberIdentity[], node: NodeId): MemberIdentity {
-  const identity = members.find((member) => member.node === node);
-  if (identity === undefined) throw new Error(`the cluster has no member ${node}`);
-  return identity;
-}
-
-type MemberNameLookup = (node: NodeId) => string;
-
-/**
- * Converts a member's state to the flat record that a trace stores. Member numbers are replaced
- * with names, and the Raft log with a textual description.
- */
+/** Converts a member's state to the flat record that a trace stores. */
 export function toTraceMemberState(
-  { node, inbox, broken, ...server }: Member,
-  nameOf: MemberNameLookup,
+  { node: { id, progress, ...node }, inbox, ...server }: Member,
+  members: Members,
 ): TraceMemberState {
-  const { id, log, ...state } = node;
-  const nameOrNull = (peer: NodeId): string | null => (peer === 0 ? null : nameOf(peer));
-  const last = log.runs.at(-1) ?? log.base;
-  return {
+  const last = node.log.runs.at(-1) ?? node.log.base;
+  const state = {
     ...server,
-    ...state,
-    ...(broken && { broken: broken.map(({ to, oneWay }) => ({ to: nameOf(to), oneWay })) }),
-    inbox: inbox.length,
-    vote: nameOrNull(node.vote),
-    lead: nameOrNull(node.lead),
-    leadTransferee: nameOrNull(node.leadTransferee),
-    votes: node.votes.map(({ from, granted }) => ({ from: nameOf(from), granted })),
+    ...node,
     logTerm: last.term,
     index: last.last,
-    log: describeLog(log, nameOf),
-    progress: node.progress.map((peer) => describeProgress(peer, nameOf)),
+    progress: progress.map(({ id: member, ...fields }) => ({ member, ...fields })),
+    inbox: inbox.length,
   };
+  return nameMembers(state, members);
 }
 
-const toEnvironmentFields = ({
-  remainingBudget,
-  ...counts
-}: ClusterEnvironment): TraceEnvironmentState => ({
-  ...counts,
-  ...remainingBudget,
-});
-
-/** Describes a Raft log, with its compacted prefix in parentheses. */
-function describeLog({ base, runs }: RaftLog, nameOf: MemberNameLookup): string {
-  const changes = { addVoter: "adds", addLearner: "adds the learner", remove: "removes" };
-  const run = ({ term, last, change }: LogEntryRun): string =>
-    `term ${term} up to ${last}` +
-    (change === undefined ? "" : `, which ${changes[change.kind]} ${nameOf(change.member)}`);
-  return [`(${run(base)})`, ...runs.map(run)].join(", ");
-}
-
-function describeProgress(peer: PeerProgress, nameOf: MemberNameLookup): string {
-  const { id, match, next, state, paused, recentActive, inflights } = peer;
-  const flags = [state, ...(paused ? ["paused"] : []), ...(recentActive ? ["active"] : [])];
-  const inFlightClause = inflights.length === 0 ? "" : `, in flight up to ${inflights.join(" ")}`;
-  return `${nameOf(id)}: match ${match}, next ${next}, ${flags.join(", ")}${inFlightClause}`;
-}
-
-/**
- * Converts a message to the trace format: member numbers become names, and fields that are zero,
- * false or empty are omitted.
- */
-export function toTraceMessage(message: Message, nameOf: MemberNameLookup): TraceMessage {
-  const { type, from, to, reject, entries, context, ...counts } = message;
-  const nonZero = Object.entries(counts).filter(([, count]) => count !== 0);
+function toEnvironmentFields(
+  { remainingBudget, clocks, clients, ...counts }: ClusterEnvironment,
+  members: Members,
+): TraceEnvironmentState {
+  const fields = { clocks: keyByName(clocks, members), ...counts, ...remainingBudget };
+  if (clients === undefined) return fields;
+  const { committed, floors, stale } = clients;
   return {
-    type,
-    from: nameOf(from),
-    to: nameOf(to),
-    ...(Object.fromEntries(nonZero) as Partial<TraceMessage>),
-    ...(reject ? { reject } : {}),
-    ...(entries.length > 0 ? { entries } : {}),
-    ...(context === "" ? {} : { context }),
+    ...fields,
+    clients: {
+      committed,
+      floors: keyByName(floors, members),
+      stale: stale && {
+        member: members[stale.processIndex]!.name,
+        index: stale.index,
+        floor: stale.floor,
+      },
+    },
   };
 }
+
+/** Converts a message to the trace format, which omits fields that are zero, false or empty. */
+export const toTraceMessage = (message: Message, members: Members): TraceMessage =>
+  pickBy(nameMembers(message, members), (value) =>
+    Array.isArray(value) ? value.length > 0 : Boolean(value),
+  ) as TraceMessage;

@@ -21,14 +21,19 @@ export const strictObject = <Fields extends TProperties>(fields: Fields) =>
   Type.Object(fields, noAdditionalProperties);
 
 /** Creates the schema of a versioned document, which is published as `schema/FILE.json`. */
-export const createDocumentSchema = <const Format extends string, Fields extends TProperties>(
+export const createDocumentSchema = <
+  const Format extends string,
+  Fields extends TProperties,
+  const Version extends number = 2,
+>(
   format: Format,
   file: string,
   description: string,
   fields: Fields,
+  version = 2 as Version,
 ) =>
   Type.Object(
-    { format: Type.Literal(format), version: Type.Literal(2), ...fields },
+    { format: Type.Literal(format), version: Type.Literal(version), ...fields },
     {
       $schema: "https://json-schema.org/draft/2020-12/schema",
       $id: `${file}.json`,

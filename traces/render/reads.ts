@@ -20,7 +20,6 @@ export function deriveClientReadEvent(
   { action, member, sent }: TraceStep,
   [before, after]: readonly [PartialMemberState, PartialMemberState],
   requests: ReadRequestLabels,
-  nameOf: (node: number) => string,
 ): TimelineEvent | null {
   const wasWaiting = action.kind === "read" || (before.serverReads?.waiting.length ?? 0) > 0;
   const isAnswered = wasWaiting && after.serverReads?.waiting.length === 0;
@@ -35,12 +34,11 @@ export function deriveClientReadEvent(
     const retry = `times out waiting for a read index and ${isResend ? "resends" : "sends"} ${request}`;
     return toEvent(action.kind === "read" ? `receives a client read (${request})` : retry);
   }
-  if (action.kind !== "deliver" || action.message.context === "") return null;
-  const { type, from, context } = action.message;
+  if (action.kind !== "deliver" || action.message.context === undefined) return null;
+  const { type, from: sender, context } = action.message;
   const request = requests.has(context)
     ? `request ${requests.get(context) ?? ""}`
     : "the pending read requests";
-  const sender = nameOf(from);
   switch (type) {
     case "MsgReadIndex":
       return toEvent(`receives ${request} from ${sender}`);

@@ -108,7 +108,13 @@ export function findLassos(
   return properties.flatMap((property, i) => {
     const { violation, largest, execution } = analyzed[i]!;
     if (violation === null || execution?.kind !== "lasso") return [];
-    const trace = recordProgressTrace(search, property.name, violation, execution, prefix);
+    const trace = recordProgressTrace(
+      search,
+      { property: property.name },
+      violation,
+      execution,
+      prefix,
+    );
     if (trace === null) return [];
     return [{ property, ...completeEvidence, violation, trace, ...(largest && { largest }) }];
   });

@@ -21,7 +21,8 @@ import {
   concretizePath,
   createUnreducedStateMachine,
   describeStepViolation,
-  substituteMemberNames,
+  findFirstViolation,
+  listStates,
 } from "../../analysis/concretize.ts";
 import {
   createReferenceSystem,
@@ -233,12 +234,11 @@ function recordCounterexample(
   property: ClusterInvariant,
 ): Trace | null {
   const cluster = createClusterForProperties(setup, [property], createReferenceSystem);
-  let reason: string | null = null;
-  const [initial] = cluster.initial;
-  const path = concretizePath(cluster, violation.path().slice(1), (before, after) => {
-    reason = describeStepViolation(cluster, property, before, after);
-    return reason !== null;
-  });
+  const path = concretizePath(
+    cluster,
+    violation.path().slice(1),
+    (before, after) => describeStepViolation(cluster, property, before, after) !== null,
+  );
   if (path === null) {
     const mayBeSpurious =
       setup.searchConfig.reductions.abstraction === "safety" ||
@@ -246,10 +246,10 @@ function recordCounterexample(
     if (mayBeSpurious) return null;
     throw new Error(`${cluster.name}: cannot concretize the path that violates ${property.name}`);
   }
-  reason ??= describeStepViolation(cluster, property, initial, initial);
-  if (reason === null) throw new Error(`the concrete path does not violate ${property.name}`);
-  const machine = createUnreducedStateMachine(cluster);
-  const claim = { property: property.name, reason: substituteMemberNames(reason, machine.members) };
-  const trace = recordTrace({ ...setup, kind: "counterexample", ...claim }, machine, path);
-  return isUserProperty(property) ? { ...trace, propertyFile: basename(property.origin) } : trace;
+  const found = findFirstViolation(cluster, property, listStates(cluster, path));
+  if (found === null) throw new Error(`the concrete path does not violate ${property.name}`);
+  const claim = isUserProperty(property)
+    ? { ...found.claim, propertyFile: basename(property.origin) }
+    : found.claim;
+  return recordTrace({ ...setup, ...found, claim }, createUnreducedStateMachine(cluster), path);
 }

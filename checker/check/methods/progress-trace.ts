@@ -3,7 +3,7 @@
 import { memberKey } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
+import type { Trace, TraceClaim } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import type {
   ClusterStepWithOutputs,
@@ -48,12 +48,14 @@ export const concretizePathTo = (
  * Records the trace of a finding. The trace of a lasso ends with two iterations of its cycle.
  * Returns null if term normalization made the path spurious.
  *
+ * @param subject - The property and, for a path to a worst case, its count. A path without a count
+ *   ends in a deadlock.
  * @param prefix - If the search did not start in the scenario's initial state, the steps that lead
  *   from there to a state with the same members as the search's initial state.
  */
 export function recordProgressTrace(
   search: FinishedSearch,
-  property: string,
+  subject: Omit<TraceClaim, "kind" | "cycle">,
   reason: string,
   execution: WorstCasePathOrLasso,
   prefix: readonly ClusterStepWithOutputs[] = [],
@@ -61,14 +63,14 @@ export function recordProgressTrace(
   const { setup, cluster, explored } = search;
   const handleSpuriousPath = (problem: string): null => {
     if ((explored.boundHits["largeGap"] ?? 0) > 0) return null;
-    throw new Error(`${property} of ${cluster.name}: ${problem}`);
+    throw new Error(`${subject.property} of ${cluster.name}: ${problem}`);
   };
   // Traces are replayed without abstraction.
   const concreteSetup: ModelSetup = {
     ...setup,
     searchConfig: withoutAbstraction(setup.searchConfig),
   };
-  const header = { ...concreteSetup, kind: execution.kind, property, reason };
+  const header = { ...concreteSetup, reason };
   const machine = createUnreducedStateMachine(createReferenceSystem(concreteSetup));
   const concretize = (paths: readonly GraphPath[]): readonly ClusterStepWithOutputs[] | null => {
     const steps = concretizeSearchPath(search, paths);
@@ -76,9 +78,10 @@ export function recordProgressTrace(
   };
   if (execution.kind === "witness") {
     const steps = concretize([execution.path]);
+    const kind = subject.count === undefined ? "deadlock" : "witness";
     return steps === null
       ? handleSpuriousPath(noConcretePath)
-      : recordTrace(header, machine, steps);
+      : recordTrace({ ...header, claim: { kind, ...subject } }, machine, steps);
   }
   const { stem, cycle } = execution.lasso;
   // Values that the abstraction hides may still change during the first iterations of the cycle.
@@ -90,7 +93,8 @@ export function recordProgressTrace(
     const next = path.length - cycle.edges.length;
     const keyAt = (stepCount: number): string =>
       machine.canonicalKey(path[stepCount - 1]?.after ?? machine.initial);
-    if (keyAt(start) === keyAt(next)) return recordTrace(header, machine, path, start);
+    const claim = { kind: "lasso", ...subject, cycle: { start, end: next } } as const;
+    if (keyAt(start) === keyAt(next)) return recordTrace({ ...header, claim }, machine, path);
   }
   return handleSpuriousPath(`the cycle does not close in ${maxWarmUpIterations} iterations`);
 }

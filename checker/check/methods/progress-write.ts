@@ -95,7 +95,7 @@ async function recordWrite(
   if (result.kind !== "violated") return null;
   return recordProgressTrace(
     { setup, cluster, explored },
-    eventuallyCommitted.name,
+    { property: eventuallyCommitted.name },
     eventuallyCommitted.violation,
     { kind: "lasso", lasso: result.lasso },
     prefix,

@@ -78,7 +78,7 @@ export const stricterNetworkSearch: Method<ProgressProperty> = {
       const outcome = await progressSearch.run({ ...question, setup, properties }, budget);
       findings.push(
         ...outcome.findings.filter(
-          ({ violation, trace }) => violation !== null && trace?.kind === "lasso",
+          ({ violation, trace }) => violation !== null && trace?.claim.kind === "lasso",
         ),
       );
       searches.push(...outcome.searches);
@@ -238,7 +238,9 @@ function toFinding(
     gaps = listTimeGaps(property, search);
   }
   let summary = violation ?? gaps[0] ?? property.description;
+  let reached = {};
   if (typeof largest === "number" && "unit" in property) {
+    reached = { count: largest, unit: property.unit };
     const amount = formatCountWithNoun(largest, property.unit);
     if (largest > (property.max ?? Infinity)) violation = `an execution has ${amount}`;
     summary = violation ?? `${gaps.length > 0 ? "at least" : "at most"} ${amount}`;
@@ -254,7 +256,12 @@ function toFinding(
   };
   const isTrivialLowerBound = largest === 0 && gaps.length > 0;
   if (execution === null || isTrivialLowerBound) return finding;
-  const trace = recordProgressTrace(search, property.name, summary, execution);
+  const trace = recordProgressTrace(
+    search,
+    { property: property.name, ...reached },
+    summary,
+    execution,
+  );
   // A path without a concrete execution shows nothing. It can exist only if term normalization
   // merged distinct states, which the search reports as a gap.
   return trace === null ? { property, violation: null, gaps, vacuity } : { ...finding, trace };

@@ -61,11 +61,12 @@ async function search(
   if (gaps.length === 0) gaps.push(...listTimeGaps(null, finished));
   const finding: Finding = { property, violation: null, gaps, vacuity: null };
   const violation = userLivenessViolationText;
+  const subject = { property: property.name, propertyFile: basename(property.origin) };
   const trace =
-    lasso && recordProgressTrace(finished, property.name, violation, { kind: "lasso", lasso });
+    lasso && recordProgressTrace(finished, subject, violation, { kind: "lasso", lasso });
   if (trace === null) return { findings: [finding], searches };
   const replayed = replayTraceSteps(trace, createUnreducedStateMachine(cluster));
-  const iterations = replayed.ok ? replayed.states.slice(trace.loop) : [];
+  const iterations = replayed.ok ? replayed.states.slice(trace.claim.cycle?.start) : [];
   const repetition = replayed.ok
     ? repeatCycle(property, iterations, cluster.members)
     : "unconfirmed";
@@ -73,10 +74,9 @@ async function search(
     gaps.push("the concrete states do not confirm the lasso that was found");
     return { findings: [finding], searches };
   }
-  const propertyFile = basename(property.origin);
   const notes = repetition === "sampled" ? [sampledCycleNote] : [];
   return {
-    findings: [{ ...finding, violation, notes, trace: { ...trace, propertyFile } }],
+    findings: [{ ...finding, violation, notes, trace }],
     searches,
   };
 }

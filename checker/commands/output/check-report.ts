@@ -178,13 +178,13 @@ function selectCounterexamples(
   const counterexamples = traces.filter((trace) =>
     results.some(
       ({ variant, property, verdict }) =>
-        verdict === "violated" && variant === trace.variant && property === trace.property,
+        verdict === "violated" && variant === trace.variant && property === trace.claim.property,
     ),
   );
   if (isVerbose) return counterexamples;
   return uniqBy(
     counterexamples.toSorted((a, b) => a.steps.length - b.steps.length),
-    ({ kind }) => kind,
+    ({ claim }) => claim.kind,
   );
 }
 

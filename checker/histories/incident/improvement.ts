@@ -120,7 +120,7 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
     cells: further.splice(0, columns.length).map((result) => formatVerdicts(result, [liveness])),
   }));
 
-  const livelock = asItWas.traces["StepDowns"]?.kind === "lasso" ? "StepDowns" : liveness;
+  const livelock = asItWas.traces["StepDowns"]?.claim.kind === "lasso" ? "StepDowns" : liveness;
   return {
     improvement: {
       ...drawConclusion(request, checked, prevention),

@@ -11,6 +11,7 @@ import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";
 import type { ScenarioFile, ScenarioFileMember, Trace } from "../../../traces/format/documents.ts";
 import type { LoggedOutage } from "../../../traces/format/incident.ts";
 import type { TraceMemberState } from "../../../traces/format/model-schema.ts";
+import { readScenario } from "../../../traces/format/record.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import { findLastUpToTime, sliceByTime } from "../../../traces/logs/history/intervals.ts";
 import { leavesNoQuorum } from "./leadership.ts";
@@ -25,7 +26,7 @@ export function createOutageScenario(
   period: LeaderOutage,
   analysis: LogAnalysis,
 ): ScenarioFile {
-  const { tickMs, electionTick, cluster = [], voters } = trace.scenarioSettings;
+  const { tickMs, electionTick, cluster = [], voters } = readScenario(trace);
   const isTransfer = outage.cause.kind === "transfer";
   const first = findFirstStep(trace, isTransfer, period, analysis);
   const states = buildTraceTimeline(trace).steps[first]!.before as ReadonlyMap<

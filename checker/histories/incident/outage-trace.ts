@@ -93,7 +93,8 @@ export class OutageTraceFinder {
       ({ kind, line }) => kind === "becameCandidate" && !ownLines.has(line),
     );
     if (isLonger) sentences.push("It includes campaigns before or after the outage.");
-    else if (trace.kind === "counterexample") sentences.push(`It violates ${trace.property}.`);
+    else if (trace.claim.kind === "counterexample")
+      sentences.push(`It violates ${trace.claim.property}.`);
     return { message: sentences.join(" "), trace };
   }
 

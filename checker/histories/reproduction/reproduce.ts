@@ -17,7 +17,11 @@ import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import type { SourceLocation } from "../../../traces/logs/history/history.ts";
-import { createUnreducedStateMachine, describeStepViolation } from "../../analysis/concretize.ts";
+import {
+  createUnreducedStateMachine,
+  findFirstViolation,
+  listStates,
+} from "../../analysis/concretize.ts";
 import { createReferenceSystem } from "../../variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { applyTransition } from "../../explore/successors.ts";
@@ -79,10 +83,11 @@ export function reproduceEpisode(
   for (let step = best.lastStep; step !== null; step = step.previous) steps.push(step);
   steps.reverse();
   const actions = steps.map(({ action }) => action);
+  const { stepTimesMs, clockStartMs } = best.context.timing.solve(best.time, steps);
   const history = {
     matchedLines,
     toleranceMs: computeToleranceMs(timers.tickMs),
-    ...best.context.timing.solve(best.time, steps),
+    clockStartMs,
     lines: locateMatchedLines(episode, steps),
   };
   const { setup, path } = findStrictestSetup(variant, best.scenario, actions);
@@ -94,11 +99,12 @@ export function reproduceEpisode(
     electionRounds > 1
       ? recordRoundsCounterexample(setup, actions, electionRounds)
       : recordTrace(
-          { ...setup, kind: "walk", property: "MatchesLogs", reason: summary },
+          { ...setup, claim: { kind: "walk", property: "MatchesLogs" }, reason: summary },
           createUnreducedStateMachine(createReferenceSystem(setup)),
           path,
         );
-  return { match, trace: { ...trace, history } };
+  const timedSteps = trace.steps.map((step, i) => ({ ...step, timeMs: stepTimesMs[i]! }));
+  return { match, trace: { ...trace, steps: timedSteps, history } };
 }
 
 function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSettings): Scenario {
@@ -239,11 +245,7 @@ function recordRoundsCounterexample(
   const cluster = createReferenceSystem(setup);
   const machine = createUnreducedStateMachine(cluster);
   const path = takeActions(setup, actions) ?? [];
-  for (const [violatedAt, { after }] of path.entries()) {
-    const reason = describeStepViolation(cluster, property, after, after);
-    if (reason === null) continue;
-    const header = { ...setup, kind: "counterexample", property: property.name, reason } as const;
-    return { ...recordTrace(header, machine, path), violatedAt };
-  }
+  const found = findFirstViolation(cluster, property, listStates(cluster, path));
+  if (found !== null) return recordTrace({ ...setup, ...found }, machine, path);
   throw new Error(`an execution with ${rounds} election rounds does not violate ${property.name}`);
 }

@@ -14,7 +14,7 @@ async function assertReplayableLasso(
   const { results, traces } = await check(config, { properties: ["EventuallyStableLeader"] });
   assert.deepEqual([results[0]!.verdict, results[0]!.method], ["violated", method]);
   const trace = traces["EventuallyStableLeader"]!;
-  assert.equal(trace.kind, "lasso");
+  assert.equal(trace.claim.kind, "lasso");
   assert.equal(replay(trace).ok, true);
 }
 

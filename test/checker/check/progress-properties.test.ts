@@ -51,7 +51,7 @@ for (const [test, name, variant] of [
       { properties: ["EventuallyCommitted"] },
     );
     const trace = traces["EventuallyCommitted"]!;
-    assert.equal(trace.kind, "lasso");
+    assert.equal(trace.claim.kind, "lasso");
     assert.equal(trace.steps.filter(({ action }) => action.kind === "propose").length, 1);
     assert.ok(replay(trace, null, variant).ok);
   });

@@ -32,7 +32,7 @@ slowTest("the liveness search stops at the first lasso", async () => {
     [[true, null]],
   );
   const { trace } = findings[0]!;
-  assert.equal(trace?.kind, "lasso");
+  assert.equal(trace?.claim.kind, "lasso");
   assert.ok(replay(trace).ok);
 });
 
@@ -61,7 +61,7 @@ fastTest("the cycle of a counterexample shows the leader being lost", async () =
     { properties: ["EventuallyStableLeader"] },
   );
   const trace = traces["EventuallyStableLeader"]!;
-  const cycle = trace.steps.slice(trace.loop);
+  const cycle = trace.steps.slice(trace.claim.cycle?.start);
   assert.ok(
     cycle.some(({ changes }) =>
       Object.values(changes.members).some((member) => member.role?.[0] === "leader"),

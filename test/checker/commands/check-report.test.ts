@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { parseTrace, replay } from "../../../checker/api.ts";
+import { exportTrace, parseTrace, replay } from "../../../checker/api.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
@@ -101,7 +101,7 @@ fastTest("shows a cycle of failed elections when no stable leader is reachable",
   const config = { variant: "etcd-3.5", electionTick: 2, broken: ["1--2", "1--3", "2--3"] };
   const { traces } = await check(config, { properties: ["StableLeaderReachable"] });
   const trace = traces["StableLeaderReachable"];
-  assert.equal(trace?.kind, "lasso");
+  assert.equal(trace?.claim.kind, "lasso");
   assert.ok(replay(trace).ok);
   assert.match(formatCounterexample(trace).join("\n"), /Cycle [^]*requests pre-votes/);
 });
@@ -133,19 +133,28 @@ slowTest("worker threads produce the same report as the main thread", async () =
   assert.deepEqual(parallel, await runQuorate(...args, "--jobs", "1"));
 });
 
-fastTest("replay rejects a liveness trace whose reported violation was edited", () => {
+fastTest("replay ignores the wording of a claim, and rejects an edited value", async () => {
   const read = (name: string) =>
     parseTrace(
       readFileSync(new URL(`../../../traces/examples/${name}.trace.json`, import.meta.url), "utf8"),
     );
-  const lasso = read("livelock");
-  assert.ok(replay(lasso).ok);
-  for (const forged of [
-    { ...lasso, reason: "data is lost" },
-    { ...lasso, violatedAt: 3 },
-    { ...lasso, property: "Mine", propertyFile: "mine.js" },
-    { ...read("prevote"), property: "EventuallyStableLeader", reason: "PreVote livelocks" },
-  ]) {
+  const [lasso, witness, incident] = [read("livelock"), read("prevote"), read("incident")];
+  for (const trace of [lasso, witness, incident]) {
+    const reworded = { ...trace, reason: "data is lost" };
+    assert.ok(replay(reworded).ok);
+    assert.doesNotMatch(await exportTrace(reworded, "itf"), /data is lost/);
+  }
+  for (const [trace, edit] of [
+    [lasso, { step: 3 }],
+    [lasso, { property: "ElectionSafety" }],
+    [lasso, { kind: "deadlock" }],
+    [witness, { property: "EventuallyStableLeader" }],
+    [witness, { count: witness.claim.count! + 1 }],
+    [witness, { unit: "second" }],
+    [incident, { property: "ElectionSafety" }],
+    [incident, { members: ["mn-0"] }],
+  ] as const) {
+    const forged = { ...trace, claim: { ...trace.claim, ...edit } };
     assert.equal(replay(forged).ok, false);
   }
 });

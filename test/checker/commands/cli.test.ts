@@ -215,11 +215,14 @@ fastTest(
     assert.equal(rejected.code, 1);
     assert.match(rejected.out, /steps\[0\]\.hash/);
     writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
+    assert.match((await runQuorate("replay", path)).out, /: 4 election rounds were started\n$/);
+    const claim = { ...trace.value.claim, step: 0 };
+    writeFileSync(path, JSON.stringify({ ...trace.value, claim }));
     const exported = await runQuorate("export", path, "--to", "log");
     assert.deepEqual([exported.code, exported.out], [2, ""]);
     assert.match(
       exported.err,
-      /: the recorded reason differs from the reason that the model reports: 4 election rounds were started\.\n$/,
+      /: claim\.step: recorded 0, computed \d+\.\n$/,
     );
   },
 );

@@ -90,16 +90,16 @@ test("the trace of etcd#9464 reproduces every Raft log line after the reboot", a
       logged.filter(([, member]) => member === name).map(([, , line = ""]) => normalize(line)),
     );
   }
-  assert.equal(trace.property, "ElectionRounds:8");
-  assert.equal(Math.round(trace.history!.stepTimesMs.at(-1)! / 1000), 13);
-  assert.equal(replay({ ...trace, violatedAt: 0 }).ok, false);
+  assert.equal(trace.claim.property, "ElectionRounds:8");
+  assert.equal(Math.round(trace.steps.at(-1)!.timeMs! / 1000), 13);
+  assert.equal(replay({ ...trace, claim: { ...trace.claim, step: 0 } }).ok, false);
 });
 
 test("the example traces replay, and each of their fields is documented", () => {
-  const format = readFileSync(join(examples, "README.md"), "utf8");
+  const format = readFileSync(join(examples, "../README.md"), "utf8");
   for (const trace of exampleFiles.map(readExample)) {
     assert.ok(replay(trace).ok);
-    const fields = Object.keys({ ...trace, ...trace.steps[0], ...trace.history });
+    const fields = Object.keys({ ...trace, ...trace.claim, ...trace.steps[0], ...trace.history });
     assert.deepEqual(
       fields.filter((field) => !format.includes(`\`${field}\``)),
       [],

@@ -93,7 +93,7 @@ test("exports a lasso in ITF, but has no client history for it", async () => {
     assert.ok(value !== null && (typeof value !== "number" || key === "index" || key === "loop"));
     return value;
   }) as { vars: string[]; states: Record<string, unknown>[]; loop: number };
-  assert.deepEqual([states.length, loop], [trace.steps.length + 1, trace.loop]);
+  assert.deepEqual([states.length, loop], [trace.steps.length + 1, trace.claim.cycle?.start]);
   for (const state of states) assert.deepEqual(Object.keys(state), ["#meta", ...vars]);
   assert.deepEqual(states.at(-1)!["role"], states[loop]!["role"]);
   const terms = Object.entries(trace.initial.members).map(([name, { term }]) => [

@@ -115,7 +115,7 @@ test("built-in properties keep their reductions when checked with a user propert
 test("replay verifies the violation of a user property only if that property is provided", async () => {
   const { traces } = await check(syncRejoin, { properties: [termsBelow153] });
   const trace = parseTrace(JSON.stringify(traces["TermsBelow153"]));
-  assert.equal(trace.propertyFile, "TermsBelow153");
+  assert.equal(trace.claim.propertyFile, "TermsBelow153");
   assert.equal(replay(trace).ok, true);
   assert.equal(replay(trace, termsBelow153).ok, true);
   const other = replay(

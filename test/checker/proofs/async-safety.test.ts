@@ -144,8 +144,8 @@ for (const { name, caughtBy, rules } of mutantVariants) {
     const expected = rules.bug === "leaderOverwritesItsLog" ? "LeaderCompleteness" : caughtBy;
     assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
     for (const trace of Object.values(traces)) {
-      assert.ok(replay(trace).ok, trace.property);
-      context.diagnostic(`${trace.property}: ${trace.steps.length} steps`);
+      assert.ok(replay(trace).ok, trace.claim.property);
+      context.diagnostic(`${trace.claim.property}: ${trace.steps.length} steps`);
     }
   });
 }

@@ -47,7 +47,7 @@ async function checkAndReplay(
 ): Promise<object> {
   const { results, traces } = await check(config, { properties, maxStates: 10_000 });
   for (const trace of Object.values(traces)) {
-    const found = verifyTrace(trace, findInvariant(trace.property));
+    const found = verifyTrace(trace, findInvariant(trace.claim.property));
     assert.ok(found.ok, found.ok ? "" : found.error);
   }
   return Object.fromEntries(
@@ -239,7 +239,8 @@ function forgeLasso(property: string, reason: string): Trace {
       machine.successors(state()).find(startsNoElection) ?? assert.fail("no step is enabled"),
     );
   }
-  return recordTrace({ ...setup, kind: "lasso", property, reason }, machine, path, loop);
+  const claim = { kind: "lasso", property, cycle: { start: loop, end: keys.length } } as const;
+  return recordTrace({ ...setup, claim, reason }, machine, path);
 }
 
 test("rejects a lasso whose cycle has only heartbeats", () => {

@@ -30,7 +30,8 @@ async function checkWithOverrides(
 ): Promise<Readonly<Record<string, string | number>>> {
   const scenario = { ...healthy, ...overrides } as ScenarioFile;
   const found = await check({ variant, scenario, delay: "sync" }, { properties, maxStates });
-  for (const trace of Object.values(found.traces)) assert.ok(replay(trace).ok, trace.property);
+  for (const trace of Object.values(found.traces))
+    assert.ok(replay(trace).ok, trace.claim.property);
   return Object.fromEntries(
     found.results.map((result) => [result.property, result.worst ?? result.verdict]),
   );

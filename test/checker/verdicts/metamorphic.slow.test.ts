@@ -75,7 +75,7 @@ async function decide(
   const { results, traces } = await check(config, { properties, maxStates: limit });
   for (const trace of Object.values(traces)) {
     const replayed = replay(trace);
-    if (!replayed.ok) assert.fail(`${trace.property}: ${replayed.error}`);
+    if (!replayed.ok) assert.fail(`${trace.claim.property}: ${replayed.error}`);
   }
   return results.filter(({ verdict }) => verdict !== "unknown");
 }

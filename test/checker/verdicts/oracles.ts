@@ -82,10 +82,10 @@ async function decideProperties(
   const context = new Budget({ maxStates });
   const { results, traces } = await checkSetup(setup, properties, context);
   for (const trace of Object.values(traces)) {
-    const found = verifyTrace(trace, findInvariant(trace.property));
+    const found = verifyTrace(trace, findInvariant(trace.claim.property));
     assert.ok(
       found.ok,
-      found.ok ? "" : `${trace.property}: its trace does not replay: ${found.error}`,
+      found.ok ? "" : `${trace.claim.property}: its trace does not replay: ${found.error}`,
     );
   }
   const decided = results.filter(({ verdict }) => verdict !== "unknown");

@@ -153,7 +153,7 @@ describe("interactive HTML report", () => {
       );
     });
     await withPage(await renderTracePage(await livelockTrace), {}, async ({ page }) => {
-      const { loop = 0 } = await livelockTrace;
+      const loop = (await livelockTrace).claim.cycle!.start;
       await page.goto(`${page.url().replace(/#.*/, "")}#step=${loop + 1}`);
       await page.waitForSelector('.cycle[data-iteration="1"]', { state: "attached" });
     });

@@ -10,13 +10,20 @@ import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluste
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 import { builtInScenarios, getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
+import type { ClusterAction } from "../../../model/cluster/actions.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import type { Scenario } from "../../../model/cluster/scenarios.ts";
+import type { NodeId } from "../../../model/raft/ids.ts";
+import { nameMembers } from "../../../traces/format/member-names.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { formatTraceAsLogLines } from "../../../traces/render/text-export.ts";
 import type {
   RecordableClusterModel,
   ClusterStepWithOutputs,
 } from "../../../traces/format/record.ts";
-import { recordTrace } from "../../../traces/format/record.ts";
+import { readScenario, recordTrace } from "../../../traces/format/record.ts";
+import type { TraceHeader } from "../../../traces/format/record.ts";
+import type { TraceReplayResult } from "../../../traces/format/replay.ts";
 import { replayTraceSteps } from "../../../traces/format/replay.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
@@ -24,21 +31,26 @@ import { adaptClusterToStateMachine } from "./cluster-machine.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
-type Setup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof SearchConfig>;
+type Setup = Pick<TraceHeader, "variant" | "scenario" | "searchConfig">;
 
-const createMachine = ({
-  variant,
-  rules,
-  scenarioSettings,
-  ...searchConfig
-}: Setup): RecordableClusterModel =>
+const createMachine = ({ variant, scenario, searchConfig }: Setup): RecordableClusterModel =>
   adaptClusterToStateMachine(
     createReducedCluster(
-      variant,
-      { ...rules, ...getScenarioClusterSettings(scenarioSettings) },
-      scenarioSettings,
+      variant.name,
+      { ...variant.rules, ...getScenarioClusterSettings(scenario) },
+      scenario,
       searchConfig,
     ),
+  );
+
+const replay = (trace: Trace): TraceReplayResult =>
+  replayTraceSteps(
+    trace,
+    createMachine({
+      variant: { name: trace.variant, rules: trace.rules },
+      scenario: readScenario(trace),
+      searchConfig: overrideSearchConfig(trace),
+    }),
   );
 
 /**
@@ -55,18 +67,8 @@ function recordWalk(setup: Setup, choices: readonly number[], deliverFirst: bool
     const step = eligible[choice % eligible.length];
     if (step !== undefined) path.push(step);
   }
-  return recordTrace(
-    {
-      variant: { name: setup.variant, rules: setup.rules },
-      scenario: setup.scenarioSettings,
-      searchConfig: setup,
-      kind: "walk",
-      property: "none",
-      reason: "An arbitrary execution.",
-    },
-    machine,
-    path,
-  );
+  const claim = { kind: "walk", property: "none" } as const;
+  return recordTrace({ ...setup, claim, reason: "An arbitrary execution." }, machine, path);
 }
 
 function createSetup(variantName: string, scenarioName: string, searchConfig: SearchConfig): Setup {
@@ -74,12 +76,7 @@ function createSetup(variantName: string, scenarioName: string, searchConfig: Se
   const scenario = builtInScenarios.find(({ name }) => name === scenarioName);
   if (variant === undefined || scenario === undefined)
     throw new Error("unknown variant or scenario");
-  return {
-    variant: variantName,
-    rules: variant.rules,
-    scenarioSettings: scenario,
-    ...searchConfig,
-  };
+  return { variant, scenario, searchConfig };
 }
 
 const faultyNetwork: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
@@ -102,7 +99,7 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
       const parsed = parseQuorateDocument("quorate-trace", serializeQuorateDocument(trace));
       assert.ok(parsed.ok, JSON.stringify(parsed));
       assert.deepEqual(parsed.value, JSON.parse(JSON.stringify(trace)));
-      const replayed = replayTraceSteps(parsed.value, createMachine(parsed.value));
+      const replayed = replay(parsed.value);
       assert.ok(replayed.ok, JSON.stringify(replayed));
       const lines = formatTraceAsLogLines(parsed.value).split("\n").length - 1;
       assert.equal(lines, trace.steps.flatMap(({ log }) => log).length);
@@ -117,7 +114,7 @@ const withoutPor: SearchConfig = overrideSearchConfig(defaultSearchConfig, { por
 const rejoin = recordWalk(createSetup("etcd-3.1.4", "rejoin", withoutPor), firstChoices, true);
 
 test("replay rejects a trace whose rules, scenario or configuration were edited", () => {
-  const edits: readonly Partial<Setup>[] = [
+  const edits: readonly Partial<Trace>[] = [
     { rules: { ...rejoin.rules, higherTermLead: "leadersOnly" } },
     { rules: { ...rejoin.rules, wording: "3.4" } },
     { scenarioSettings: { ...rejoin.scenarioSettings, term: 150 } },
@@ -127,7 +124,68 @@ test("replay rejects a trace whose rules, scenario or configuration were edited"
   ];
   for (const edit of edits) {
     const edited = { ...rejoin, ...edit };
-    const replayed = replayTraceSteps(edited, createMachine(edited));
+    const replayed = replay(edited);
     assert.ok(!replayed.ok, JSON.stringify(edit));
   }
+});
+
+test("time keeps passing when only a restarted member runs, and is null without a common clock", () => {
+  const { variant, scenario } = createSetup("etcd-3.4", "rejoin", withoutPor);
+  const budgets = { ...scenario.budgets, crashes: 3, restarts: 1 };
+  const script = "crash 1,tick 2,tick 3,tick 2,tick 3,restart 1,crash 2,crash 3,tick 1".split(",");
+  const listTimes = (skew: number | "async"): unknown[] => {
+    const searchConfig = overrideSearchConfig(withoutPor, { delay: "async", skew });
+    const setup = { variant, scenario: { ...scenario, budgets }, searchConfig };
+    const machine = createMachine(setup);
+    const path: ClusterStepWithOutputs[] = [];
+    for (const step of script) {
+      const enabled = machine.successors(path.at(-1)?.after ?? machine.initial);
+      path.push(enabled.find(({ action }) => `${action.kind} ${action.member}` === step)!);
+    }
+    const { steps } = recordTrace({ ...setup, claim: rejoin.claim, reason: "" }, machine, path);
+    return steps.map(({ timeMs }) => timeMs);
+  };
+  assert.deepEqual(listTimes(1), [0, 300, 300, 600, 600, 600, 600, 600, 900]);
+  assert.deepEqual(new Set(listTimes("async")), new Set([null]));
+});
+
+/** The fields of a type that hold a member's number, at any depth. */
+type NumberedFields<Value, Field = never> = Value extends NodeId
+  ? Field
+  : Value extends readonly (infer Item)[]
+    ? NumberedFields<Item, Field>
+    : Value extends string | number | boolean | null | undefined
+      ? never
+      : { [Key in keyof Value]-?: NumberedFields<Value[Key], Key> }[keyof Value];
+
+test("every field in which the model numbers a member has a name in a trace", () => {
+  // A new field of type `NodeId` is a compile error here. Add it to `memberFields` too.
+  const fields: Record<Exclude<NumberedFields<ClusterAction | Member | Scenario>, "id">, 2> = {
+    member: 2,
+    from: 2,
+    to: 2,
+    vote: 2,
+    lead: 2,
+    leadTransferee: 2,
+    voters: 2,
+    learners: 2,
+    acks: 2,
+  };
+  const named = nameMembers(fields, rejoin.members);
+  assert.deepEqual(new Set(Object.values(named)), new Set(["mn-1"]));
+});
+
+test("names the members in a scenario's settings, and rejects an unknown name", () => {
+  const setup = createSetup("etcd-3.4", "partition", withoutPor);
+  const memberOverrides = { 3: { preVote: true } };
+  const scenario = { ...setup.scenario, memberOverrides };
+  const trace = recordWalk({ ...setup, scenario }, [0], true);
+  assert.deepEqual(trace.scenarioSettings.targets, ["mn-1"]);
+  assert.deepEqual(Object.keys(trace.scenarioSettings.memberOverrides!), ["sn-2"]);
+  assert.deepEqual(readScenario(trace), scenario);
+  const renamed = serializeQuorateDocument(trace).replace('"sn-2"', '"sn-3"');
+  assert.deepEqual(parseQuorateDocument("quorate-trace", renamed), {
+    ok: false,
+    error: 'scenarioSettings: unknown member "sn-3"; expected one of "mn-0", "mn-1", "sn-2".',
+  });
 });

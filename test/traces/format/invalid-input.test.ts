@@ -68,10 +68,10 @@ test("reports the location and the expected value when schema validation fails",
 test("an error in a step includes the step's index", () => {
   const broken = {
     ...toyLassoTrace,
-    steps: [{ ...toyLassoTrace.steps[0], action: { kind: "jump" } }],
+    steps: [{ ...toyLassoTrace.steps[0], action: {} }],
   };
   const error = errorOf(parseQuorateDocument("quorate-trace", JSON.stringify(broken)));
-  assert.equal(error, 'steps[0].action: missing required field "member".');
+  assert.equal(error, 'steps[0].action: missing required field "kind".');
 });
 
 test("reports truncated or empty input as invalid JSON", () => {
@@ -105,7 +105,7 @@ test("rejects a key named __proto__ at any depth", () => {
     errorOf(parseQuorateDocument("quorate-trace", first)),
     /^top level: the key "__proto__" is not allowed/,
   );
-  const nested = text.replace('"changes": {', '"changes": {"__proto__": {"x": 1},');
+  const nested = text.replace('"changes":{', '"changes":{"__proto__": {"x": 1},');
   assert.match(
     errorOf(parseQuorateDocument("quorate-trace", nested)),
     /^steps\[0\]\.changes: the key "__proto__" is not allowed/,

@@ -10,13 +10,12 @@ import fc from "fast-check";
 
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { RecordableClusterModel } from "../../../traces/format/record.ts";
-import { recordTrace } from "../../../traces/format/record.ts";
 import { replayTraceSteps } from "../../../traces/format/replay.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { toyMachine } from "./toy-machine.ts";
 import {
-  toyLassoHeader,
+  recordToyLasso,
   toyLassoPath,
   toyLassoTrace,
   walkToyMachine,
@@ -75,8 +74,9 @@ function perturb(value: Json): Json {
  * lasso's cycle are skipped, because they have the same structure as the steps before the cycle.
  */
 const isRecomputed = ([first, position]: Path): boolean =>
-  ["members", "initial", "loop"].includes(String(first)) ||
-  (first === "steps" && Number(position ?? 0) < (toyLassoTrace.loop ?? 0));
+  ["members", "initial"].includes(String(first)) ||
+  (first === "claim" && position === "cycle") ||
+  (first === "steps" && Number(position ?? 0) < toyLassoTrace.claim.cycle!.start);
 
 test("parses and replays a recorded lasso", () => {
   const parsed = parseQuorateDocument("quorate-trace", serializeQuorateDocument(toyLassoTrace));
@@ -165,21 +165,24 @@ test("reports a disabled action with the bounds that apply", () => {
 });
 
 test("rejects a lasso if its cycle does not return to an equivalent state or a member never ticks", () => {
-  const early = recordTrace(toyLassoHeader, toyMachine, toyLassoPath, 1);
+  const early = recordToyLasso(toyMachine, toyLassoPath, 1);
   const unclosed = replayTraceSteps(early, toyMachine);
   assert.ok(!unclosed.ok);
   assert.match(
     unclosed.error,
-    /^loop: after iteration 1 \(steps\[28\]\) the cluster has not returned/,
+    /^claim\.cycle: after iteration 1 \(steps\[28\]\) the cluster has not returned/,
   );
   const collapsingMachine: RecordableClusterModel = {
     ...toyMachine,
     canonicalKey: () => "constant",
   };
   const unfair = replayTraceSteps(
-    recordTrace(toyLassoHeader, collapsingMachine, toyLassoPath.slice(0, 4), 0),
+    recordToyLasso(collapsingMachine, toyLassoPath.slice(0, 4), 0),
     collapsingMachine,
   );
   assert.ok(!unfair.ok);
-  assert.match(unfair.error, /^loop: sn-2 does not tick in iteration 1, so the cycle is unfair\.$/);
+  assert.match(
+    unfair.error,
+    /^claim\.cycle: sn-2 does not tick in iteration 1, so the cycle is unfair\.$/,
+  );
 });

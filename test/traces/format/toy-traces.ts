@@ -12,6 +12,7 @@ import type { Trace } from "../../../traces/format/documents.ts";
 import type {
   ModelClusterState,
   ClusterStepWithOutputs,
+  RecordableClusterModel,
   TraceHeader,
 } from "../../../traces/format/record.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
@@ -29,8 +30,7 @@ const toyHeader: TraceHeader = {
   variant: { name: "toy", rules },
   scenario: getRejoinScenario(),
   searchConfig: defaultSearchConfig,
-  kind: "walk",
-  property: "none",
+  claim: { kind: "walk", property: "none" },
   reason: "An arbitrary execution.",
 };
 
@@ -69,15 +69,17 @@ const stepsPerTerm = 3 * 3 + 4 + 2 * 3;
  * the initial state, in which no member has voted, never recurs.
  */
 export const toyLassoPath = walkToyMachine(3 * stepsPerTerm, () => 0);
-export const toyLassoHeader: TraceHeader = {
-  ...toyHeader,
-  kind: "lasso",
-  property: "EventuallyStableLeader",
-  reason: "mn-0 is elected and steps down forever.",
-};
-export const toyLassoTrace: Trace = recordTrace(
-  toyLassoHeader,
-  toyMachine,
-  toyLassoPath,
-  stepsPerTerm,
-);
+
+/** Records a path whose steps from `start` on are two iterations of a cycle. */
+export function recordToyLasso(
+  machine: RecordableClusterModel,
+  path: readonly ClusterStepWithOutputs[],
+  start: number,
+): Trace {
+  const cycle = { start, end: (start + path.length) / 2 };
+  const claim = { kind: "lasso", property: "EventuallyStableLeader", cycle } as const;
+  const reason = "mn-0 is elected and steps down forever.";
+  return recordTrace({ ...toyHeader, claim, reason }, machine, path);
+}
+
+export const toyLassoTrace = recordToyLasso(toyMachine, toyLassoPath, stepsPerTerm);

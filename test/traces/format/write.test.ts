@@ -55,7 +55,11 @@ test("a failed write returns an error and leaves existing files intact", () => {
 test("sanitized file names are safe and distinct", (context) => {
   assert.equal(sanitizeFileName("etcd-3.4+prevote"), "etcd-3.4+prevote");
   assert.equal(
-    formatTraceFileName({ variant: "etcd-3.1.4", scenario: "rejoin", property: "ElectionSafety" }),
+    formatTraceFileName({
+      variant: "etcd-3.1.4",
+      scenario: "rejoin",
+      claim: { property: "ElectionSafety" },
+    }),
     "etcd-3.1.4.rejoin.ElectionSafety.trace.json",
   );
   fc.assert(

@@ -24,16 +24,6 @@ test("summarizes steps without log lines in one sentence", () => {
   ]);
 });
 
-test("shows the recorded step times of a trace that was matched against logs", () => {
-  const stepTimesMs = toyLassoTrace.steps.map((_, i) => 5000 + 100 * i);
-  const history = { matchedLines: 0, toleranceMs: 0, stepTimesMs, clockStartMs: {}, lines: [] };
-  const { steps } = buildTraceTimeline({ ...toyLassoTrace, history });
-  assert.deepEqual(
-    steps.map(({ timeMs }) => timeMs),
-    stepTimesMs,
-  );
-});
-
 test("describes a lost message", () => {
   const path = walkToyMachine(12, (count, i) => (i === 7 ? count - 1 : 0));
   assert.match(

@@ -16,6 +16,6 @@ const lines = [
 export const injectMarkupIntoTrace = (trace: Trace): Trace => ({
   ...trace,
   reason: `${lines[0]} ${lines[1]}`,
-  property: `<b onclick="window.wasRun = 1">${trace.property}</b>`,
+  claim: { ...trace.claim, property: `<b onclick="window.wasRun = 1">${trace.claim.property}</b>` },
   steps: trace.steps.map((step) => ({ ...step, log: step.log.length === 0 ? [] : lines })),
 });

@@ -19,8 +19,9 @@ export function repeatTraceSteps(trace: Trace, count: number): Trace {
   const steps = Array.from({ length: count }, (_, i) => {
     const step = trace.steps[i % trace.steps.length];
     if (step === undefined) throw new Error("cannot repeat a trace that has no steps");
-    return step;
+    const tick = step.tick + Math.floor(i / trace.steps.length) * trace.steps.at(-1)!.tick;
+    return { ...step, index: i, tick, timeMs: tick * trace.scenarioSettings.tickMs };
   });
-  const { loop, loopIterations, violatedAt, history, ...finiteTrace } = trace;
-  return { ...finiteTrace, kind: "walk", steps };
+  const { history, ...finiteTrace } = trace;
+  return { ...finiteTrace, claim: { kind: "walk", property: trace.claim.property }, steps };
 }

@@ -46,7 +46,7 @@ test("validate rejects a vote for a request that the candidate did not send", as
 test("replay reports the violating step and lists what it did not check", async (context) => {
   const trace = readExample("incident");
   const { out } = await replay(context, trace);
-  assert.ok(out.includes(`ElectionRounds:8 is violated at step ${trace.violatedAt! + 1}:`), out);
+  assert.ok(out.includes(`ElectionRounds:8 is violated at step ${trace.claim.step! + 1}:`), out);
   assert.match(out, /The trace was not compared with the original logs/);
   assert.match(
     (await replay(context, readExample("prevote"))).out,
@@ -57,14 +57,18 @@ test("replay reports the violating step and lists what it did not check", async 
 test("replay rejects a trace whose recorded log lines or times contradict its steps", async (context) => {
   const trace = readExample("incident");
   const history = trace.history!;
+  const retime = (change: (ms: number) => number | null) => ({
+    steps: trace.steps.map((step) => ({ ...step, timeMs: change(step.timeMs!) })),
+  });
+  const lines = history.lines.map((line) => ({ ...line, step: 9999 }));
   for (const [edit, expected] of [
-    [{ matchedLines: 9999 }, /matchedLines: expected 125 .*, got 9999/],
-    [{ lines: history.lines.map((line) => ({ ...line, step: 9999 })) }, /no such step/],
-    [{ stepTimesMs: [1, 5] }, /one per step\), got 2\./],
-    [{ stepTimesMs: history.stepTimesMs.toReversed() }, /earlier than that of the previous step/],
-    [{ stepTimesMs: history.stepTimesMs.map((ms) => ms * 10) }, /does not tick every 300 ms/],
+    [{ history: { ...history, matchedLines: 9999 } }, /matchedLines: expected 125 .*, got 9999/],
+    [{ history: { ...history, lines } }, /no such step/],
+    [retime(() => null), /timeMs: expected at least 0, got null/],
+    [retime((ms) => 20_000 - ms), /timeMs: expected at least 20000/],
+    [retime((ms) => ms * 10), /does not tick every 300 ms/],
   ] as const) {
-    const { code, out } = await replay(context, { ...trace, history: { ...history, ...edit } });
+    const { code, out } = await replay(context, { ...trace, ...edit });
     assert.equal(code, 1);
     assert.match(out, expected);
   }

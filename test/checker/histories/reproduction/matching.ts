@@ -18,7 +18,8 @@ export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void 
   const replayed = replay(trace);
   assert.ok(replayed.ok, replayed.ok ? "" : JSON.stringify(replayed));
   assert.ok(trace.history !== undefined);
-  const { lines, stepTimesMs, clockStartMs, toleranceMs } = trace.history;
+  const { lines, clockStartMs, toleranceMs } = trace.history;
+  const stepTimesMs = trace.steps.map(({ timeMs }) => timeMs!);
   assert.deepEqual(
     stepTimesMs,
     stepTimesMs.toSorted((a, b) => a - b),

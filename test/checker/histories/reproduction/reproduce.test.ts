@@ -58,9 +58,9 @@ fastTest(
     assert.equal(splitIntoEpisodes(history).length, 4);
     const { match, trace } = reproduce(history, { episode: 3 });
     assert.deepEqual([match.matchedLines, match.stopReason], [148, null]);
-    const { steps, history: times, network, scenarioSettings } = trace!;
+    const { steps, network, scenarioSettings } = trace!;
     const electedAt = steps.findLastIndex(({ log }) => log.join().includes("became leader"));
-    assert.equal(Math.round(times!.stepTimesMs[electedAt]! / 1000), 13);
+    assert.equal(Math.round(steps[electedAt]!.timeMs! / 1000), 13);
     assert.deepEqual([network.delay, scenarioSettings.targets], ["sync", []]);
   },
 );
