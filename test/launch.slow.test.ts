@@ -28,7 +28,8 @@ test("an edit takes effect in the next command, and a stack trace names its sour
 
   const file = join(root, "model/raft/timers.ts");
   const lines = readFileSync(file, "utf8").split("\n");
-  const index = lines.findIndex((line) => line.startsWith("export function tickNode"));
+  const index = lines.findIndex((line) => line.startsWith("function tickElection"));
+  assert.notEqual(index, -1);
   const edit = (code: string) =>
     writeFileSync(file, lines.toSpliced(index + 1, 0, code).join("\n"));
   edit('throw new Error("edited");');
