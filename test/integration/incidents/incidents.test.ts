@@ -1,16 +1,20 @@
 /**
  * Kills the leader of a real etcd cluster, and checks what `incident` says about its
- * logs. No assertion depends on how fast the machine is.
+ * logs, and that current servers log their lines in the model's order. No assertion depends on how fast the machine is.
  */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { describe, test } from "node:test";
 import type { TestContext } from "node:test";
 
+import { validateLogsAgainstVariants } from "../../../checker/histories/conformance/select-variant.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { readLogHistoryOrThrow } from "../../checker/histories/helpers.ts";
 import { UnreliableRecordingError } from "./cluster.ts";
 import { recordIncident } from "./record.ts";
 import { listMeasuredOutages } from "./recording.ts";
 import type { IncidentRecording } from "./recording.ts";
+import { currentReleases } from "./schedule.ts";
 import type { FaultInjectionSchedule } from "./schedule.ts";
 import { explainLogs, scoreExplanation } from "./score.ts";
 
@@ -31,7 +35,7 @@ async function recordWithRetries(
   }
 }
 
-test("incident names the successor of a killed etcd leader", async (context) => {
+async function checkSuccessor(context: TestContext): Promise<void> {
   const { truth, logs } = await recordWithRetries(
     {
       seed: 1,
@@ -57,4 +61,32 @@ test("incident names the successor of a killed etcd leader", async (context) => 
     truth.faults[0]!.members,
     details,
   );
+}
+
+async function checkLineOrder(version: string, context: TestContext): Promise<void> {
+  // A leader that is stopped transfers its leadership, and one that is killed causes a timeout.
+  const faults = [
+    { kind: "restart", target: "leader", signal: "SIGTERM", holdMs: 0 },
+    { kind: "kill", target: "leader" },
+  ] as const;
+  const { logs } = await recordWithRetries(
+    { seed: 1, version, size: 3, logFormat: "json", electionMs: 1000, preVote: true, faults },
+    context,
+  );
+  const history = await readLogHistoryOrThrow(...logs);
+  const report = validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
+  const unknownLines = history.sources.flatMap(({ unknown }) => unknown);
+  assert.deepEqual(
+    [report.variant, report.verdict, report.lines.missing, unknownLines],
+    [`etcd-${version.slice(0, 3)}`, "conforming", 0, []],
+    JSON.stringify(report),
+  );
+}
+
+// The clusters mostly wait, so they run at the same time.
+describe("real servers", { concurrency: true }, () => {
+  test("incident names the successor of a killed etcd leader", checkSuccessor);
+  for (const version of currentReleases)
+    test(`etcd ${version} logs the model's lines in its order`, (context) =>
+      checkLineOrder(version, context));
 });

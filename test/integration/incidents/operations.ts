@@ -4,6 +4,7 @@
  */
 
 import type { RealServerCluster } from "./cluster.ts";
+import { hasCurrentDefaults } from "./schedule.ts";
 
 export interface VoterNameAndId {
   readonly name: string;
@@ -27,12 +28,50 @@ export interface RealServerOperations {
   readonly remove: (leader: string, member: VoterNameAndId) => Promise<void>;
 }
 
-/** Creates a driver that uses etcd's v2 API, which is the same from 3.1 to 3.4. */
+type AdminApi = Pick<RealServerOperations, "claimsLeadership" | "write" | "listVoters"> & {
+  readonly transferPath: string;
+  readonly add: (leader: string, peerURLs: readonly string[]) => Promise<unknown>;
+  readonly remove: (leader: string, id: string) => Promise<unknown>;
+};
+
+const toDecimal = (id: string): string => BigInt(`0x${id}`).toString();
+
+/** The v2 API is the same from 3.1 to 3.4. */
+const createV2Api = ({ call }: RealServerCluster): AdminApi => ({
+  claimsLeadership: async (member) =>
+    (await call<{ state: string }>(member, "GET", "/v2/stats/self")).state === "StateLeader",
+  write: (member) => call(member, "PUT", "/v2/keys/probe?value=1"),
+  listVoters: async (leader) =>
+    (await call<{ members: VoterNameAndId[] }>(leader, "GET", "/v2/members")).members,
+  transferPath: "/v3beta/maintenance/transfer-leadership",
+  add: (leader, peerURLs) => call(leader, "POST", "/v2/members", { peerURLs }),
+  remove: (leader, id) => call(leader, "DELETE", `/v2/members/${id}`),
+});
+
+const createV3Api = ({ call }: RealServerCluster): AdminApi => ({
+  async claimsLeadership(member) {
+    type Status = { leader?: string; header: { member_id: string } };
+    const { leader, header } = await call<Status>(member, "POST", "/v3/maintenance/status");
+    return leader === header.member_id;
+  },
+  write: (member) => call(member, "POST", "/v3/kv/put", { key: "cA==", value: "MQ==" }),
+  async listVoters(leader) {
+    type List = { members: { ID: string; name: string }[] };
+    const { members } = await call<List>(leader, "POST", "/v3/cluster/member/list");
+    return members.map(({ ID, name }) => ({ name, id: BigInt(ID).toString(16) }));
+  },
+  transferPath: "/v3/maintenance/transfer-leadership",
+  add: (leader, peerURLs) => call(leader, "POST", "/v3/cluster/member/add", { peerURLs }),
+  remove: (leader, id) => call(leader, "POST", "/v3/cluster/member/remove", { ID: toDecimal(id) }),
+});
+
 export function createEtcdDriver(cluster: RealServerCluster): RealServerOperations {
   const { call, schedule, network, founders } = cluster;
+  const api = hasCurrentDefaults(schedule.version) ? createV3Api(cluster) : createV2Api(cluster);
   const members = new Set(founders);
   const peerUrl = (member: string): string => `http://${network.addressOf(member)}:2380`;
   return {
+    ...api,
     start(member) {
       const clientUrl = `http://${network.addressOf(member)}:2379`;
       const flags = [
@@ -53,23 +92,16 @@ export function createEtcdDriver(cluster: RealServerCluster): RealServerOperatio
       if (schedule.logFormat === "json") flags.push("--logger=zap", "--log-outputs=stderr");
       cluster.spawn(member, flags);
     },
-    claimsLeadership: async (member) =>
-      (await call<{ state: string }>(member, "GET", "/v2/stats/self")).state === "StateLeader",
-    write: (member) => call(member, "PUT", "/v2/keys/probe?value=1"),
-    listVoters: async (leader) =>
-      (await call<{ members: VoterNameAndId[] }>(leader, "GET", "/v2/members")).members,
     transfer: (leader, { id }) =>
-      call(leader, "POST", "/v3beta/maintenance/transfer-leadership", {
-        targetID: BigInt(`0x${id}`).toString(),
-      }),
+      call(leader, "POST", api.transferPath, { targetID: toDecimal(id) }),
     async announce(leader, member) {
-      await call(leader, "POST", "/v2/members", { peerURLs: [peerUrl(member)] });
+      await api.add(leader, [peerUrl(member)]);
       members.add(member);
     },
     async remove(leader, { name, id }) {
       // A leader that removes itself may exit before it responds, so ignore errors and wait for the
       // exit instead.
-      await call(leader, "DELETE", `/v2/members/${id}`).catch(() => undefined);
+      await api.remove(leader, id).catch(() => undefined);
       await cluster.waitForExit(name);
       members.delete(name);
     },

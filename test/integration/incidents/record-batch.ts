@@ -8,7 +8,6 @@ import { UnreliableRecordingError } from "./cluster.ts";
 import { recordIncident } from "./record.ts";
 import { formatIncidentName, writeIncidentRecording } from "./recording.ts";
 import { generateFaultInjectionSchedule } from "./schedule.ts";
-import type { FaultInjectionSchedule } from "./schedule.ts";
 
 function parsePositiveInteger(text: string): number {
   if (!/^[1-9]\d{0,8}$/.test(text))
@@ -21,7 +20,7 @@ const command = new Command("incidents:record")
   .option("--seed <n>", "the first seed (default: random)", parsePositiveInteger)
   .option("--count <n>", "number of incidents to record", parsePositiveInteger, 60)
   .option("--jobs <n>", "number of clusters to run concurrently", parsePositiveInteger, 4)
-  .option("--versions <versions...>", "skip the seeds of other versions; for example, 3.1 3.4")
+  .option("--versions <versions...>", "the releases to cycle through, such as 3.6.17 3.7.4")
   .parse();
 const {
   seed = randomInt(1, 1e8),
@@ -31,15 +30,6 @@ const {
 } = command.opts<{ seed?: number; count: number; jobs: number; versions?: string[] }>();
 
 let nextSeed = seed;
-
-/** Returns the schedule of the next seed whose version was requested. */
-function takeNextSchedule(): FaultInjectionSchedule {
-  for (const lastSeed = nextSeed + 100; nextSeed < lastSeed;) {
-    const schedule = generateFaultInjectionSchedule(nextSeed++);
-    if (versions?.some((version) => schedule.version.startsWith(version)) ?? true) return schedule;
-  }
-  return command.error("--versions: no schedule uses these versions", { exitCode: 2 });
-}
 
 let attempts = 0;
 let discarded = 0;
@@ -51,7 +41,10 @@ let discarded = 0;
 async function work(): Promise<void> {
   while (attempts - discarded < count && attempts < 2 * count) {
     attempts++;
-    const schedule = takeNextSchedule();
+    const schedule = generateFaultInjectionSchedule(
+      nextSeed++,
+      versions?.[nextSeed % versions.length],
+    );
     const name = formatIncidentName(schedule);
     try {
       writeIncidentRecording(command.args[0]!, await recordIncident(schedule));

@@ -29,12 +29,16 @@ export interface FaultInjectionSchedule {
   readonly size: number;
   readonly logFormat: "text" | "json";
   readonly electionMs: number;
-  /** The value of `--pre-vote`, which only etcd 3.4 has among the recorded versions. */
+  /** The value of `--pre-vote`, which is passed only to etcd 3.4. */
   readonly preVote: boolean;
   readonly faults: readonly ScheduledFault[];
 }
 
-/** The etcd versions to record. Seeds cycle through this list. */
+/** The releases that log JSON and enable PreVote by default. They keep all default settings. */
+export const currentReleases = ["3.5.36", "3.6.17", "3.7.4"];
+export const hasCurrentDefaults = (version: string): boolean => currentReleases.includes(version);
+
+/** The etcd versions to record. By default, seeds cycle through this list. */
 const releases = [
   "3.4.16",
   "3.1.12",
@@ -72,10 +76,13 @@ export function createSeededPicker(seed: number): <Item>(items: readonly Item[])
  * Generates the schedule for a seed. The schedule is deterministic, but the servers' randomized
  * timeouts still differ between runs.
  */
-export function generateFaultInjectionSchedule(seed: number): FaultInjectionSchedule {
+export function generateFaultInjectionSchedule(
+  seed: number,
+  version = releases[seed % releases.length]!,
+): FaultInjectionSchedule {
   const pick = createSeededPicker(seed);
-  const version = releases[seed % releases.length]!;
-  const electionMs = pick([1000, 1000, 1000, 1500]);
+  const isCurrent = hasCurrentDefaults(version);
+  const electionMs = isCurrent ? 1000 : pick([1000, 1000, 1000, 1500]);
   const kinds: ScheduledFault["kind"][] = [
     "kill",
     "kill",
@@ -130,8 +137,8 @@ export function generateFaultInjectionSchedule(seed: number): FaultInjectionSche
     version,
     electionMs,
     size: pick([3, 3, 5]),
-    logFormat: isEtcd34 ? pick(["text", "json"] as const) : "text",
-    preVote: isEtcd34 && pick([false, false, true]),
+    logFormat: isCurrent || (isEtcd34 && pick([false, true])) ? "json" : "text",
+    preVote: isCurrent || (isEtcd34 && pick([false, false, true])),
     faults: Array.from(
       { length: pick([0, 1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 3, 3, 3]) },
       generateFault,

@@ -85,8 +85,8 @@ slowTest("fewer than 1% of the answers for truncated logs are wrong", async () =
 });
 
 fastTest("regenerates each recorded fault schedule from its seed", () => {
-  for (const { truth } of corpus)
-    assert.deepEqual(generateFaultInjectionSchedule(truth.schedule.seed), truth.schedule);
+  for (const { schedule } of corpus.map(({ truth }) => truth))
+    assert.deepEqual(generateFaultInjectionSchedule(schedule.seed, schedule.version), schedule);
 });
 
 fastTest("the scorer detects each kind of wrong or incomplete answer", async () => {
