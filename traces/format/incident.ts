@@ -48,6 +48,10 @@ export type OutageCause = InferReadonly<typeof cause>;
 const outageEvent = strictObject({ ...statementFields, time: textOrNull });
 export type OutageEvent = InferReadonly<typeof outageEvent>;
 
+/** The `count` lines with one message that etcd logged as a warning or error. */
+const warning = strictObject({ ...statementFields, count });
+export type LoggedWarning = InferReadonly<typeof warning>;
+
 /** A period without a stable leader. Its length has an error of up to two election timeouts. */
 const outageFields = {
   ...statementFields,
@@ -103,6 +107,8 @@ const findingsFields = {
   downtimes: Type.Array(downtime),
   /** The violations of Raft's invariants that the logs prove. */
   violations: Type.Array(strictObject({ ...statementFields, invariant: text })),
+  /** The warnings from around the analyzed outage or, if there is none, from all of the logs. */
+  warnings: Type.Array(warning),
   /** What limits the analysis, such as a missing log, an unparsed line or a clock offset. */
   notes: Type.Array(text),
 };

@@ -14,7 +14,7 @@ import { terminalColors, toUnicodeEscape } from "./terminal.ts";
 const screenWidth = 79;
 
 /** The number of items that the screen shows of each list. The HTML and JSON reports have all. */
-const maxShown = { outages: 6, events: 10, others: 4 };
+const maxShown = { outages: 6, events: 10, warnings: 5, others: 4 };
 
 /** Wraps text, in which a file's name may contain line breaks and color codes. */
 const wrap = (text: string, prefix = "", indent = "  "): readonly string[] =>
@@ -22,7 +22,7 @@ const wrap = (text: string, prefix = "", indent = "  "): readonly string[] =>
 
 /** Formats what happened and why. It needs only the logs, and is printed before any search. */
 export function formatLogFindings(report: IncidentReport): string {
-  const { title, end, outages, analyzed, violations } = report;
+  const { title, end, outages, analyzed, violations, warnings } = report;
   const outage = analyzed === null ? null : outages[analyzed]!;
   const cite = ({ message, evidence }: LogStatement): string =>
     evidence.length === 0 ? message : `${message} [${formatCitations(evidence, report)}]`;
@@ -42,6 +42,14 @@ export function formatLogFindings(report: IncidentReport): string {
   ];
   if (outage !== null)
     lines.push("", ...wrap(`Cause: ${cite(outage.cause)}`), ...formatEvents(outage.events, cite));
+  if (warnings.length > 0) {
+    lines.push("", `etcd's warnings and errors${outage === null ? "" : " around the outage"}:`);
+    for (const warning of warnings.slice(0, maxShown.warnings))
+      lines.push(...wrap(cite(warning), "  ", "    "));
+    const omitted = warnings.length - maxShown.warnings;
+    if (omitted > 0)
+      lines.push(`  (${formatCountWithNoun(omitted, "more message")} in the report)`);
+  }
   return lines.join("\n");
 }
 
@@ -51,16 +59,16 @@ export function formatModelResults(report: IncidentReport): string {
   const blocks: (readonly string[])[] = [];
   if (improvement !== undefined && improvement.rows.length > 0)
     blocks.push([...formatTable(improvement), ...wrap(`Bounds: ${improvement.bounds}`)]);
-  if (reproduction !== null) {
-    const missing = "Not checked, because the state at the start of the outage is not known.";
-    blocks.push(wrap(`Could it be improved? ${improvement?.conclusion ?? missing}`));
-  }
+  if (improvement !== undefined)
+    blocks.push(wrap(`Could it be improved? ${improvement.conclusion}`));
   blocks.push(
     shorten(notes, "note").flatMap((note) => wrap(`Note: ${shortenPaths(note, report)}`)),
     listFiles(report),
   );
   return [
-    ...(reproduction === null ? [] : wrap(reproduction)),
+    ...(reproduction === null
+      ? []
+      : [...(report.warnings.length > 0 ? [""] : []), ...wrap(reproduction)]),
     ...blocks.flatMap((lines) => (lines.length === 0 ? [] : ["", ...lines])),
   ].join("\n");
 }
@@ -77,7 +85,7 @@ function shorten(sentences: readonly string[], noun: string): readonly string[] 
 
 /** Lists the longest outages in chronological order. A single outage is described by the title. */
 function formatOutageList({ outages, analyzed }: IncidentReport): readonly string[] {
-  if (outages.length === 1) return outages[0]!.clusterWide ? [] : wrap(outages[0]!.message);
+  if (outages.length < 2) return [];
   const shown = [...outages.keys()]
     .sort(
       (a, b) =>
@@ -95,7 +103,6 @@ function formatOutageList({ outages, analyzed }: IncidentReport): readonly strin
     const next = nextLeader === null ? "" : `; then ${nextLeader} led`;
     return wrap(text + next, prefix, " ".repeat(prefix.length));
   });
-  if (lines.length === 0) return [];
   const count = shown.length < outages.length ? `The longest of ${outages.length}` : outages.length;
   return [`${count} outages (* is analyzed below; select another with --outage N):`, ...lines];
 }

@@ -138,6 +138,12 @@ function findUnsupportedFeature({ members, sources }: LogHistory): string | null
   }
   const old = members.find(({ version }) => (toComparableVersion(version) ?? Infinity) < 301);
   if (old !== undefined) return `${old.name} runs etcd ${old.version}, which is older than 3.1`;
+  const versions = members
+    .flatMap(({ server }) => server)
+    .flatMap(({ event }) =>
+      event.kind === "version" ? (toComparableVersion(event.version) ?? []) : [],
+    );
+  if (new Set(versions).size > 1) return "the logs are from several minor versions of etcd";
   const [unknown] = sources.flatMap((source) => source.unknown);
   if (unknown === undefined) return null;
   return `${unknown.file}:${unknown.line} is a Raft line that etcd 3.1 to 3.7 do not print`;

@@ -112,14 +112,15 @@ type Cause = Statement & Pick<OutageCause, "kind" | "members" | "clause">;
 function findCause(context: OutageContext): Cause {
   const leader = context.outage.previous?.leader;
   const found =
-    leader === undefined
-      ? (findQuorumDown(context) ?? findFirstLeaderDown(context))
-      : (findQuorumDown(context) ??
-        findTransfer(leader, context) ??
+    findQuorumDown(context) ??
+    findWitnessDown(context) ??
+    (leader === undefined
+      ? findFirstLeaderDown(context)
+      : (findTransfer(leader, context) ??
         findHigherTerm(leader, context) ??
         findLeaderDown(leader, context) ??
         findLeaderOutOfContact(leader, context) ??
-        findLeaderDisconnected(leader, context));
+        findLeaderDisconnected(leader, context)));
   if (found !== null) return found;
   const message =
     leader === undefined
@@ -156,6 +157,24 @@ function findQuorumDown({ outage, downtimes, analysis }: OutageContext): Cause |
   };
 }
 
+/** Tests whether the outage is only known to be one of a member that went down and restarted. */
+function findWitnessDown({ outage, downtimes, nameOf }: OutageContext): Cause | null {
+  const downtime = downtimes.find(
+    ({ member, startMs, endMs }) =>
+      outage.witnesses.includes(member) && startMs === outage.startMs && endMs <= outage.endMs,
+  );
+  if (downtime === undefined || outage.isClusterWide) return null;
+  const [phrase, name] = [exitPhrases[downtime.exit], nameOf(downtime.member)];
+  const wasLeader = downtime.member === outage.previous?.leader;
+  return {
+    kind: wasLeader ? "leaderDown" : "unknown",
+    members: [downtime.member],
+    clause: `it ${phrase}`,
+    message: `${wasLeader ? `The leader, ${name},` : name} ${phrase}. The logs do not show whether the others had a leader meanwhile.`,
+    lines: listDowntimeLines(downtime).slice(0, 1),
+  };
+}
+
 function findTransfer(leader: string, context: OutageContext): Cause | null {
   const { events, outage, downtimes, analysis, nameOf } = context;
   // A transfer that the leader outlasted did not end its tenure.
@@ -170,7 +189,8 @@ function findTransfer(leader: string, context: OutageContext): Cause | null {
     ({ member }) => member === leader,
   );
   const transfer = uniq([
-    ...events.filter(({ timeMs }) => timeMs <= outage.startMs),
+    // The line that starts the target's campaign may follow the first line of the outage.
+    ...events.filter(({ timeMs }) => timeMs <= outage.startMs + analysis.electionMs / 10),
     ...late.filter(({ timeMs }) => timeMs < (deposed?.timeMs ?? -Infinity)),
   ]).filter(isTransferEvent);
   // Without the target's log, the transfer is known to have worked if its vote request arrived.
@@ -178,7 +198,8 @@ function findTransfer(leader: string, context: OutageContext): Cause | null {
   const target =
     filterElectionEventsByKind("campaign", transfer)[0]?.member ??
     filterElectionEventsByKind("transferRequested", transfer).find(
-      ({ to }) => deposedBy?.from === to && deposedBy.type === "MsgVote",
+      ({ to }) =>
+        outage.next?.leader === to || (deposedBy?.from === to && deposedBy.type === "MsgVote"),
     )?.to;
   if (target === undefined) return null;
   const stop = downtimes.find(
@@ -481,7 +502,10 @@ function describeRejectedVotes({ events, analysis, nameOf }: OutageContext): Sta
     const voters = uniq(votes.map(({ member }) => member));
     const terms = uniq(votes.map(({ term }) => term));
     const lines = linesOf(votes);
-    if (hasStaleLog && !isPreVote && !terms.some((term) => won.has(`${candidate} ${term}`))) {
+    const isLost =
+      (analysis.hasAllLogs || leavesNoQuorum(voters, analysis)) &&
+      !terms.some((term) => won.has(`${candidate} ${term}`));
+    if (hasStaleLog && !isPreVote && isLost) {
       const elections = terms.length === 1 ? "an election" : `${terms.length} elections`;
       let message = `${nameOf(candidate)} lost ${elections} because of its stale log`;
       if (lines.every((line) => followsNewTerm(line, analysis)))
@@ -516,7 +540,7 @@ const showsEarlierVote = ({ line }: HistoryEvent): boolean =>
 
 /** Describes the failed campaigns of members whose requests no voter logs as ignored or rejected. */
 function describeUnansweredCampaigns(context: OutageContext): Statement[] {
-  const { events, outage, nameOf } = context;
+  const { events, outage, analysis, nameOf } = context;
   const refused = new Set(
     events.flatMap((event) =>
       "candidate" in event && event.kind !== "granted" ? event.candidate : [],
@@ -531,10 +555,16 @@ function describeUnansweredCampaigns(context: OutageContext): Statement[] {
     const failed = campaigns.filter(
       ({ term }, i) => !won.has(`${member} ${term}`) || campaigns[i + 1]?.term === term,
     );
+    if (refused.has(member) || failed.length === 0) return [];
+    const isAnswered = [...analysis.summaries.get(member)!.contacts].some(
+      ([peer, lines]) =>
+        peer !== member && sliceByTime(lines, failed[0]!.timeMs, outage.endMs).length > 0,
+    );
     // The logs may end before the result of the last campaign.
-    if (refused.has(member) || failed.length <= (outage.next === null ? 1 : 0)) return [];
+    if (isAnswered && outage.next === null && failed.length === 1) return [];
     const times = failed.length === 1 ? "once" : `${failed.length} times`;
-    const message = `${nameOf(member)} campaigned ${times} without getting a quorum of votes.`;
+    const result = isAnswered ? "without getting a quorum of votes" : "and logged no answer";
+    const message = `${nameOf(member)} campaigned ${times} ${result}.`;
     return [{ message, lines: linesOf(failed) }];
   });
 }
@@ -545,10 +575,14 @@ function describeElections({ events, outage, analysis, nameOf }: OutageContext):
     filterElectionEventsByKind("deposed", events).map(({ member, term }) => `${member} ${term}`),
   );
   const campaigns = filterElectionEventsByKind("campaign", events);
-  const hasAllLogs = analysis.history.absent.length === 0;
+  const { hasAllLogs } = analysis;
   return filterElectionEventsByKind("elected", events)
     .filter(({ member, term }) => !deposed.has(`${member} ${term}`))
     .map(({ member, term, event, timeMs }) => {
+      if (event.member.id !== member) {
+        const message = `${nameOf(member)} had won term ${term} by this time, when ${nameOf(event.member.id)} heard of it.`;
+        return { message, lines: [event] };
+      }
       const own = campaigns.find((other) => other.member === member && other.term === term);
       const hasTimedOut = own !== undefined && own.by !== "transfer";
       let message = `${nameOf(member)} ${hasTimedOut ? "timed out and " : ""}won term ${term}`;

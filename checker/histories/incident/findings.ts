@@ -16,6 +16,7 @@ import {
 } from "../conformance/invariants.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { listEventsLoggedBy } from "../../../traces/logs/history/observations.ts";
+import { quoteWarnings } from "./warnings.ts";
 
 /** States the results of an analysis. Its `outages` correspond to {@link listReportedOutages}. */
 export function collectLogFindings(analysis: LogAnalysis): LogFindings {
@@ -41,6 +42,7 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
         message: replaceIdsWithNames(line.message, analysis),
       })),
     })),
+    warnings: quoteWarnings({ startMs: -Infinity, endMs: Infinity }, analysis),
     notes: listNotes(analysis),
   };
 }
@@ -84,7 +86,10 @@ function describeEnd(analysis: LogAnalysis): LogFindings["end"] {
     return { state, term, message, evidence: [] };
   }
   const suffix = term === null ? "" : ` (term ${term})`;
-  const message = `${formatNames([leader.member])} is the leader at the end of the logs${suffix}.`;
+  const name = formatNames([leader.member]);
+  const message = analysis.summaries.has(leader.member)
+    ? `${name} is the leader at the end of the logs${suffix}.`
+    : `The last leader that the logs mention is ${name}${suffix}.`;
   return { state, term, message, evidence: [citeLine(tenures.at(-1)!.first, analysis)] };
 }
 
@@ -124,9 +129,7 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): LoggedOuta
   const isMeasured = resolutionMs !== undefined && (isClusterWide || measured.durationMs > 0);
   const length = !isMeasured ? null : formatLength(measured, resolutionMs, analysis.electionMs);
 
-  let message = isClusterWide
-    ? "No stable leader"
-    : `${formatNames(listWitnesses(outage, analysis))} had no stable leader`;
+  let message = describeSubject(outage, analysis).replace(/^no /, "No ");
   if (length !== null) message += ` for ${length}`;
   if (from !== null && hasUnknownStart(measured, analysis.electionMs)) message += ` (until ${to})`;
   else if (from !== null) message += from === to ? ` (at ${from})` : ` (${from} to ${to})`;
@@ -144,6 +147,14 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): LoggedOuta
     clusterWide: isClusterWide,
     ...describeOutageCourse(outage, analysis),
   };
+}
+
+/** Says who had no leader. With some logs missing, that is known only of the other members. */
+export function describeSubject(outage: LeaderOutage, analysis: LogAnalysis): string {
+  if (outage.isClusterWide) return "no stable leader";
+  const isDirect = outage.next !== null && measureOutage(outage, analysis).durationMs === 0;
+  const members = analysis.formatNames(listWitnesses(outage, analysis));
+  return `${members} ${isDirect ? "saw the leader change" : "had no stable leader"}`;
 }
 
 const hasUnknownStart = (
@@ -191,8 +202,9 @@ const minNotedOffsetMs = 1000;
 function listNotes({ history, order, formatNames }: LogAnalysis): string[] {
   const { absent, otherClusterMembers = [], sources } = history;
   const notes: string[] = [];
-  if (absent.length > 0)
-    notes.push(`No log was given for ${formatNames(absent.map(({ id }) => id))}.`);
+  const missing = absent.filter(({ name }) => name === null || !otherClusterMembers.includes(name));
+  if (missing.length > 0)
+    notes.push(`No log was given for ${formatNames(missing.map(({ id }) => id))}.`);
   if (otherClusterMembers.length > 0)
     notes.push(
       `The logs of ${formatList(otherClusterMembers)} belong to another cluster and were ignored.`,

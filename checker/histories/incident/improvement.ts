@@ -1,6 +1,7 @@
 /**
  * Answers "could it be improved?" for an outage: checks the model from the state at its start, with
- * the cluster's own version, size and timers, as it was and with PreVote.
+ * the cluster's own version, size and timers, as it was and with PreVote. The table of results is
+ * given only if the logs leave the question open, show that state, and agree with the results.
  */
 
 import { sumBy } from "es-toolkit";
@@ -27,8 +28,10 @@ export type CheckRunner = (questions: readonly Question[], budget: Budget) => Pr
 
 export interface ImprovementRequest {
   readonly outage: LoggedOutage;
-  /** Whether the first campaign of the outage elected the next stable leader. */
-  readonly hadOneRound: boolean;
+  /** The number of campaigns until the next stable leader, or null if the logs do not show it. */
+  readonly rounds: number | null;
+  /** Whether the logs show the state in `scenario`. Otherwise it is only one that fits them. */
+  readonly isStateKnown: boolean;
   readonly scenario: ScenarioFile;
   /** The variant that matches the logs, and its name for display, such as "etcd 3.1.12". */
   readonly variant: string;
@@ -42,9 +45,9 @@ export interface ImprovementRequest {
 export interface ImprovementResult {
   readonly improvement: IncidentImprovement;
   /** An execution of the cluster as it was that never reaches a stable leader. */
-  readonly livelock: Trace | undefined;
+  readonly livelock?: Trace | undefined;
   /** The slowest recovery with PreVote. */
-  readonly worstWithPreVote: Trace | undefined;
+  readonly worstWithPreVote?: Trace | undefined;
 }
 
 const liveness = "EventuallyStableLeader";
@@ -72,34 +75,34 @@ const firstShare = 0.7;
 export async function checkImprovement(request: ImprovementRequest): Promise<ImprovementResult> {
   const { outage, scenario } = request;
   const columns = listColumns(request);
-  if (countRunning(scenario) === 0) {
-    const conclusion = "PreVote would not have helped: every member was down.";
-    const improvement = {
-      preVote: "doesNotHelp",
-      conclusion,
-      columns,
-      rows: [],
-      bounds: describeBounds(scenario),
-    } as const;
-    return { improvement, livelock: undefined, worstWithPreVote: undefined };
-  }
+  const withoutTable = (conclusion: Conclusion): ImprovementResult => ({
+    improvement: { ...conclusion, columns, rows: [], bounds: describeBounds(scenario) },
+  });
+  const settled = columns.length === 1 ? alreadyOn : concludeFromLogs(request);
+  if (settled !== null) return withoutTable(settled);
   const rows = listRows(request);
   const ask = (variant: string, options: ModelOptions, names: readonly string[]) =>
     resolveQuestions(variant, options, resolveProperties(names));
   const askEachColumn = (options: ModelOptions, names: readonly string[]) =>
     columns.map(({ variant }) => ask(variant, options, names));
 
-  const first = askEachColumn(
-    { scenario },
-    rows.flatMap((row) => row.properties),
-  );
-  if (outage.cause.kind === "higherTerm" && columns.length > 1)
+  const properties = rows.flatMap((row) => row.properties);
+  const first = request.isStateKnown ? askEachColumn({ scenario }, properties) : [];
+  const isRejoin = outage.cause.kind === "higherTerm";
+  if (isRejoin)
     first.push(
       ask(columns.at(-1)!.variant, createPreventionOptions(scenario), preventionProperties),
     );
   const progress = await runChecks(first, firstShare, request);
-  const [prevention = null] = progress.splice(columns.length);
-  const [asItWas, withPreVote] = [progress[0]!, progress.at(-1)!];
+  const prevention = isRejoin ? progress.pop()! : null;
+  const [asItWas, withPreVote] = [progress[0], progress.at(-1)];
+  if (asItWas === undefined || withPreVote === undefined || isContradicted(asItWas, request)) {
+    if (isPrevented(prevention)) return withoutTable(recommendPreVote(columns, [], prevention));
+    const reason = request.isStateKnown
+      ? "the outage lasted longer than the model allows without further faults"
+      : "the logs do not show the state at the start of the outage";
+    return withoutTable({ preVote: "unknown", conclusion: `Unknown: ${reason}.` });
+  }
 
   const isFixed = verdictOf(asItWas) === "violated" && verdictOf(withPreVote) === "holds";
   const conditions = (isFixed ? harderConditions : []).flatMap(({ label, getOptions }) => {
@@ -123,7 +126,7 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
   const livelock = asItWas.traces["StepDowns"]?.claim.kind === "lasso" ? "StepDowns" : liveness;
   return {
     improvement: {
-      ...drawConclusion(request, checked, prevention),
+      ...drawConclusion(columns, checked, prevention),
       columns,
       rows: rows.flatMap(({ label, format, properties }) => [
         { label, cells: checked.map(format) },
@@ -131,11 +134,9 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
       ]),
       bounds: describeBounds(scenario),
     },
-    livelock: hasQuorum(scenario) ? asItWas.traces[livelock] : undefined,
+    livelock: asItWas.traces[livelock],
     worstWithPreVote:
-      columns.length > 1 && verdictOf(withPreVote) === "holds"
-        ? withPreVote.traces["TimeToStableLeader"]
-        : undefined,
+      verdictOf(withPreVote) === "holds" ? withPreVote.traces["TimeToStableLeader"] : undefined,
   };
 }
 
@@ -202,9 +203,6 @@ function addFollowers(scenario: ScenarioFile, size: number): ScenarioFile {
 const countRunning = ({ cluster = [] }: ScenarioFile): number =>
   cluster.filter(({ condition }) => condition !== "down").length;
 
-const hasQuorum = (scenario: ScenarioFile): boolean =>
-  countRunning(scenario) >= quorumSize(scenario.cluster!.length);
-
 /* The table. */
 
 interface Row {
@@ -230,17 +228,15 @@ function listRows({ scenario, outage }: ImprovementRequest): Row[] {
       label: "Liveness (a stable leader)",
       // The lasso of StepDowns shows a livelock best, because leaders keep stepping down in it.
       properties: [liveness, "StepDowns"],
-      format: (checked) => formatVerdicts(checked, [liveness], hasQuorum(scenario)),
+      format: (checked) => formatVerdicts(checked, [liveness]),
     },
-  ];
-  if (hasQuorum(scenario)) {
-    rows.push({
+    {
       label: "Election rounds, worst case",
       properties: ["ElectionRounds"],
       format: (checked) => formatWorstCase(findResult(checked, "ElectionRounds"), String),
-    });
-  }
-  const hasTimes = hasQuorum(scenario) && countRunning(scenario) <= maxMembersForTimes;
+    },
+  ];
+  const hasTimes = countRunning(scenario) <= maxMembersForTimes;
   if (hasTimes) {
     rows.push({
       label: "Recovery time, worst case",
@@ -306,16 +302,10 @@ const verdictOf = (checked: CheckResult) => findResult(checked, liveness).verdic
 const findOdds = ({ results }: CheckResult): PropertyResult["recovery"] =>
   results.find(({ verdict, recovery }) => verdict === "holds" && recovery !== undefined)?.recovery;
 
-function formatVerdicts(
-  checked: CheckResult,
-  properties: readonly string[],
-  hasQuorum = true,
-): ComparisonCell {
+function formatVerdicts(checked: CheckResult, properties: readonly string[]): ComparisonCell {
   const verdicts = properties.map((property) => findResult(checked, property).verdict);
-  if (verdicts.includes("violated")) {
-    if (!properties.includes(liveness)) return { text: "FAIL", status: "fail" };
-    return { text: hasQuorum ? "FAIL (livelock)" : "no quorum", status: "fail" };
-  }
+  if (verdicts.includes("violated"))
+    return { text: properties.includes(liveness) ? "FAIL (livelock)" : "FAIL", status: "fail" };
   // An invariant is vacuous if the scenario never exercises it, such as one about writes.
   return verdicts.includes("holds") && !verdicts.includes("unknown")
     ? { text: "pass", status: "pass" }
@@ -345,6 +335,42 @@ function describeBounds(scenario: ScenarioFile): string {
 
 /* The conclusion. */
 
+type Conclusion = Pick<IncidentImprovement, "preVote" | "conclusion">;
+
+const alreadyOn: Conclusion = { preVote: "alreadyOn", conclusion: "PreVote is already on." };
+
+const doesNotHelp = (reason: string): Conclusion => ({
+  preVote: "doesNotHelp",
+  conclusion: `PreVote would not have helped: ${reason}`,
+});
+
+/** Returns the conclusion if it needs no search, and otherwise null. */
+function concludeFromLogs({ scenario, outage, rounds, isStateKnown }: ImprovementRequest) {
+  const { kind } = outage.cause;
+  const [size, running] = [scenario.cluster!.length, countRunning(scenario)];
+  if (running < quorumSize(size) && (isStateKnown || kind === "quorumDown"))
+    return doesNotHelp(
+      `no leader can be elected while ${size - running} of ${size} members are down or cut off.`,
+    );
+  const wasNeeded =
+    kind === "transfer" || (outage.clusterWide && kind !== "higherTerm" && kind !== "unknown");
+  if (rounds === 1 && wasNeeded)
+    return doesNotHelp("the cluster needed an election, and the first one succeeded.");
+  return null;
+}
+
+/** Tests whether the real outage exceeded a worst case of the model of the cluster as it was. */
+function isContradicted({ results }: CheckResult, request: ImprovementRequest): boolean {
+  const observed: Readonly<Record<string, number>> = {
+    ElectionRounds: request.rounds ?? 0,
+    TimeToStableLeader: request.outage.durationMs / request.scenario.tickMs!,
+  };
+  return results.some(({ property, verdict, worst, upperBound }) => {
+    const bound = upperBound ?? (verdict === "unknown" ? undefined : worst);
+    return typeof bound === "number" && bound < (observed[property] ?? 0);
+  });
+}
+
 const preventionProperties = [liveness, "ElectionRounds", "StepDowns"];
 
 /**
@@ -369,45 +395,15 @@ const helpfulFraction = 0.8;
  *   outage.
  */
 function drawConclusion(
-  { scenario, hadOneRound }: ImprovementRequest,
+  columns: IncidentImprovement["columns"],
   checked: readonly CheckResult[],
   prevention: CheckResult | null,
-): Pick<IncidentImprovement, "preVote" | "conclusion"> {
-  if (checked.length === 1) return { preVote: "alreadyOn", conclusion: "PreVote is already on." };
+): Conclusion {
   const [asItWas, withPreVote] = [checked[0]!, checked.at(-1)!];
   const [before, after] = [verdictOf(asItWas), verdictOf(withPreVote)];
-  if (!hasQuorum(scenario)) {
-    const size = scenario.cluster!.length;
-    const down = `${size - countRunning(scenario)} of ${size} members`;
-    const conclusion = `PreVote would not have helped: no leader can be elected while ${down} are down.`;
-    return { preVote: "doesNotHelp", conclusion };
-  }
-
-  const isPrevented = prevention?.results.every(
-    ({ verdict, worst = 0 }) => verdict === "holds" && worst === 0,
-  );
-  if (isPrevented === true || (before === "violated" && after === "holds")) {
-    const needsUpgrade = checked.length === 3;
-    let conclusion = needsUpgrade
-      ? "Yes. Run etcd 3.4 or later with --pre-vote"
-      : "Yes. Enable --pre-vote";
-    conclusion +=
-      needsUpgrade && verdictOf(checked[1]!) === "violated"
-        ? "; the upgrade alone does not help."
-        : ".";
-    if (isPrevented === true) conclusion += ` ${describePrevention(prevention!)}`;
-    return { preVote: "helps", conclusion };
-  }
-  if (after === "violated") {
-    const conclusion =
-      "PreVote would not have helped: with it, a stable leader may never be elected.";
-    return { preVote: "doesNotHelp", conclusion };
-  }
-  if ((before !== "holds" || after !== "holds") && hadOneRound && prevention === null) {
-    const conclusion =
-      "PreVote would not have helped: the cluster needed an election, and the first one succeeded.";
-    return { preVote: "doesNotHelp", conclusion };
-  }
+  if (isPrevented(prevention) || (before === "violated" && after === "holds"))
+    return recommendPreVote(columns, checked, prevention);
+  if (after === "violated") return doesNotHelp("with it, a stable leader may never be elected.");
   if (after !== "holds" || prevention !== null) {
     const conclusion = "Unknown: a search was incomplete. Raise --max-seconds.";
     return { preVote: "unknown", conclusion };
@@ -425,14 +421,34 @@ function drawConclusion(
       "PreVote would not have prevented this outage, but it shortens the recovery.";
     return { preVote: "doesNotPrevent", conclusion };
   }
-  let conclusion =
-    "PreVote would not have helped: with or without it, the cluster needs an election and always ends up with a stable leader.";
+  let reason =
+    "with or without it, the cluster needs an election and always ends up with a stable leader.";
   const [worstBefore, worstAfter] = [asItWas, withPreVote].map(
     ({ results }) => results.find(({ property }) => property === "TimeToStableLeader")?.worst,
   );
   if (typeof worstBefore === "number" && typeof worstAfter === "number" && worstAfter < worstBefore)
-    conclusion += " With PreVote, the slowest such election ends sooner.";
-  return { preVote: "doesNotHelp", conclusion };
+    reason += " With PreVote, the slowest such election ends sooner.";
+  return doesNotHelp(reason);
+}
+
+const isPrevented = (prevention: CheckResult | null): boolean =>
+  prevention?.results.every(({ verdict, worst = 0 }) => verdict === "holds" && worst === 0) ===
+  true;
+
+function recommendPreVote(
+  columns: IncidentImprovement["columns"],
+  [, upgraded]: readonly CheckResult[],
+  prevention: CheckResult | null,
+): Conclusion {
+  const needsUpgrade = columns.length === 3;
+  let conclusion = needsUpgrade
+    ? "Yes. Run etcd 3.4 or later with --pre-vote"
+    : "Yes. Enable --pre-vote";
+  const isUpgradeFutile =
+    needsUpgrade && upgraded !== undefined && verdictOf(upgraded) === "violated";
+  conclusion += isUpgradeFutile ? "; the upgrade alone does not help." : ".";
+  if (isPrevented(prevention)) conclusion += ` ${describePrevention(prevention!)}`;
+  return { preVote: "helps", conclusion };
 }
 
 function describePrevention(prevention: CheckResult): string {

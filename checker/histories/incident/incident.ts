@@ -6,10 +6,16 @@
 import type { ScenarioFile } from "../../../traces/format/documents.ts";
 import type { LogFindings } from "../../../traces/format/incident.ts";
 import { listOutageEvents } from "./causes.ts";
-import { collectLogFindings, findLongestOutage, listReportedOutages } from "./findings.ts";
+import {
+  collectLogFindings,
+  describeSubject,
+  findLongestOutage,
+  listReportedOutages,
+} from "./findings.ts";
 import { analyzeLogHistory } from "./analysis.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
+import { findFirstAfterTime } from "../../../traces/logs/history/intervals.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
@@ -20,6 +26,7 @@ import type { CheckRunner, ImprovementResult } from "./improvement.ts";
 import { createOutageScenario } from "./outage-scenario.ts";
 import { OutageTraceFinder } from "./outage-trace.ts";
 import type { OutageReproduction } from "./outage-trace.ts";
+import { quoteWarnings } from "./warnings.ts";
 import { resolveTimers } from "../reproduction/timers.ts";
 
 export interface IncidentOptions {
@@ -54,9 +61,23 @@ const maxReproducedOutages = 20;
  */
 export function describeIncident(history: LogHistory, options: IncidentOptions): IncidentAnalysis {
   const logs = analyzeLogHistory(history);
-  const findings = collectLogFindings(logs);
+  let findings = collectLogFindings(logs);
   const analyzed = selectOutage(findings, options.outage);
-  const title = formatTitle(findings, analyzed);
+  let title = `${findLoggedRelease(findings) ?? "etcd"}: `;
+  if (analyzed === null) {
+    title += logs.claims.length > 0 ? "the logs show no outage" : "the logs show no election";
+  } else {
+    const period = listReportedOutages(logs)[analyzed]!;
+    const { length, cause } = findings.outages[analyzed]!;
+    title += describeSubject(period, logs);
+    if (length !== null) title += ` for ${length}`;
+    if (cause.clause !== null) title += ` after ${cause.clause}`;
+    // A leader that was blocked reports why only when it runs again, and is then deposed.
+    const ownEvents = logs.summaries.get(period.previous?.leader ?? "")?.electionEvents ?? [];
+    const awake = findFirstAfterTime(ownEvents, period.startMs);
+    const endMs = Math.max(period.endMs, awake?.kind === "deposed" ? awake.timeMs : 0);
+    findings = { ...findings, warnings: quoteWarnings({ ...period, endMs }, logs) };
+  }
   return { title, logs, findings, analyzed, reproductions: new Map(), model: null };
 }
 
@@ -96,7 +117,9 @@ export async function checkIncident(
   const release = findLoggedRelease(history);
   const checked = await checkImprovement({
     outage,
-    hadOneRound: hadOneRound(periods[analyzed]!, logs),
+    rounds: countRounds(periods[analyzed]!, logs),
+    isStateKnown:
+      logs.hasAllLogs && reproduction.isPartial !== true && outage.cause.kind !== "unknown",
     scenario,
     variant: trace.variant,
     release: release ?? trace.variant,
@@ -122,11 +145,12 @@ export async function checkIncident(
   return { ...result, model: { ...checked, improvement, scenario } };
 }
 
-/** Comparing the terms rules out campaigns of members whose logs are missing. */
-function hadOneRound(outage: LeaderOutage, logs: LogAnalysis): boolean {
+/** Counts the campaigns of an outage. The terms also show those of members without a log. */
+function countRounds(outage: LeaderOutage, logs: LogAnalysis): number | null {
   const { previous, next } = outage;
-  const campaigns = filterElectionEventsByKind("campaign", listOutageEvents(outage, logs));
-  return campaigns.length === 1 && previous?.term != null && next?.term === previous.term + 1;
+  const { length } = filterElectionEventsByKind("campaign", listOutageEvents(outage, logs));
+  const isComplete = previous?.term != null && next?.term != null;
+  return isComplete && (length > 1 || next.term === previous.term + 1) ? Math.max(1, length) : null;
 }
 
 const showsPreVote = ({ members }: LogHistory): boolean =>
@@ -152,14 +176,4 @@ function selectOutage(findings: LogFindings, number: number | undefined): number
 function findLoggedRelease({ members }: Pick<LogFindings, "members">): string | undefined {
   const stated = members.find(({ version }) => /^\d\.\d{1,2}\.\d{1,3}$/.test(version ?? ""));
   return stated && `etcd ${stated.version}`;
-}
-
-function formatTitle(findings: LogFindings, analyzed: number | null): string {
-  const release = findLoggedRelease(findings) ?? "etcd";
-  if (analyzed === null) return `${release}: the logs show no outage`;
-  const { length, cause, clusterWide } = findings.outages[analyzed]!;
-  const words = [`${release}:`, clusterWide ? "no stable leader" : "a member had no stable leader"];
-  words.push(`for ${length ?? "an unknown time"}`);
-  if (cause.clause !== null) words.push(`after ${cause.clause}`);
-  return words.join(" ");
 }

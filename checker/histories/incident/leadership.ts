@@ -8,6 +8,7 @@ import type { HistoryEvent } from "../../../traces/logs/history/causal-order.ts"
 import { findClosedConnection } from "./lifecycle.ts";
 import type { MemberDowntime } from "./lifecycle.ts";
 import {
+  compareByStartTime,
   containsTime,
   isIntervalOngoing,
   findFirstAfterTime,
@@ -304,7 +305,52 @@ export function findLeaderOutages(
       );
     previous = next;
   }
-  return outages;
+  return observations.hasAllLogs
+    ? outages
+    : addMemberOutages(outages, observations, downtimes, tenures);
+}
+
+/**
+ * Adds the periods in which a member campaigned or was down, and no other log shows a leader. The
+ * members whose logs are missing may or may not have had one.
+ */
+function addMemberOutages(
+  gaps: readonly LeaderOutage[],
+  { leaderless, summaries, electionMs }: LogObservations,
+  downtimes: readonly MemberDowntime[],
+  tenures: readonly LeaderTenure[],
+): LeaderOutage[] {
+  const periods = leaderless.flatMap((loss) => {
+    const down = downtimes.find(({ restartLine }) => restartLine === loss.first);
+    if (loss.endedSilently || (loss.isStart ? down === undefined : loss.campaigns.length === 0))
+      return [];
+    const startMs = down?.startMs ?? loss.startMs;
+    return { ...loss, startMs, earliestStartMs: down?.earliestStartMs ?? startMs };
+  });
+  const slackMs = maxFailoverTimeouts * electionMs;
+  const covers = (outer: TimeInterval, inner: TimeInterval): boolean =>
+    outer.startMs - slackMs <= inner.startMs && inner.endMs <= outer.endMs + slackMs;
+  let outages = [...gaps];
+  for (const period of periods) {
+    const { member, startMs, endMs, earliestStartMs, next } = period;
+    const isShared = (id: string): boolean =>
+      [...periods, ...downtimes].some((other) => other.member === id && covers(other, period));
+    const overlapping = outages.filter((outage) => intervalsOverlap(outage, period));
+    const isKnown = overlapping.some((outage) => outage.isClusterWide || covers(outage, period));
+    if (isKnown || ![...summaries.keys()].every(isShared)) continue;
+    outages = outages.filter((outage) => !overlapping.includes(outage) || !covers(period, outage));
+    outages.push({
+      startMs,
+      endMs,
+      earliestStartMs,
+      previous: tenures.findLast((tenure) => tenure.startMs < startMs) ?? null,
+      next: next && { ...next, first: next.event, startMs: endMs, endMs },
+      isBootstrap: false,
+      witnesses: [member],
+      isClusterWide: false,
+    });
+  }
+  return outages.sort(compareByStartTime);
 }
 
 function describeOutage(
@@ -318,10 +364,8 @@ function describeOutage(
     leaderless
       .filter((interval) => !interval.endedSilently && intervalsOverlap(interval, period))
       .map(({ member }) => member);
-  // If the winner's own log shows the election, treat the outage as cluster-wide. The winner holds
-  // every committed entry, so a leader that is missing from the logs cannot have committed anything
-  // without the winner.
-  const isElectionLogged = next !== null && next.first.member.id === next.leader;
+  const isElectionLogged =
+    observations.hasAllLogs && next !== null && next.first.member.id === next.leader;
   // Count only members that had no leader near the start of the outage. If members had no leader at
   // different times, a quorum may still have existed throughout.
   const onset = { startMs, endMs: Math.min(gap.endMs, startMs + staleLogTimeouts * electionMs) };

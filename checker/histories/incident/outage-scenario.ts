@@ -123,7 +123,7 @@ function listMembersDown(
     if (!up || (!isExplained && (isolated || paused != null))) down.add(name);
   for (const name of cause.members) {
     if (cause.kind === "transfer" || cause.kind === "higherTerm") down.delete(name);
-    else if (cause.kind !== "leaderLostQuorum") down.add(name);
+    else if (cause.kind !== "leaderLostQuorum" || !isExplained) down.add(name);
   }
   return down;
 }

@@ -16,7 +16,12 @@ import type { LeaderOutage } from "./leadership.ts";
 import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { formatCountWithNoun, formatList } from "../../../traces/util/format.ts";
 import { resolveVariant } from "../../options/setup.ts";
-import { listEpisodeLines, minTraceMembers, splitIntoEpisodes } from "../reproduction/episodes.ts";
+import {
+  listEpisodeLines,
+  minTraceMembers,
+  splitIntoEpisodes,
+  truncateEpisode,
+} from "../reproduction/episodes.ts";
 import type { LogEpisode } from "../reproduction/episodes.ts";
 import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../reproduction/reproduce.ts";
 import type { EpisodeReproduction, TimerSettings } from "../reproduction/reproduce.ts";
@@ -30,6 +35,8 @@ export interface OutageReproduction {
   /** Sentences that state how the trace matches the logs, or what is missing. */
   readonly message: string;
   readonly trace: Trace | null;
+  /** Whether the trace begins after the start of the outage. */
+  readonly isPartial?: boolean;
 }
 
 /** Searches for the traces of the outages in one history. */
@@ -76,26 +83,51 @@ export class OutageTraceFinder {
         `the search needs ${minTraceMembers} to ${maxClusterSize} members, but the logs mention ${size}`,
       );
 
-    const { match, trace } = this.#results.get(episode) ?? this.#reproduce(episode, budget);
+    const part = this.#dropAftermath(episode, outage);
+    const early = part === null ? null : this.#reproduce(part, budget.share(1 / 2));
+    const matched = early?.trace == null ? episode : part!;
+    const { match, trace } =
+      matched === part ? early! : (this.#results.get(episode) ?? this.#reproduce(episode, budget));
     if (trace === null) return missing(describeFailure(match));
     const sentences = [
       `Reproduced: a trace of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
     ];
-    if (campaigns.some(({ event }) => this.#episodeByLine.get(event.line) !== episode))
+    const isPartial = campaigns.some(
+      ({ event }) => this.#episodeByLine.get(event.line) !== episode,
+    );
+    if (isPartial)
       sentences.push(
         `It covers only the part of the outage that begins at ${formatLocation(match.firstLine)}.`,
       );
+    if (matched === part) {
+      const { location } = listEpisodeLines(part).at(-1)!.line;
+      sentences.push(`It ends at ${formatLocation(location)}, after the outage.`);
+    }
     const assumptions = listAssumedFaults(trace);
     if (assumptions.length > 0)
       sentences.push(`It assumes that ${assumptions.join(", and that ")}.`);
     const ownLines = new Set<object>(campaigns.map(({ event }) => event.line));
-    const isLonger = listEpisodeLines(episode).some(
+    const isLonger = listEpisodeLines(matched).some(
       ({ kind, line }) => kind === "becameCandidate" && !ownLines.has(line),
     );
     if (isLonger) sentences.push("It includes campaigns before or after the outage.");
     else if (trace.claim.kind === "counterexample")
       sentences.push(`It violates ${trace.claim.property}.`);
-    return { message: sentences.join(" "), trace };
+    return { message: sentences.join(" "), trace, isPartial };
+  }
+
+  /**
+   * Ends an episode at the first silence after the outage, or returns null if it has no later lines.
+   * A member that was cut off returns much later, when TCP delivers all that was sent meanwhile.
+   */
+  #dropAftermath(episode: LogEpisode, { endMs }: LeaderOutage): LogEpisode | null {
+    const { order, electionMs } = this.#analysis;
+    const events = listEpisodeLines(episode).map(({ position }) => order.all[position]!);
+    const later = events.find(
+      ({ timeMs }, i) =>
+        i > 0 && timeMs > endMs + 2 * electionMs && timeMs > events[i - 1]!.timeMs + electionMs / 4,
+    );
+    return later === undefined ? null : truncateEpisode(episode, later.position);
   }
 
   #reproduce(episode: LogEpisode, budget: Budget): EpisodeReproduction {

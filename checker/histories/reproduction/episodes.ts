@@ -330,6 +330,17 @@ function dropNonMembers(members: readonly EpisodeMember[]): readonly EpisodeMemb
   return kept.map((member, i) => ({ ...member, node: asNodeId(i + 1) }));
 }
 
+/** Returns the part of an episode that precedes a position in the causal order. */
+export function truncateEpisode(episode: LogEpisode, end: number): LogEpisode {
+  const members = episode.members.map((member): EpisodeMember => {
+    const next = member.lines?.find(({ position }) => position >= end);
+    if (next === undefined) return member;
+    const lines = member.lines!.slice(0, member.lines!.indexOf(next));
+    return { ...member, lines, followedBy: next.restart === undefined ? "lines" : "restart" };
+  });
+  return { ...episode, members };
+}
+
 /** The smallest cluster that a trace can describe. */
 export const minTraceMembers = 3;
 

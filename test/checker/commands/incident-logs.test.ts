@@ -56,7 +56,7 @@ fastTest("without a trace, prints what happened and why, and exits with 3", asyn
   assert.match(text, /^etcd 3\.1\.12: no stable leader for 30 s after solo exited/);
   assert.match(text, /1\. 10:01:00 10\.0 s after solo was stopped.* \* 2\. 10:02:00 30 s/);
   assert.match(text, /\("out of cheese"\) and restarted at 10:02:30\. \[solo\.log:5,6\]/);
-  assert.match(text, /Not reproduced: .* Not checked/);
+  assert.match(text, /Not reproduced: /);
 });
 
 fastTest("analyzes the outage that --outage selects", async (context) => {

@@ -183,6 +183,20 @@ export interface FileParseReport {
   readonly unknownCount: number;
   /** Warnings about gaps in the log, and about overlong, binary or unordered lines. */
   readonly warnings: readonly string[];
+  /** The lines that etcd logged as warnings or errors, in the order of the file. */
+  readonly serverWarnings: readonly ServerWarning[];
+}
+
+/** A warning or error of etcd, which stands for `count` lines with its message in the same second. */
+export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "timestamp"> {
+  /** The message without its numbers and IDs. */
+  readonly message: string;
+  /** The message as it was logged, with its error. */
+  readonly text: string;
+  /** The pod, container or host that the line or its file names, or null. */
+  readonly origin: string | null;
+  readonly isAboutPeer: boolean;
+  readonly count: number;
 }
 
 export interface UnparsedLine extends SourceLocation {

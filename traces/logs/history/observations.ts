@@ -23,6 +23,7 @@ export interface LogObservations {
   readonly history: LogHistory;
   /** The election timeout in milliseconds, or etcd's default if no log states it. */
   readonly electionMs: number;
+  readonly hasAllLogs: boolean;
   readonly order: CausallyOrderedEvents;
   /** The time of the last line in any log, in milliseconds. */
   readonly lastMs: number;
@@ -76,6 +77,7 @@ export function collectLogObservations(history: LogHistory): LogObservations {
 
   return {
     history,
+    hasAllLogs: history.absent.length === 0 && summaries.length >= (history.clusterSize ?? 0),
     order,
     interpretations,
     serverEvents,

@@ -11,6 +11,8 @@ import {
   parseEtcdServerEvents,
   serverLineMarkers,
 } from "./server-lines.ts";
+import { parseServerWarning, warningMarkers } from "./server-warnings.ts";
+import type { ParsedWarning } from "./server-warnings.ts";
 import type { StructuredLogFields } from "./structured-fields.ts";
 
 /** The text prefixes and structured objects that enclose a log message, outermost first. */
@@ -28,6 +30,8 @@ export interface ExtractedLogMessage {
   readonly events: readonly ServerLogEvent[];
   /** Any fields that follow the message, such as `channel=system node=1`. */
   readonly suffix: string;
+  /** If present, this is a warning. What else its line shows is a separate message. */
+  readonly warning?: ParsedWarning;
 }
 
 /** Tests whether a message was parsed. An unparsed message is a Raft line in an unknown format. */
@@ -131,6 +135,13 @@ function searchPlainText(
   const fields =
     wrappers.findLast((wrapper): wrapper is StructuredLogFields => typeof wrapper !== "string") ??
     null;
+  const warning = parseServerWarning(text, fields);
+  const prefixes = wrappers.filter((wrapper) => typeof wrapper === "string").join("");
+  const isWarning = warning !== null && !otherProgramPattern.test(prefixes + warning.prefix);
+  if (isWarning) {
+    const before = [...wrappers, warning.prefix];
+    results.push({ wrappers: before, text, parsed: null, events: [], suffix: "", warning });
+  }
   const raft = findRaftMessage(text);
   const addRaftMessage = (): boolean => {
     if (raft === null) return false;
@@ -139,7 +150,7 @@ function searchPlainText(
     return true;
   };
   if (raft?.parsed != null) return addRaftMessage();
-  return searchServerEvents(text, wrappers, fields, results) || addRaftMessage();
+  return searchServerEvents(text, wrappers, fields, results) || addRaftMessage() || isWarning;
 }
 
 /** Searches the text for a message that reports etcd server events. */
@@ -158,14 +169,7 @@ function searchServerEvents(
     const events = parseEtcdServerEvents(body, fields, isFatal);
     if (events.length === 0 || (fields === null && isFromOtherProgram(text, events))) continue;
     const before = [...wrappers, text.slice(0, offset)];
-    const message = {
-      wrappers: before,
-      text: body,
-      parsed: null,
-      events,
-      suffix: "",
-    };
-    results.push(message);
+    results.push({ wrappers: before, text: body, parsed: null, events, suffix: "" });
     return true;
   }
   return false;
@@ -196,7 +200,7 @@ const raftMessageStart = new RegExp(
  * skipped without parsing their JSON.
  */
 const relevantText = new RegExp(
-  String.raw`raft\.node: |newRaft |${raftOpenings}|${raftPredicates}|${serverLineMarkers}|C \\?\| |FATAL|PANIC`,
+  String.raw`raft\.node: |newRaft |${raftOpenings}|${raftPredicates}|${serverLineMarkers}|${warningMarkers}|C \\?\| |FATAL|PANIC`,
 );
 
 type RaftMessageMatch = Pick<ExtractedLogMessage, "text" | "parsed" | "suffix"> & {

@@ -3,7 +3,7 @@
  * unrecognized Raft line or noise.
  */
 
-import { maxBy } from "es-toolkit";
+import { maxBy, partition } from "es-toolkit";
 
 import { formatCountWithNoun } from "../../util/format.ts";
 import { loggingMemberIdOf } from "../../format/raft-lines.ts";
@@ -14,6 +14,7 @@ import type { LineSink } from "./lines.ts";
 import { extractLogMessages, isRecognizedLogMessage } from "./extract-message.ts";
 import type { ExtractedLogMessage } from "./extract-message.ts";
 import { inferMemberNameFromPath, parseLogLineMetadata } from "./origin.ts";
+import { ServerWarningCounter } from "./server-warnings.ts";
 
 /** The number of log records that may still be stored. All files share one budget. */
 export interface LogRecordBudget {
@@ -33,6 +34,7 @@ interface ParserState {
   readonly file: string;
   readonly records: LogRecord[];
   readonly unknown: UnparsedLine[];
+  readonly serverWarnings: ServerWarningCounter;
   readonly count: Record<"lines" | "raft" | "server" | "noise" | "unknown" | "dropped", number>;
   /** The member named by the latest section heading (such as `==> etcd-1.log <==`), or null. */
   heading: string | null;
@@ -51,16 +53,10 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
     file,
     records: [],
     unknown: [],
+    serverWarnings: new ServerWarningCounter(),
     heading: null,
     isEtcdLog: false,
-    count: {
-      lines: 0,
-      raft: 0,
-      server: 0,
-      noise: 0,
-      unknown: 0,
-      dropped: 0,
-    },
+    count: { lines: 0, raft: 0, server: 0, noise: 0, unknown: 0, dropped: 0 },
   };
   budget.files.push(state);
   const sampler = createSampler((record) => {
@@ -90,25 +86,14 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
       const { count, records, unknown, isEtcdLog } = state;
       const { lines, raft, server, noise, unknown: unknownCount } = count;
       const warnings = [...decodingWarnings];
-      if (count.dropped > 0)
+      const dropped = count.dropped + state.serverWarnings.dropped;
+      if (dropped > 0)
         warnings.push(
-          `dropped ${formatCountWithNoun(count.dropped, "older line")} to stay within the memory limit; pass a shorter section of the log`,
+          `dropped ${formatCountWithNoun(dropped, "older line")} to stay within the memory limit; pass a shorter section of the log`,
         );
-      const report = {
-        file,
-        lines,
-        raft,
-        server,
-        noise,
-        unknown,
-        unknownCount,
-        warnings,
-      };
-      return {
-        records,
-        report,
-        isEtcdLog,
-      };
+      const serverWarnings = [...state.serverWarnings.entries.values()];
+      const counts = { lines, raft, server, noise, unknownCount };
+      return { records, report: { file, ...counts, unknown, warnings, serverWarnings }, isEtcdLog };
     },
   };
 }
@@ -142,7 +127,13 @@ function processLine(
   text: string,
   location: SourceLocation,
 ): void {
-  const messages = extractLogMessages(text);
+  const [warnings, messages] = partition(extractLogMessages(text), (found) => "warning" in found);
+  for (const { warning, wrappers } of warnings) {
+    const { name, timestamp } = parseLogLineMetadata(wrappers);
+    const origin = name ?? state.heading ?? inferMemberNameFromPath(state.file);
+    const isAboutPeer = messages.some((message) => samplingKeyOf(message) !== null);
+    state.serverWarnings.add({ ...warning!, location, timestamp, origin, isAboutPeer });
+  }
   const { count, unknown } = state;
   state.isEtcdLog ||= messages.some(isEtcdMessage);
   if (messages.length === 0) processIrrelevantLine(state, text);

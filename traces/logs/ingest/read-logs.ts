@@ -68,9 +68,12 @@ export async function readHistoryFromStreams(
     }
   }
   const logs = parsers.map((parser) => parser.getResult());
-  const etcdLogs = logs.filter(({ report }) => report.raft + report.server > 0);
+  const etcdLogs = logs.filter(
+    ({ report }) => report.raft + report.server + report.serverWarnings.length > 0,
+  );
   const history = buildHistory(selectRaftGroup(rollOverNewYear(etcdLogs)), readErrors, options);
-  if (history.members.length > 0) return { ok: true, value: history };
+  const hasWarnings = history.sources.some(({ serverWarnings }) => serverWarnings.length > 0);
+  if (history.members.length > 0 || hasWarnings) return { ok: true, value: history };
   return err(describeUnsupportedInput(logs, readErrors));
 }
 
@@ -166,10 +169,7 @@ function buildHistory(
         ...report.warnings,
         ...warnings.filter(({ file }) => file === report.file).map(({ message }) => message),
       ];
-      return {
-        ...report,
-        warnings: fileWarnings,
-      };
+      return { ...report, warnings: fileWarnings };
     }),
   };
 }

@@ -273,7 +273,7 @@ function parseStructuredEvent(message: string, fields: StructuredLogFields): Ser
 }
 
 /** Appends the `error` field of a structured line to its message. */
-function appendError(message: string, fields: StructuredLogFields | null): string {
+export function appendError(message: string, fields: StructuredLogFields | null): string {
   const error = stringOrNull(fields?.["error"]);
   return error === null || message.includes(error) ? message : `${message}: ${error}`;
 }

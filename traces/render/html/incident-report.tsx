@@ -39,7 +39,7 @@ interface ReportProps {
 }
 
 export function IncidentReportView({ report, logs, traces }: ReportProps) {
-  const { end, outages, violations, improvement, notes } = report;
+  const { end, outages, violations, warnings, improvement, notes } = report;
   const { outage } = logs;
   const linked = traces.filter(({ isDrawn }) => !isDrawn);
   const cite = (statement: LogStatement) => <Cited {...{ statement, report, logs }} />;
@@ -72,10 +72,14 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
             <p class={improvement.preVote === "helps" ? "fix" : undefined}>
               {improvement.conclusion}
             </p>
-            {improvement.rows.length > 0 && <ComparisonTable {...improvement} />}
-            <p class="bounds">
-              <b>Bounds:</b> {improvement.bounds}
-            </p>
+            {improvement.rows.length > 0 && (
+              <>
+                <ComparisonTable {...improvement} />
+                <p class="bounds">
+                  <b>Bounds:</b> {improvement.bounds}
+                </p>
+              </>
+            )}
           </section>
         )}
       </div>
@@ -90,6 +94,10 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
           <TimelineComparison {...{ report, logs, traces }} />
         </>
       )}
+      {warnings.length > 0 && <h2>etcd's warnings and errors</h2>}
+      {warnings.map((warning, i) => (
+        <p key={i}>{cite(warning)}</p>
+      ))}
       {outages.length > 1 && (
         <>
           <h2>All outages</h2>

@@ -1,0 +1,93 @@
+/** Quotes the servers' own warnings and errors. They are counted, but not interpreted. */
+
+import { basename } from "node:path";
+
+import { sortBy, sumBy, uniqBy } from "es-toolkit";
+
+import type { LoggedWarning } from "../../../traces/format/incident.ts";
+import type { ServerWarning } from "../../../traces/logs/history/history.ts";
+import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
+import { formatCountWithNoun, formatList } from "../../../traces/util/format.ts";
+import { groupToMap } from "../../../traces/util/group.ts";
+import { sanitizeToSingleLine } from "./analysis.ts";
+import type { LogAnalysis } from "./analysis.ts";
+import { replaceIdsWithNames } from "./citations.ts";
+
+/** A cause precedes its outage, but a slow operation is reported only once it has ended. */
+const marginTimeouts = 5;
+
+interface PlacedWarning extends ServerWarning {
+  readonly member: string;
+  /** The time on the axis of the analysis, or null if it is unknown. */
+  readonly timeMs: number | null;
+}
+
+/** Takes the member and the clock of each warning from the nearest earlier line of its stream. */
+function placeWarnings({ history, order }: LogAnalysis): PlacedWarning[] {
+  const eventsByFile = groupToMap(order.all, ({ line }) => line.location.file);
+  const placed = history.sources.flatMap(({ file, raft, server, serverWarnings }) => {
+    const events = sortBy(eventsByFile.get(file) ?? [], [({ line }) => line.location.line]);
+    // The file belongs to another cluster.
+    if (events.length === 0 && raft + server > 0 && order.all.length > 0) return [];
+    const isShared = events.some(({ member }) => member !== events[0]!.member);
+    let next = 0;
+    return serverWarnings.map((warning): PlacedWarning => {
+      const { location, timestamp, origin } = warning;
+      while ((events[next + 1]?.line.location.line ?? Infinity) <= location.line) next += 1;
+      const anchor = events[next] ?? order.all[0];
+      const member =
+        (isShared ? origin : null) ?? events[next]?.member.name ?? origin ?? basename(file);
+      const reference = anchor?.line.timestamp;
+      if (timestamp === null || timestamp.basis !== reference?.basis)
+        return { ...warning, member, timeMs: events[next]?.timeMs ?? null };
+      return { ...warning, member, timeMs: anchor!.timeMs + timestamp.ms - reference.ms };
+    });
+  });
+  // Files may overlap.
+  return uniqBy(placed, ({ member, timestamp, location, text }) =>
+    [member, timestamp?.ms ?? location.line, text].join(" "),
+  );
+}
+
+/**
+ * Groups the warnings from around a period by message, the most frequent first. Those about the
+ * connection to a peer, and those of a member that stops or starts, are routine and come last.
+ */
+export function quoteWarnings(period: TimeInterval, analysis: LogAnalysis): LoggedWarning[] {
+  const { electionMs, downtimes, formatNames } = analysis;
+  const marginMs = marginTimeouts * electionMs;
+  const isRoutine = ({ isAboutPeer, member, timeMs }: PlacedWarning): boolean =>
+    isAboutPeer ||
+    downtimes.some(
+      (down) =>
+        timeMs !== null &&
+        down.startMs - 1 <= timeMs &&
+        timeMs <= down.endMs + electionMs &&
+        formatNames([down.member]) === member,
+    );
+  const around = placeWarnings(analysis).filter(
+    ({ timeMs }) =>
+      timeMs === null || (period.startMs - marginMs <= timeMs && timeMs <= period.endMs + marginMs),
+  );
+  const countLines = (group: readonly PlacedWarning[]) => sumBy(group, ({ count }) => count);
+  const groups = sortBy(
+    [...groupToMap(around, ({ message }) => message).values()],
+    [(group) => Number(group.every(isRoutine)), (group) => -countLines(group)],
+  );
+  return groups.map((group) => {
+    const evidence = uniqBy(group, ({ member }) => member).map(({ text, member, location }) => ({
+      message: sanitizeToSingleLine(replaceIdsWithNames(text, analysis)),
+      member,
+      ...location,
+    }));
+    const count = countLines(group);
+    const members = formatList(evidence.map(({ member }) => sanitizeToSingleLine(member)));
+    const quote = `"${evidence[0]!.message}"`;
+    const lines = `${formatCountWithNoun(count, "line")} of ${members}`;
+    return {
+      message: count === 1 ? `${quote} (${lines})` : `${quote} (first of ${lines})`,
+      evidence,
+      count,
+    };
+  });
+}

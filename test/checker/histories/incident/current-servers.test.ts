@@ -1,0 +1,123 @@
+/** Tests `incident` and `validate` on logs of etcd 3.5 and 3.6 with their default settings. */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import test from "node:test";
+import { brotliDecompressSync } from "node:zlib";
+
+import { Budget } from "../../../../checker/explore/budget.ts";
+import { validateLogsAgainstVariants } from "../../../../checker/histories/conformance/select-variant.ts";
+import { check } from "../../../../checker/check/check.ts";
+import {
+  checkIncident,
+  describeIncident,
+} from "../../../../checker/histories/incident/incident.ts";
+import type { RecordedLogFile } from "../../../integration/incidents/recording.ts";
+import { readLogHistoryOrThrow } from "../helpers.ts";
+
+const samples = JSON.parse(
+  brotliDecompressSync(
+    readFileSync(new URL("samples/current.json.br", import.meta.url)),
+  ).toString(),
+) as Readonly<Record<string, RecordedLogFile[]>>;
+
+const describeLogs = async (logs: readonly RecordedLogFile[]) =>
+  describeIncident(await readLogHistoryOrThrow(...logs), {});
+
+const validate = async (logs: readonly RecordedLogFile[]) =>
+  validateLogsAgainstVariants(
+    await readLogHistoryOrThrow(...logs),
+    { variant: "auto" },
+    new Budget(),
+  );
+
+for (const [name, verdict] of Object.entries({
+  "leader-killed-and-back-3.6.6": "conforming",
+  "leader-stopped-3.5.16": "conforming",
+  "bootstrapped-at-term-0": "conforming",
+  "rolling-upgrade-3.5.30": "unsupported",
+  "entry-without-leader": "nonconforming",
+})) {
+  test(`validate: ${name} is ${verdict}`, async () => {
+    const report = await validate(samples[name]!);
+    assert.equal(report.verdict, verdict);
+    if (verdict === "conforming") assert.equal(report.lines.missing, 0);
+  });
+}
+
+test("validate accepts a peer's vote that is counted before the candidate's own", async () => {
+  const campaign = (...votes: readonly string[]) => {
+    const lines = [
+      "a is starting a new election at term 2",
+      "a became candidate at term 3",
+      "a [logterm: 2, index: 7] sent MsgVote request to b at term 3",
+      "a [logterm: 2, index: 7] sent MsgVote request to c at term 3",
+      ...votes.flatMap((vote) => [
+        `a received MsgVoteResp from ${vote[0]} at term 3`,
+        `a has received ${vote[1]} MsgVoteResp votes and 0 vote rejections`,
+      ]),
+      "a became leader at term 3",
+    ];
+    return validate([{ name: "a.log", text: lines.join("\n") }]);
+  };
+  const late = await campaign("b1", "a2");
+  assert.deepEqual([late.verdict, late.lines.missing], ["conforming", 0]);
+  assert.notEqual((await campaign("b1", "a1")).verdict, "conforming");
+});
+
+for (const name of [
+  "leader-killed-and-back-3.6.6",
+  "leader-partitioned-3.5.16",
+  "one-pre-campaign",
+]) {
+  test(`${name} has a trace, and no table because PreVote is on`, async () => {
+    const described = await describeLogs(samples[name]!);
+    const { model } = await checkIncident(described, {}, [check], new Budget());
+    assert.deepEqual([model?.improvement.preVote, model?.improvement.rows], ["alreadyOn", []]);
+  });
+}
+
+for (const [name, expected] of Object.entries({
+  "all-partitioned-3.5.30": /kv2 had no stable leader for 12\.4 s.* campaigned 12 times/,
+  "all-stopped-and-back-3.6.6":
+    /kv3 had no stable leader for 14\.8 s.* do not show whether the others/,
+  "five-split-leader-in-minority-3.6.6": /kv5 had won term 3 by this time, when kv2 heard of it/,
+  "one-pre-campaign": /had no stable leader.* campaigned once and logged no answer/,
+})) {
+  test(`speaks only of the member whose log was read: ${name}`, async () => {
+    const { title, findings, analyzed } = await describeLogs(samples[name]!);
+    const { cause, events, clusterWide } = findings.outages[analyzed!]!;
+    assert.match([title, ...[cause, ...events].map(({ message }) => message)].join(" "), expected);
+    assert.equal(clusterWide, false);
+  });
+}
+
+test("quotes the warnings from around an outage, with counts and citations", async () => {
+  const slow = (await describeLogs(samples["leader-slow-disk-3.5.30"]!)).findings.warnings;
+  assert.deepEqual(slow[1], {
+    message: '"slow fdatasync" (first of 2 lines of kv2)',
+    evidence: [{ message: "slow fdatasync", member: "kv2", file: "kv2.log", line: 107 }],
+    count: 2,
+  });
+  const [first] = (await describeLogs(samples["cluster-id-mismatch-3.5.16"]!)).findings.warnings;
+  assert.equal(first?.message, '"request cluster ID mismatch" (first of 276 lines of kv3)');
+});
+
+test("answers logs that hold only warnings, and leaves out those of other programs", async () => {
+  const lines = [
+    "2026-01-05 10:00:00.100000 W | wal: sync duration of 2.5s, expected less than 1s",
+    "2026-01-05 10:00:07.100000 W | wal: sync duration of 950ms, expected less than 1s",
+    '2026-01-05T10:00:08.000Z\terror\tmvcc/kvstore.go:12\tunheard of\t{"error":"\\u001b[2Jboom"}',
+    '{"level":"warn","ts":"2026-01-05T10:00:09Z","logger":"etcd-client","caller":"a/b.go:1","msg":"retrying"}',
+    'Jan 05 10:00:10 host proxy[7]: {"level":"warn","caller":"a/b.go:1","msg":"no upstream"}',
+  ];
+  const { title, findings } = await describeLogs([{ name: "m0.log", text: lines.join("\n") }]);
+  assert.equal(title, "etcd: the logs show no election");
+  assert.deepEqual(
+    findings.warnings.map(({ message }) => message),
+    [
+      '"sync duration of 2.5s, expected less than 1s" (first of 2 lines of m0)',
+      '"unheard of:  [2Jboom" (1 line of m0)',
+    ],
+  );
+});
