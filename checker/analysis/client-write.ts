@@ -3,8 +3,9 @@
  *
  * The write is submitted once the cluster has settled: its leader is stable, and its state lies on
  * a fair cycle. Every fair execution that has a stable leader ends among such states. The write may
- * be submitted at any point of the cycle, and to any member that is connected to the leader and
- * knows of a leader. No fault follows it.
+ * be submitted at any point of the cycle, and to any member that is connected to the leader. No
+ * fault follows it. A member that knows of no leader may drop the write, provided that it later
+ * learns of one, so that the client can retry.
  *
  * With the built-in rules, one order of deliveries is enough, for the reasons given in
  * model/reductions/stable-leader.ts: the leader appends the one entry whenever it arrives, and then
@@ -57,14 +58,18 @@ export function listSettledStates(explored: ClusterSearchResult): number[] {
 }
 
 interface EnvironmentWithWrite extends ClusterEnvironment {
-  /** The process indexes of the members to which the write may be submitted. */
+  /**
+   * The process indexes of the members to which the write may be submitted. Afterward, only the
+   * member that received it remains, and only if it knew of no leader.
+   */
   readonly writers: readonly number[];
   /** Whether a leader has appended an entry since the write was submitted. */
   readonly isAppended: boolean;
 }
 
 interface EffectWithWrite extends SharedEffect {
-  readonly appends?: true;
+  readonly appends?: boolean;
+  readonly isLeaderless?: boolean;
 }
 
 /** Converts a settled state to an initial state of {@link withClientWrite}. */
@@ -88,10 +93,12 @@ export function prepareForWrite({ localStates, shared }: ModelClusterState): Mod
   };
 }
 
-/** Tests whether the write has not been submitted, or is committed on every connected member. */
+/** Tests whether the write is unsubmitted, can be retried, or is committed on every connected member. */
 export function isNoWritePending({ localStates, shared }: ModelClusterState): boolean {
-  const { remainingBudget, isAppended } = shared as EnvironmentWithWrite;
-  return remainingBudget.proposals > 0 || (isAppended && isLogCommittedOnAll(localStates));
+  const { remainingBudget, isAppended, writers } = shared as EnvironmentWithWrite;
+  if (remainingBudget.proposals > 0) return true;
+  if (isAppended) return isLogCommittedOnAll(localStates);
+  return writers.some((i) => knowsLeader(localStates[i]!.node));
 }
 
 /** The steps that occur without a fault or a request. */
@@ -123,15 +130,13 @@ export function withClientWrite(
     transitions: (processIndex, member) => {
       const { transitions, ample, refused } = cluster.transitions(processIndex, member);
       const isAllowed = ({ kind }: ModelMemberTransition): boolean =>
-        ordinaryActionKinds.includes(kind) ||
-        member.paused !== undefined ||
-        (kind === "propose" && knowsLeader(member.node));
+        ordinaryActionKinds.includes(kind) || member.paused !== undefined || kind === "propose";
       const allowed = transitions.filter(isAllowed);
       const first = allowed.findIndex((transition) =>
         ordersDeliveries ? transition.kind === "deliver" : transition === transitions[ample ?? -1],
       );
       return {
-        transitions: allowed.map((transition) => trackAppend(processIndex, member, transition)),
+        transitions: allowed.map((transition) => trackWrite(processIndex, member, transition)),
         ample: first === -1 ? null : first,
         refused,
       };
@@ -143,9 +148,10 @@ export function withClientWrite(
       const result = cluster.guard(shared, effect);
       if (result.shared === null) return result;
       const isSubmitted = result.shared.remainingBudget.proposals === 0;
+      const waiting = effect.isLeaderless === true ? [effect.processIndex] : [];
       const after: EnvironmentWithWrite = {
         ...result.shared,
-        writers: isSubmitted ? [] : writers,
+        writers: effect.spends === "proposals" ? waiting : writers,
         isAppended: isAppended || (isSubmitted && effect.appends === true),
       };
       return { ...result, shared: after };
@@ -153,15 +159,16 @@ export function withClientWrite(
   };
 }
 
-function trackAppend(
+function trackWrite(
   processIndex: number,
   { node }: Member,
   transition: ModelMemberTransition,
 ): ModelMemberTransition {
   const after = transition.localState.node;
   const staysLeader = node.role === "leader" && after.role === "leader";
-  if (!staysLeader || lastIndex(after.log) <= lastIndex(node.log)) return transition;
+  const appends = staysLeader && lastIndex(after.log) > lastIndex(node.log);
+  if (!appends && transition.kind !== "propose") return transition;
   const effect = transition.sharedEffect ?? createEmptySharedEffect(processIndex);
-  const sharedEffect: EffectWithWrite = { ...effect, appends: true };
+  const sharedEffect: EffectWithWrite = { ...effect, appends, isLeaderless: !knowsLeader(node) };
   return { ...transition, sharedEffect };
 }

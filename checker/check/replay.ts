@@ -111,18 +111,24 @@ function deriveClaim(
     const last = trace.steps.length === 0 ? null : trace.steps.length - 1;
     return { claim: { kind, property: name, step: last }, reason: unverified };
   }
-  if (kind !== "lasso") return { problem: `a ${kind} cannot violate ${name}` };
+  if (kind !== "lasso" && !(kind === "deadlock" && isHalted(states.at(-1)!)))
+    return { problem: `a ${kind} cannot violate ${name}` };
+  const start = cycle?.start ?? trace.steps.length;
   const stepLabels = computeEdgeLabels(trace, cluster, states);
-  if (hasLabel(edgeLabelFlags.collision)(stepLabels.slice(cycle!.start))) return unfairCycle;
-  const claim = { kind, property: name, cycle: cycle! };
+  if (hasLabel(edgeLabelFlags.collision)(stepLabels.slice(start))) return unfairCycle;
+  const claim = { kind, property: name, ...(cycle && { cycle }) };
   if (property === null) return { claim, reason: unverified };
   const isRefuted =
     property.kind === "eventually" &&
-    !states.slice(cycle!.start).some(property.createGoal(cluster.members));
+    !states.slice(start).some(property.createGoal(cluster.members));
   return isRefuted
     ? { claim, reason: userLivenessViolationText }
     : { problem: `the cycle does not violate ${name}` };
 }
+
+/** No member has to restart, so a fair execution can end in such a state. */
+const isHalted = ({ localStates }: ModelClusterState): boolean =>
+  localStates.every(({ up }) => !up);
 
 const unfairCycle = { problem: "the cycle contains a collision, so it is unfair" };
 
@@ -152,9 +158,11 @@ function deriveProgressClaim(
     const reason = `the execution takes ${formatCountWithNoun(count, property.unit)}`;
     return { claim: { ...claim, count, unit: property.unit }, reason };
   }
-  if (kind === "deadlock" && !keepsTicking(cluster, states.at(-1)!)) {
-    const reason = expectation === "alwaysReachable" ? violation : timeDeadlockViolationText;
-    return { claim, reason };
+  const last = states.at(-1)!;
+  if (kind === "deadlock" && (isHalted(last) || !keepsTicking(cluster, last))) {
+    const missesGoal = isHalted(last) && "goal" in property && !property.goal(last.localStates);
+    const isViolated = missesGoal || expectation === "alwaysReachable";
+    return { claim, reason: isViolated ? violation : timeDeadlockViolationText };
   }
   if (kind !== "lasso")
     return { problem: `a counterexample for ${name} must end in a cycle or a deadlock` };
@@ -202,8 +210,10 @@ function dropsLastWrite(
   const linked = listMembersLinkedToLeader(states[write]!.localStates).map(({ node }) => node);
   const leader = linked.find(({ role }) => role === "leader");
   const writer = linked.find(({ id }) => members[id - 1]!.name === steps[write]!.member);
-  if (leader === undefined || writer === undefined || !knowsLeader(writer)) return false;
+  if (leader === undefined || writer === undefined) return false;
   return states.slice(write).every(({ localStates }) => {
+    // The client would retry once the member knows of a leader.
+    if (!knowsLeader(writer) && knowsLeader(localStates[writer.id - 1]!.node)) return false;
     const { role, term, log } = localStates[leader.id - 1]!.node;
     return role !== "leader" || term !== leader.term || lastIndex(log) <= lastIndex(leader.log);
   });

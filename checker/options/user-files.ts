@@ -159,8 +159,13 @@ function buildScenario(text: string, where: string): Scenario {
   const ids = cluster && listScenarioMembers({ members: size, cluster }).map(({ id }) => id);
   rejectDuplicate(ids ?? [], `${where}: cluster: the ID`);
   const highest = cluster === null ? base.term : Math.max(...cluster.map((member) => member.term));
+  const unknown = file.properties?.find((name) => !propertyGroups.has(name) && !findProperty(name));
+  if (unknown !== undefined)
+    throw new UsageError(`${where}: properties: "${unknown}" is not a built-in property or group.`);
+  const { properties, ...inherited } = base;
   return {
-    ...base,
+    ...inherited,
+    ...(file.properties && { properties: file.properties }),
     name: file.name,
     description: description ?? `${base.name}, changed by ${where}.`,
     members: size,

@@ -26,8 +26,6 @@ type Expectation =
       readonly label: number;
       /** The singular name of what is counted. */
       readonly unit: string;
-      /** Whether the property is vacuous if no member is ever leader. */
-      readonly needsLeader: boolean;
     }
   /** The time from the last fault, restart or heal to a stable leader is bounded. */
   | { readonly expectation: "boundedTime"; readonly unit: string }
@@ -56,6 +54,18 @@ export type ProgressProperty = Expectation & {
   readonly max?: number;
 };
 
+export const eventuallyStableLeader: ProgressProperty = {
+  kind: "progress",
+  name: "EventuallyStableLeader",
+  description:
+    "In every fair execution, one member is eventually the leader, with a quorum, forever.",
+  expectation: "eventuallyAlways",
+  goal: hasLeaderWithQuorum,
+  violation: "livelock: no leader becomes stable",
+  hasLassoSearch: true,
+  followsFromUnchangedLeader: true,
+};
+
 export const timeToStableLeader: ProgressProperty = {
   kind: "progress",
   name: "TimeToStableLeader",
@@ -72,7 +82,7 @@ export const eventuallyCommitted: ProgressProperty = {
   kind: "progress",
   name: "EventuallyCommitted",
   description:
-    "Under a stable leader, a client's write is eventually committed on every running member that is connected to the leader.",
+    "A leader becomes stable, and a client's write is then committed on every running member that is connected to it.",
   expectation: "alwaysEventually",
   goal: isLogCommittedOnAll,
   violation: "under a stable leader, a write is never committed on every member",
@@ -85,11 +95,10 @@ export const progressProperties: readonly ProgressProperty[] = [
     kind: "progress",
     name: "ElectionRounds",
     description:
-      "The number of election rounds (campaigns by any member) is bounded. Reports the exact worst case.",
+      "A leader becomes stable, and the number of election rounds (campaigns by any member) is bounded. Reports the exact worst case.",
     expectation: "boundedCount",
     label: edgeLabelFlags.campaign,
     unit: "election round",
-    needsLeader: false,
     violation: "the number of election rounds is unbounded",
     hasLassoSearch: true,
     followsFromUnchangedLeader: true,
@@ -97,27 +106,17 @@ export const progressProperties: readonly ProgressProperty[] = [
   {
     kind: "progress",
     name: "StepDowns",
-    description: "The number of leader step-downs is bounded. Reports the exact worst case.",
+    description:
+      "A leader becomes stable, and the number of step-downs is bounded. Reports the exact worst case.",
     expectation: "boundedCount",
     label: edgeLabelFlags.stepDown,
     unit: "step-down",
-    needsLeader: true,
     violation: "the number of step-downs is unbounded",
     hasLassoSearch: true,
     followsFromUnchangedLeader: true,
   },
   timeToStableLeader,
-  {
-    kind: "progress",
-    name: "EventuallyStableLeader",
-    description:
-      "In every fair execution, one member is eventually the leader, with a quorum, forever.",
-    expectation: "eventuallyAlways",
-    goal: hasLeaderWithQuorum,
-    violation: "livelock: no leader becomes stable",
-    hasLassoSearch: true,
-    followsFromUnchangedLeader: true,
-  },
+  eventuallyStableLeader,
   {
     kind: "progress",
     name: "StableLeaderReachable",

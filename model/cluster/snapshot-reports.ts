@@ -38,7 +38,8 @@ export function countSnapshotTicks(
     localState.node.progress.some(({ state }) => state === "snapshot") &&
     !sent.some(({ type }) => type === "MsgSnap");
   const { snapshotTicks: before = 0, ...others } = localState;
-  const snapshotTicks = isWaiting ? before + Number(kind === "tick") : 0;
+  const isCounted = kind === "tick" && before <= 2 * (skew + delay);
+  const snapshotTicks = isWaiting ? before + Number(isCounted) : 0;
   if (snapshotTicks === before) return transition;
   return { ...transition, localState: snapshotTicks === 0 ? others : { ...others, snapshotTicks } };
 }

@@ -67,5 +67,3 @@ export function toMethodSearch({ setup, cluster, explored }: FinishedSearch): Me
     actions: withZeroCounts(cluster.actionKinds, explored.actions),
   };
 }
-
-export const noStepsVacuity = "no member ever takes a step";

@@ -4,13 +4,14 @@
  */
 
 import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
+import { toObservableMemberState } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
-import { listSettledStates } from "../../analysis/client-write.ts";
 import { listTimeoutAssignments, withFixedTimeouts } from "../../analysis/fixed-timeouts.ts";
 import { analyzeProgressProperties } from "../../analysis/progress.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
+import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type { ProgressProperty } from "../../properties/progress.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import { exploreStateGraph, labelSearch } from "./finished-search.ts";
@@ -19,7 +20,7 @@ import { selectScenarioProperties } from "./method.ts";
 import type { Finding, Method, MethodOutcome, MethodSearch } from "./method.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
-import { withProgressReductions } from "./reductions.ts";
+import { withoutStateSpaceReductions, withProgressReductions } from "./reductions.ts";
 
 /** The state limit for one assignment of timeouts, which takes about a second to reach. */
 const maxStatesPerAssignment = 20_000;
@@ -79,19 +80,28 @@ async function searchForLassos(
   return { findings, searches };
 }
 
-/** Tests whether some execution with fixed timeouts and no faults keeps one leader forever. */
-export async function searchForStableLeader(
+/** Lists the invariants that some execution with fixed timeouts exercises. */
+export async function listExercisedInvariants(
   original: ModelSetup,
+  invariants: readonly ClusterInvariant[],
   budget: Budget,
-): Promise<boolean> {
-  const setup = { ...original, searchConfig: withProgressReductions(original.searchConfig) };
+): Promise<ClusterInvariant[]> {
+  const setup = { ...original, searchConfig: withoutStateSpaceReductions(original.searchConfig) };
   const unrestricted = createTransitionSystemForSetup(setup);
-  const limited = limitToOneAssignment(budget);
-  for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
-    const cluster = withFixedTimeouts(unrestricted, timeouts, false);
-    if (listSettledStates(await exploreStateGraph(cluster, limited)).length > 0) return true;
+  const open = new Set(invariants);
+  for (const hasFaults of [false, true]) {
+    for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
+      if (open.size === 0) break;
+      const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
+      const explored = await exploreStateGraph(cluster, limitToOneAssignment(budget));
+      for (let state = 0; state < explored.states && open.size > 0; state += 1) {
+        const localStates = explored.stateAt(state).localStates.map(toObservableMemberState);
+        const observed = { localStates, shared: { campaigns: 0, stepDowns: 0 } };
+        for (const invariant of open) if (invariant.relevant(observed)) open.delete(invariant);
+      }
+    }
   }
-  return false;
+  return invariants.filter((invariant) => !open.has(invariant));
 }
 
 /** Returns a finding for each property that has a lasso. `prefix` is as in `recordProgressTrace`. */

@@ -28,7 +28,7 @@ import {
   createReferenceSystem,
   createTransitionSystemForSetup,
 } from "../../variants/transition-system.ts";
-import { labelSearch, noStepsVacuity, toMethodSearch } from "./finished-search.ts";
+import { labelSearch, toMethodSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import { selectScenarioProperties } from "./method.ts";
@@ -159,7 +159,7 @@ function describeAbsenceOfViolation(
     );
   }
   let vacuity: string | null = null;
-  if (explored.transitions === 0) vacuity = noStepsVacuity;
+  if (explored.transitions === 0) vacuity = "no member ever takes a step";
   else if (relevantStates === 0)
     vacuity =
       property.kind === "reads"

@@ -24,6 +24,7 @@ import { exploreStateGraph, findInitialStateIndex, toMethodSearch } from "./fini
 import type { FinishedSearch } from "./finished-search.ts";
 import type { Finding, MethodOutcome } from "./method.ts";
 import { concretizePathTo, recordProgressTrace } from "./progress-trace.ts";
+import { listTimeGaps } from "./time-gaps.ts";
 
 /**
  * @param finding - What the graph of `search` shows about the entries that it already contains.
@@ -59,6 +60,7 @@ export async function searchClientWrite(
     explored.graph!,
     flagStatesWhere(explored, isNoWritePending),
   );
+  if (gaps.length === 0) gaps.push(...listTimeGaps({ setup, cluster, explored }));
   if (pending === null) return { findings: [{ ...finding, gaps }], searches };
 
   const start = findInitialStateIndex(cluster, initial, explored, pending);

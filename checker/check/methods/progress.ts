@@ -15,6 +15,7 @@ import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
 import { BudgetSpentError } from "../../explore/budget.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import { dependsOnFairTimeouts, submitsWrite } from "../../properties/properties.ts";
+import { eventuallyCommitted, eventuallyStableLeader } from "../../properties/progress.ts";
 import type { ProgressProperty } from "../../properties/progress.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import { exploreStateGraph, labelSearch, toMethodSearch } from "./finished-search.ts";
@@ -26,7 +27,7 @@ import { continueWithFixedTimeouts } from "./progress-continuation.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { searchClientWrite } from "./progress-write.ts";
 import { withProgressReductions } from "./reductions.ts";
-import { findProgressVacuity, listTimeGaps } from "./vacuity.ts";
+import { listTimeGaps } from "./time-gaps.ts";
 
 export const progressSearch: Method<ProgressProperty> = {
   name: "exact-progress",
@@ -191,7 +192,8 @@ export async function searchProgress(
   const searches = [toMethodSearch(search)];
   const index = findings.findIndex(({ property }) => submitsWrite(property));
   const mayContinue = explored.stopReason === null || explored.stopReason === "states";
-  if (index === -1 || !mayContinue) return { findings, searches };
+  if (index === -1 || !mayContinue || listRefuted(findings).includes(eventuallyCommitted.name))
+    return { findings, searches };
   const write = await searchClientWrite(search, findings[index]!, budget);
   return {
     findings: findings.toSpliced(index, 1, ...write.findings),
@@ -200,10 +202,17 @@ export async function searchProgress(
 }
 
 /** Lists the properties whose result no larger graph can change. */
-const listRefuted = (findings: readonly Finding[] = []): string[] =>
-  findings
-    .filter(({ violation, largest }) => violation !== null && typeof largest !== "number")
+function listRefuted(findings: readonly Finding[] = []): string[] {
+  const refuted = findings.filter(
+    ({ violation, largest }) => violation !== null && typeof largest !== "number",
+  );
+  const hasLivelock = refuted.some(({ property }) => property === eventuallyStableLeader);
+  return findings
+    .filter(
+      (finding) => refuted.includes(finding) || (hasLivelock && submitsWrite(finding.property)),
+    )
     .map(({ property }) => property.name);
+}
 
 function analyzeGraph(search: FinishedSearch, properties: readonly ProgressProperty[]): Finding[] {
   const isFair = assumesFairTimeouts(search.setup.searchConfig.network);
@@ -231,12 +240,9 @@ function toFinding(
   { largest, largestWithCollision, execution, ...evidence }: ProgressFinding,
   search: FinishedSearch,
 ): Finding {
-  let { violation, gaps, vacuity } = evidence;
-  if (violation === null && gaps.length === 0) {
-    vacuity = findProgressVacuity(property, search);
-    if (vacuity !== null) return { property, violation, gaps, vacuity };
-    gaps = listTimeGaps(property, search);
-  }
+  const { vacuity } = evidence;
+  let { violation, gaps } = evidence;
+  if (violation === null && gaps.length === 0) gaps = listTimeGaps(search);
   let summary = violation ?? gaps[0] ?? property.description;
   let reached = {};
   if (typeof largest === "number" && "unit" in property) {

@@ -18,7 +18,7 @@ import type { Finding, Method, MethodOutcome } from "./method.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { withoutStateSpaceReductions, withoutTermNormalization } from "./reductions.ts";
-import { listTimeGaps } from "./vacuity.ts";
+import { listTimeGaps } from "./time-gaps.ts";
 
 /**
  * The property may read any part of a state, so only a search without reductions can show that it
@@ -57,16 +57,19 @@ async function search(
   const finished = { setup, cluster, explored: await exploreStateGraph(cluster, budget) };
   const searches = [toMethodSearch(finished)];
   const isGoal = property.createGoal(cluster.members);
-  const { lasso, gaps } = analyzeGoal(finished.explored, isGoal, setup.searchConfig.network);
-  if (gaps.length === 0) gaps.push(...listTimeGaps(null, finished));
+  const { counterexample, gaps } = analyzeGoal(
+    finished.explored,
+    isGoal,
+    setup.searchConfig.network,
+  );
+  if (gaps.length === 0) gaps.push(...listTimeGaps(finished));
   const finding: Finding = { property, violation: null, gaps, vacuity: null };
   const violation = userLivenessViolationText;
   const subject = { property: property.name, propertyFile: basename(property.origin) };
-  const trace =
-    lasso && recordProgressTrace(finished, subject, violation, { kind: "lasso", lasso });
+  const trace = counterexample && recordProgressTrace(finished, subject, violation, counterexample);
   if (trace === null) return { findings: [finding], searches };
   const replayed = replayTraceSteps(trace, createUnreducedStateMachine(cluster));
-  const iterations = replayed.ok ? replayed.states.slice(trace.claim.cycle?.start) : [];
+  const iterations = replayed.ok ? replayed.states.slice(trace.claim.cycle?.start ?? -1) : [];
   const repetition = replayed.ok
     ? repeatCycle(property, iterations, cluster.members)
     : "unconfirmed";

@@ -11,6 +11,7 @@ import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/
 import { formatCountWithNoun, wrapText } from "../../../traces/util/format.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { combineVerdicts, hasExpectedVerdict, isSafetyResult } from "../../check/expectations.ts";
+import { eventuallyStableLeader } from "../../properties/progress.ts";
 import { findProgressProperty, safetyProperties } from "../../properties/properties.ts";
 import { formatScopeBounds, summarizeScopeBounds } from "./bounds.ts";
 import { formatRecoveryDistribution, summarizeRecoveryTime } from "./recovery-time.ts";
@@ -144,8 +145,9 @@ function formatReasons(results: readonly PropertyResult[], namesVariant: boolean
     );
     const title = property === safetyRowName ? "Safety" : property;
     const row = hasSeveralScopes ? `${title} (${scope})` : title;
-    // The cell of an exact worst case already gives the reason.
-    const texts = reason === undefined || worst !== undefined ? notes : [reason, ...notes];
+    // The cell of an exact worst case already gives the reason, unless that is a livelock.
+    const isInCell = worst !== undefined && reason !== eventuallyStableLeader.violation;
+    const texts = reason === undefined || isInCell ? notes : [reason, ...notes];
     return texts.map((text) => ({ variant, row, text }));
   });
   const groups = groupBy(entries, ({ variant, text }) => `${variant}: ${text}`);
@@ -175,10 +177,13 @@ function selectCounterexamples(
   traces: readonly Trace[],
   isVerbose: boolean,
 ): Trace[] {
-  const counterexamples = traces.filter((trace) =>
+  // A property that presupposes a stable leader shares the trace and the reason of a livelock.
+  const counterexamples = uniq(traces).filter((trace) =>
     results.some(
-      ({ variant, property, verdict }) =>
-        verdict === "violated" && variant === trace.variant && property === trace.claim.property,
+      ({ variant, property, verdict, reason }) =>
+        verdict === "violated" &&
+        variant === trace.variant &&
+        (property === trace.claim.property || reason === trace.reason),
     ),
   );
   if (isVerbose) return counterexamples;
@@ -194,6 +199,6 @@ function selectCounterexamples(
  */
 function formatSavedTracePaths({ results, traceDirectory }: CheckReport): string[] {
   if (traceDirectory === undefined) return [];
-  const names = results.flatMap(({ trace, html }) => [html ?? [], trace ?? []].flat());
+  const names = uniq(results.flatMap(({ trace, html }) => [html ?? [], trace ?? []].flat()));
   return names.map((name, i) => `${i === 0 ? "Traces:" : "       "} ${join(traceDirectory, name)}`);
 }

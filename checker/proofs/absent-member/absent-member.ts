@@ -31,6 +31,7 @@
  */
 
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
+import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import {
   crashMember,
   createTransitionFromRaftStep,
@@ -44,6 +45,7 @@ import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts"
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { stepWithoutOutput } from "../../../model/raft/inputs.ts";
 import { incrementTerm, asNodeId } from "../../../model/raft/ids.ts";
+import { hasCycle } from "../../analysis/scc.ts";
 import { listSearchGaps } from "../../analysis/search-gaps.ts";
 import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
 import type { Budget } from "../../explore/budget.ts";
@@ -123,11 +125,13 @@ export async function verifyAbsentMemberCannotDisrupt(
 
   const explored = await exploreStateSpace(buildTimedCluster(setup, automaton), {
     properties: [noSuspiciousEdge],
-    keepsGraph: false,
+    keepsGraph: true,
     exploresAll: false,
     budget,
   });
   if (explored.violations[0] !== null || listSearchGaps(explored).length > 0) return null;
+  // If heartbeats can be exchanged forever, time stops, and no timeout has been tested.
+  if (hasCycle(explored.graph!, edgeLabelFlags.time | edgeLabelFlags.fault)) return null;
   return { memberName: exact.members[absent - 1]!.name, automaton, explored };
 }
 
@@ -212,11 +216,18 @@ function buildTimedCluster(
       const timedTransitions = timed.transitions(processIndex, member);
       // The automaton has one set of edges for all inputs other than ticks and the remaining
       // members' heartbeats and heartbeat responses. These edges may be taken at any time, and a
-      // single proposal action represents them.
+      // single proposal action represents them. Like faults, they never keep time from passing.
       const action = { kind: "propose", member: member.node.id, draws: "open" } as const;
-      const untimed = outcomes(member.node, action).map((outcome) =>
-        createTransitionFromRaftStep(action, processIndex, member, outcome, noEnvironmentEffects),
-      );
+      const untimed = outcomes(member.node, action).map((outcome) => ({
+        ...createTransitionFromRaftStep(
+          action,
+          processIndex,
+          member,
+          outcome,
+          noEnvironmentEffects,
+        ),
+        edgeLabels: edgeLabelFlags.fault,
+      }));
       return { ...timedTransitions, transitions: [...timedTransitions.transitions, ...untimed] };
     },
   };

@@ -4,9 +4,12 @@ import assert from "node:assert/strict";
 
 import { replay } from "../../../checker/api.ts";
 import type { ModelConfig, UserProperty, VariantModule } from "../../../checker/api.ts";
+import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { explainUnfairTimeouts } from "../../../checker/check/fair-timeouts.ts";
 import { buildModel, resolveVariant } from "../../../checker/options/setup.ts";
 import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
+import { scenarioNames } from "../../../model/cluster/scenarios.ts";
+import type { ScenarioFile } from "../../../traces/format/documents.ts";
 import { check } from "../../support/api.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 
@@ -41,9 +44,18 @@ const neverForwardsWrites: VariantModule = {
   },
 };
 
+const neverRecordsLeader: VariantModule = {
+  extends: "etcd-3.5",
+  step(before, input, rules, base) {
+    const { node, ...result } = base(before, input, rules);
+    return { ...result, node: node.role === "follower" ? { ...node, lead: 0 } : node };
+  },
+};
+
 for (const [test, name, variant] of [
   [slowTest, "never commits", neverCommits],
   [fastTest, "drops a follower's write", neverForwardsWrites],
+  [fastTest, "never records the leader", neverRecordsLeader],
 ] as const) {
   test(`EventuallyCommitted is violated by a variant that ${name}, and the trace shows the write`, async () => {
     const { traces } = await check(
@@ -62,9 +74,81 @@ fastTest("EventuallyCommitted exempts a member that is not connected to the lead
   assert.deepEqual(await listVerdicts(config, "EventuallyCommitted"), ["holds"]);
 });
 
-slowTest("EventuallyCommitted is vacuous if no leader becomes stable", async () => {
-  const config = { variant: "etcd-3.5", ...healthy, broken: ["1--2", "1--3", "2--3"] };
-  assert.deepEqual(await listVerdicts(config, "EventuallyCommitted"), ["vacuous"]);
+/** A scenario of members with the given fields, and by default with empty logs. */
+const defineCluster = (...members: Partial<NonNullable<ScenarioFile["cluster"]>[number]>[]) =>
+  ({
+    format: "quorate-scenario",
+    version: 2,
+    name: "own",
+    extends: "rejoin",
+    electionTick: 3,
+    cluster: members.map((member, i) => ({ name: "abc"[i]!, term: 1, log: [], ...member })),
+  }) as const;
+
+const down = { condition: "down" } as const;
+
+fastTest("no limit holds without a stable leader, whichever method decides", async () => {
+  const limits = ["ElectionRounds", "ElectionRounds:1", "StepDowns", "StepDowns:0"];
+  const properties = [...limits, "TimeToStableLeader:9", "EventuallyCommitted"];
+  const lone = { variant: "etcd-3.5", scenario: defineCluster({}, down), electionTick: 10 };
+  const configs: ModelConfig[] = [
+    lone,
+    { ...lone, noReduction: ["partial-order"] },
+    { ...lone, scenario: defineCluster(down, down) },
+  ];
+  for (const config of configs) {
+    const { results, traces } = await check(config, { properties });
+    for (const { property, verdict } of results) assert.equal(verdict, "violated", property);
+    assert.ok(replay(traces["ElectionRounds:1"]!).ok);
+  }
+  const timeless = { ...lone, electionTick: 2, skew: "async" } as const;
+  assert.deepEqual(await listVerdicts(timeless, "ElectionRounds:1"), ["unknown"]);
+});
+
+slowTest("a limit does not hold in the deadlock of etcd 3.1's PreVote", async () => {
+  const config = { variant: "etcd-3.1.4+prevote", members: 5 };
+  const verdicts = await listVerdicts(config, "ElectionRounds:1", "EventuallyCommitted");
+  assert.deepEqual(verdicts, ["violated", "violated"]);
+});
+
+fastTest("a leader commits an entry that its followers already hold", async () => {
+  const log = [{ term: 1, last: 11 }];
+  const follower = { log, commit: 10 };
+  const scenario = defineCluster({ ...follower, role: "leader" }, follower, follower);
+  for (const variant of ["etcd-3.1.4", "etcd-3.6"])
+    assert.deepEqual(await listVerdicts({ variant, scenario }, "EventuallyCommitted"), ["holds"]);
+});
+
+fastTest("a scenario may name its default properties", async () => {
+  const checkDefaults = (...properties: string[]) =>
+    check({ variant: "etcd-3.5", scenario: { ...defineCluster({}, {}), properties } });
+  const { results } = await checkDefaults("StepDowns:0");
+  assert.equal(results.map(({ property }) => property).join(), "StepDowns:0");
+  await assert.rejects(checkDefaults("Nonsense"), /properties: "Nonsense"/);
+});
+
+slowTest("etcd 3.6 passes the default check of every built-in scenario", async () => {
+  for (const scenario of scenarioNames) {
+    const { results } = await check({ variant: "etcd-3.6", scenario });
+    assert.equal(computeCheckExitCode(results), 0, scenario);
+  }
+});
+
+fastTest("a cycle in which no time passes is a gap, for a proof as well", async () => {
+  // The leader answers every response with another heartbeat.
+  const variant: VariantModule = {
+    extends: "etcd-3.5",
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      if (input.kind !== "deliver" || input.message.type !== "MsgHeartbeatResp") return result;
+      const { message } = input;
+      const again = { ...message, type: "MsgHeartbeat", from: node.id, to: message.from } as const;
+      return { ...result, sent: [again] };
+    },
+  };
+  const config = { variant, ...healthy, crashes: 1, targets: ["1"] };
+  const { results } = await check(config, { properties: ["StepDowns:0"] });
+  assert.match(results[0]!.reason!, /time can stop forever/);
 });
 
 fastTest(
@@ -99,6 +183,37 @@ fastTest("a user's eventually must become true again from every state", async ()
   const trace = (await check(config, { properties: [mayWrite] })).traces["Custom"]!;
   assert.ok(replay(trace, mayWrite).ok);
   assert.ok(!replay(trace, agrees).ok);
+});
+
+fastTest("no member has to restart, even if all are down", async () => {
+  const scenario = defineCluster({}, down);
+  const config = { variant: "etcd-3.5", scenario, crashes: 1, restarts: 2, targets: ["a", "b"] };
+  const someoneUp = defineEventually(({ members }) => members.some(({ up }) => up));
+  const trace = (await check(config, { properties: [someoneUp] })).traces["Custom"]!;
+  assert.ok(replay(trace, someoneUp).ok);
+  assert.ok(
+    !replay(
+      trace,
+      defineEventually(() => true),
+    ).ok,
+  );
+});
+
+fastTest("time passes although the leader ignores the report of a failed snapshot", async () => {
+  const variant: VariantModule = {
+    extends: "etcd-3.5",
+    step: (node, input, rules, base) =>
+      input.kind === "deliver" && input.message.type === "MsgSnapStatus" && input.message.reject
+        ? { node, sent: [], events: [] }
+        : base(node, input, rules),
+  };
+  const ahead = { log: [{ term: 1, last: 5 }], commit: 5, compacted: 4 };
+  const scenario = defineCluster({ ...ahead, role: "leader" }, ahead, {});
+  const { traces } = await check(
+    { variant, scenario, loss: 1 },
+    { properties: ["EventuallyCaughtUp"] },
+  );
+  assert.equal(traces["EventuallyCaughtUp"]?.claim.kind, "lasso");
 });
 
 slowTest("a user's eventually is judged by concrete indexes, and can find a livelock", async () => {

@@ -49,11 +49,22 @@ test("prints one row per property and scope, and one column per variant", async 
 
 test("exits with 3 and gives the reason when a verdict is vacuous", async () => {
   const { code, out } = await runCheck(
-    "etcd-3.5 etcd-3.6 --scenario bootstrap --crashes 0 --broken 1--2,1--3,2--3 --property StepDowns",
+    "etcd-3.5 etcd-3.6 --scenario bootstrap --crashes 0 --broken 1--2,1--3,2--3 --property ElectionSafety",
   );
   assert.equal(code, 3);
-  assert.match(out, /^StepDowns +bootstrap, sync, crashes 0, broken links +vacuous +vacuous$/m);
-  assert.match(out, /^StepDowns in etcd-3\.6: no member is ever leader\.$/m);
+  assert.match(
+    out,
+    /^ElectionSafety +bootstrap, sync, crashes 0, broken links +vacuous +vacuous$/m,
+  );
+  assert.match(out, /^ElectionSafety in etcd-3\.6: no \w+/m);
+});
+
+test("prints the livelock that violates a limit", async () => {
+  const { code, out } = await runCheck(
+    "etcd-3.5 --scenario bootstrap --members 2 --crashes 0 --broken 1--2 --property StepDowns:0",
+  );
+  assert.equal(code, 1);
+  assert.match(out, /^Counterexample for EventuallyStableLeader/m);
 });
 
 test("a variant for which every property is vacuous fails the check beside one that passes", async () => {
