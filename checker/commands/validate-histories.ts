@@ -9,10 +9,9 @@ import {
   serializeQuorateDocument,
   writeFileAtomic,
 } from "../../traces/format/write.ts";
-import { normalizeEdnValue } from "../../traces/jepsen/client-events.ts";
 import { isSkippedFile, readClientHistory } from "../../traces/jepsen/client-files.ts";
 import type { ClassifiedFile } from "../../traces/jepsen/client-files.ts";
-import type { ClientHistory } from "../../traces/jepsen/client-history.ts";
+import type { ClientHistory, HistoryReadingOptions } from "../../traces/jepsen/client-history.ts";
 import {
   abbreviate,
   describeViolation,
@@ -31,12 +30,11 @@ import { UsageError } from "../usage-error.ts";
 import { formatTerminalTable } from "./output/table.ts";
 import { formatReportNote } from "./output/validation-report.ts";
 
-interface HistoryOptions {
+interface HistoryOptions extends HistoryReadingOptions {
   readonly format: "text" | "json";
   readonly maxSeconds: number;
   readonly maxStates?: number;
   readonly out?: string;
-  readonly initialValue?: string;
 }
 
 /**
@@ -51,21 +49,18 @@ export async function validateClientHistories(
   options: HistoryOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const initialValue = normalizeEdnValue(options.initialValue ?? "nil");
-  if (initialValue === null)
-    throw new UsageError(`--initial-value: expected one EDN value, such as 0, nil or '"a"'.`);
   const skipped = files.filter(isSkippedFile).map(({ name }) => name);
   const startMs = Date.now();
   const histories: LinearizabilityResult[] = [];
   const errors: string[] = [];
   for (const file of files) {
     if (isSkippedFile(file)) continue;
-    const history = await readClientHistory(file);
+    const history = await readClientHistory(file, options);
     if (!history.ok) {
       errors.push(history.error);
       continue;
     }
-    let result = checkLinearizability(history.value, startBudget(options), initialValue);
+    let result = checkLinearizability(history.value, startBudget(options));
     if (options.out !== undefined) {
       const saved = await saveTimeline(history.value, result, options.out);
       if (saved.ok) result = { ...result, html: saved.value };

@@ -1,7 +1,9 @@
 /** `quorate validate`: checks whether logs conform to a variant, or histories are linearizable. */
 
+import { Option } from "commander";
 import type { Command } from "commander";
 
+import { dataTypeNames } from "../../traces/format/linearizability.ts";
 import { serializeQuorateDocument } from "../../traces/format/write.ts";
 import type { LogSource } from "../../traces/logs/ingest/read-files.ts";
 import { startBudget } from "../check/limits.ts";
@@ -47,10 +49,14 @@ export function addValidateLogsCommand(
       "election timeout in ticks, if the logs do not state it",
       createIntegerParser(2),
     )
-    .option(
-      "--initial-value <edn>",
-      "the value with which each register of a history starts (default: nil)",
+    .addOption(
+      new Option("--data-type <name>", "data type of a history (default: inferred)").choices(
+        dataTypeNames,
+      ),
     )
+    .option("--independent", "read a history's values as [key value] (default: inferred)")
+    .option("--no-independent", "do not read them as [key value]")
+    .option("--initial-value <edn>", 'first value of each key (default: nil, or "" for kv)')
     .option("--out <dir>", "write the timeline of each history to this directory")
     .option("--max-states <n>", "state limit for each history", createIntegerParser(1))
     .option(
@@ -79,7 +85,7 @@ export function addValidateLogsCommand(
 }
 
 const logOptions = ["--variant", "--member", "--election-tick"];
-const historyOptions = ["--initial-value", "--out", "--max-states"];
+const historyOptions = ["--data-type", "--independent", "--initial-value", "--out", "--max-states"];
 
 function rejectOptions(command: Command, flags: readonly string[], problem: string): void {
   const given = command.options.find(

@@ -10,8 +10,6 @@
  * therefore a second, independent test of a stale read.
  */
 
-import { toEDNString, toKeyword } from "edn-data";
-
 import type { ClientReadEffect } from "../../model/cluster/environment.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { Trace } from "../../traces/format/documents.ts";
@@ -22,6 +20,11 @@ import { computeSuccessors } from "../explore/successors.ts";
 import { UsageError } from "../usage-error.ts";
 
 type EventValue = number | string | null | (number | null)[];
+
+function formatValue(value: EventValue): string {
+  if (Array.isArray(value)) return `[${value.map(formatValue).join(" ")}]`;
+  return value === null ? "nil" : JSON.stringify(value);
+}
 
 const faultKinds = ["crash", "restart", "isolate", "cut", "heal", "pause", "resume"];
 
@@ -39,16 +42,10 @@ export function formatClientHistory(trace: Trace, states: readonly ModelClusterS
       "the trace has no client reads, so it has no client history. Expected a trace such as a counterexample to LinearizableReads.",
     );
   const lines: string[] = [];
-  const emit = (process: number | "nemesis", type: string, f: string, value: EventValue): void => {
-    const fields = {
-      index: lines.length,
-      process: process === "nemesis" ? toKeyword(process) : process,
-      type: toKeyword(type),
-      f: toKeyword(f),
-      value,
-    };
-    const map = Object.entries(fields).map(([name, field]) => [toKeyword(name), field] as const);
-    lines.push(`${toEDNString(new Map(map))}\n`);
+  const emit = (process: number | ":nemesis", type: string, f: string, value: EventValue): void => {
+    lines.push(
+      `{:index ${lines.length} :process ${process} :type :${type} :f :${f} :value ${formatValue(value)}}\n`,
+    );
   };
   // Entries that are committed together are one write, so a long log makes a short history.
   const commits = states.map(({ localStates }) =>
@@ -72,7 +69,7 @@ export function formatClientHistory(trace: Trace, states: readonly ModelClusterS
   for (const [i, read] of listReadEffects(trace, states).entries()) {
     const { action, member } = steps[i]!;
     const process = members.findIndex(({ name }) => name === member);
-    if (faultKinds.includes(action.kind)) emit("nemesis", "info", action.kind, member);
+    if (faultKinds.includes(action.kind)) emit(":nemesis", "info", action.kind, member);
     if (action.kind === "read") {
       reading.add(process);
       emit(process, "invoke", "read", null);

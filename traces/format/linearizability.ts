@@ -16,15 +16,20 @@ import type { InferReadonly } from "./shared-types.ts";
 const valueSchema = Type.String();
 const nullableValueSchema = Type.Union([valueSchema, Type.Null()]);
 
+export const dataTypeNames = ["register", "versioned-register", "kv"] as const;
+export type DataTypeName = (typeof dataTypeNames)[number];
+
 const clientOperationSchema = strictObject({
   process: Type.String(),
-  f: stringEnum("read", "write", "cas"),
-  /** The register, or null if the history has only one. */
+  f: stringEnum("read", "write", "cas", "get", "put", "append"),
+  /** The key, or null if the history has only one object. */
   key: nullableValueSchema,
   /** The value that a read returned or a compare-and-set requires. It is null for a write. */
   expected: nullableValueSchema,
-  /** The value that the operation stores. It is null for a read. */
+  /** The value that the operation stores or appends. It is null for a read. */
   written: nullableValueSchema,
+  /** The version that a read returned or an update created, or null if none was reported. */
+  version: nullableCountSchema,
   /**
    * As in Jepsen: "ok" took effect, "fail" did not, and "info" may take effect at any time after
    * its invocation, or never. An operation that never completes is "info". We add "mismatch"
@@ -43,7 +48,7 @@ export type ClientOperation = InferReadonly<typeof clientOperationSchema>;
 const violationSchema = strictObject({
   /** The first operation, in the order of completions, that no linearization can include. */
   operation: clientOperationSchema,
-  /** The values that a read in the place of `operation` could have returned. */
+  /** The values that a read in the place of `operation` could have returned, or `[version value]`. */
   possibleValues: Type.Array(valueSchema),
   /**
    * False if a limit was reached after the violation was established. Other values may then be
@@ -57,6 +62,7 @@ export type LinearizabilityViolation = InferReadonly<typeof violationSchema>;
 
 const historyResultSchema = strictObject({
   file: Type.String(),
+  dataType: stringEnum(...dataTypeNames),
   verdict: stringEnum("linearizable", "not-linearizable", "unknown"),
   /** The number of client operations with each outcome. A mismatch counts as "fail". */
   operations: strictObject({ ok: countSchema, fail: countSchema, info: countSchema }),

@@ -8,7 +8,7 @@ import { err } from "../util/result.ts";
 import type { Result } from "../util/result.ts";
 import { selectEventParser } from "./client-events.ts";
 import { parseClientHistory } from "./client-history.ts";
-import type { ClientHistory } from "./client-history.ts";
+import type { ClientHistory, HistoryReadingOptions } from "./client-history.ts";
 import { decompress } from "../logs/ingest/lines.ts";
 import type { FileChunks } from "../logs/ingest/lines.ts";
 import { listFilesRecursively } from "../logs/ingest/read-files.ts";
@@ -104,7 +104,10 @@ export const isSkippedFile = ({ isHistory, isNamed }: ClassifiedFile): boolean =
   !isHistory && !isNamed;
 
 /** Reads and parses a plain or gzip-compressed history. */
-export async function readClientHistory(file: ClassifiedFile): Promise<Result<ClientHistory>> {
+export async function readClientHistory(
+  file: ClassifiedFile,
+  options: HistoryReadingOptions,
+): Promise<Result<ClientHistory>> {
   const { name, chunks, isHistory } = file;
   if (!isHistory) return err(`${name}: expected a Jepsen history in EDN, JSON or text.`);
   const parts: Uint8Array[] = [];
@@ -114,5 +117,9 @@ export async function readClientHistory(file: ClassifiedFile): Promise<Result<Cl
   } catch (error) {
     return err(`${name}: cannot be read (${describeSystemError(error)}).`);
   }
-  return parseClientHistory(name, new TextDecoder().decode(Buffer.concat(parts.splice(0))));
+  return parseClientHistory(
+    name,
+    new TextDecoder().decode(Buffer.concat(parts.splice(0))),
+    options,
+  );
 }

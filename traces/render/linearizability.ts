@@ -14,15 +14,30 @@ const maxValueLength = 60;
 
 /** Shortens text from a history, and replaces its control characters. */
 export function abbreviate(text: string): string {
-  const short = text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text;
+  const short =
+    text.length > maxValueLength
+      ? `${text.slice(0, maxValueLength / 2)}…${text.slice(-maxValueLength / 2)}`
+      : text;
   return short.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, "\ufffd");
 }
 
-/** Formats an operation as "read 1", "write 2" or "cas 1 → 2". */
-export function formatClientOperation({ f, expected, written, outcome }: ClientOperation): string {
-  if (f === "read" && outcome !== "ok") return f;
-  const values = [expected, written].filter((value) => value !== null);
-  return `${outcome === "mismatch" ? "rejected " : ""}${f} ${values.map(abbreviate).join(" → ")}`;
+/** Formats an operation as "read 1", "cas 1 → 2" or, with the version 7, "cas 1 → [7 2]". */
+export function formatClientOperation(operation: ClientOperation, shorten = abbreviate): string {
+  const { f, expected, written, version, outcome } = operation;
+  const values = [expected, written].filter((value) => value !== null).map(shorten);
+  if (version !== null) values.push(`[${version} ${values.pop()}]`);
+  return `${outcome === "mismatch" ? "rejected " : ""}${f} ${values.join(" → ")}`.trimEnd();
+}
+
+/** Returns a function that shortens long values from shortly before their first difference. */
+function abbreviateAfterCommonPrefix([first = "", ...others]: readonly string[]) {
+  let common = 0;
+  while (common < first.length && others.every((other) => other[common] === first[common]))
+    common++;
+  const start = common - maxValueLength / 4;
+  const isLong = others.length > 0 && start > maxValueLength / 4;
+  return (text: string): string =>
+    isLong ? `…${abbreviate(text.slice(start))}` : abbreviate(text);
 }
 
 export function formatHistoryVerdict({ file, verdict, stopReason }: LinearizabilityResult): string {
@@ -51,10 +66,14 @@ export function describeViolation(violation: LinearizabilityViolation): string {
   const { operation, possibleValues, complete } = violation;
   const { process, key, completionLine } = operation;
   const ofKey = key === null ? "" : ` on key ${abbreviate(key)}`;
-  const subject = `${formatClientOperation(operation)}${ofKey} by process ${abbreviate(process)}, completed on line ${completionLine}`;
+  const shorten =
+    operation.f === "get"
+      ? abbreviateAfterCommonPrefix([operation.expected!, ...possibleValues])
+      : abbreviate;
+  const subject = `${formatClientOperation(operation, shorten)}${ofKey} by process ${abbreviate(process)}, completed on line ${completionLine}`;
   if (possibleValues.length === 0)
     return `No linearization includes ${subject}. A limit stopped the search for earlier violations and for the possible values.`;
-  const values = formatList(possibleValues.map(abbreviate));
+  const values = formatList(possibleValues.slice(0, complete ? undefined : 3).map(shorten));
   const possible =
     possibleValues.length === 1
       ? `The only possible value there was ${values}.`

@@ -42,6 +42,33 @@ test("--initial-value sets the value with which a register starts", async (conte
   assert.equal(await validate(file, "[0"), 2);
 });
 
+test("explains a violation of each data type, and options override how pairs are read", async (context) => {
+  const file = join(createTempDirectory(context), "history.txt");
+  const validate = async (rows: string[], ...flags: string[]) => {
+    writeFileSync(file, rows.map((row) => `0 ${row}`).join("\n"));
+    return (await runQuorate("validate", file, ...flags)).out.replaceAll(/\s+/g, " ");
+  };
+  const write = (version: number) => [":invoke :write [nil 3]", `:ok :write [${version} 3]`];
+  assert.match(
+    await validate([...write(1), ...write(2), ":invoke :read [nil nil]", ":ok :read [1 3]"]),
+    /read \[1 3\] by .* value there was \[2 3\]/,
+  );
+  const long = "a".repeat(100);
+  const append = [`:invoke :append "${long}b${long}"`, ":ok :append nil"];
+  assert.match(
+    await validate([...append, ":invoke :get nil", `:ok :get "${long}c${long}"`]),
+    /get …a+ca+…a+" by .* was …a+ba+…/,
+  );
+  const pairs = [
+    ":invoke :write [1 1]",
+    ":ok :write nil",
+    ":invoke :read [2 nil]",
+    ":ok :read [2 nil]",
+  ];
+  assert.match(await validate(pairs), /is linearizable.*read as \[key value\]/);
+  assert.match(await validate(pairs, "--no-independent"), /is not linearizable/);
+});
+
 test("--json and the API report the same on a directory", async () => {
   const { out } = await runQuorate("validate", samples, "--json");
   const report = parseQuorateDocument("quorate-linearizability", out);
