@@ -37,6 +37,7 @@ import { formatGithubAnnotations } from "./output/github.ts";
 import { formatJunitReport } from "./output/junit.ts";
 import { formatNarrowerCommand } from "./output/narrower-command.ts";
 import { runInterruptibleSearch } from "./output/progress.ts";
+import { formatReachingCommand } from "./output/reaching-command.ts";
 import { TraceFileSaver } from "./output/trace-files.ts";
 
 interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
@@ -124,21 +125,24 @@ async function runCheckCommand(
     run: { elapsedMs: Math.round(performance.now() - startMs) },
   };
   const traces = finished.flatMap((result) => Object.values(result.traces));
+  const exitCode = computeCheckExitCode(report.results);
+  const given = { variants, checks, modelOptions, ...options };
   const formatters = {
     json: () => JSON.stringify(report, null, 1),
     junit: () => formatJunitReport(report),
     github: () => formatGithubAnnotations(report),
-    text: () =>
+    text: async () =>
       [
         ...formatCheckReport(report, traces, options.verbose),
-        ...formatNarrowerCommand(report, { variants, checks, modelOptions, ...options }),
+        ...formatNarrowerCommand(report, given),
+        ...(exitCode === 3 ? await formatReachingCommand(report, given) : []),
       ].join("\n"),
   };
   // Print what was computed before reporting that a variant or a file failed.
-  if (finished.length > 0) out(formatters[options.format]());
+  if (finished.length > 0) out(await formatters[options.format]());
   for (const outcome of outcomes) if ("reason" in outcome) throw outcome.reason;
   files.throwIfFailed();
-  return computeCheckExitCode(report.results);
+  return exitCode;
 }
 
 /**

@@ -16,6 +16,8 @@ import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
+import { addCoverage, recordCoverage, runWithoutCoverage } from "./coverage.ts";
+import type { ModuleCoverage } from "./coverage.ts";
 import { auditTermNormalization } from "./normalization-audit.ts";
 import { isRaftEventFormattable } from "./result-schema.ts";
 import type { TermAndIndexConstants } from "./source-constants.ts";
@@ -51,7 +53,7 @@ export function createCheckedVariantTransitions(
 ): VariantModuleTransitions {
   const step: ConcreteTimeoutStepFunction = (node, input, rules) =>
     reconcileEvents(node, input, moduleStep(node, input, rules));
-  const cache = new Map<string, readonly TimeoutDrawOutcome[]>();
+  const cache = new Map<string, ModuleCoverage & { outcomes: readonly TimeoutDrawOutcome[] }>();
   const contextIds = new Map<string, number>();
   let earlierCalls: StepFunctionCall[] = [];
 
@@ -100,13 +102,19 @@ export function createCheckedVariantTransitions(
     const transition = `${nodeStateKey(node)} ${JSON.stringify(input)}`;
     const key = `${contextIds.get(context)} ${transition}`;
     const cached = cache.get(key);
-    if (cached !== undefined) return cached;
+    if (cached !== undefined) {
+      addCoverage(cached.statements, cached.differs);
+      return cached.outcomes;
+    }
     if (cache.size >= maxCachedTransitions) {
       cache.clear();
       earlierCalls = [];
     }
 
-    const calls = callStepForAllTimeouts(step, node, input, rules);
+    const [calls, coverage] = recordCoverage(() =>
+      callStepForAllTimeouts(step, node, input, rules),
+    );
+    addCoverage(coverage.statements, coverage.differs);
     const overdrawn = calls.find(({ input: { draws }, result }) => result.drawn > draws.length);
     if (overdrawn !== undefined) {
       const problem = `the step draws ${overdrawn.result.drawn} random numbers; expected at most ${overdrawn.input.draws.length}`;
@@ -115,8 +123,10 @@ export function createCheckedVariantTransitions(
     const groups = groupStepResultsIgnoringTimeout(calls);
     // Derive the seed from the transition, so that the audit does not depend on the search order.
     const seed = createHash("sha256").update(transition).digest().readUInt32BE();
-    for (const group of groups)
-      audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
+    runWithoutCoverage(() => {
+      for (const group of groups)
+        audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
+    });
     const computed =
       options.timeouts === "lazy"
         ? groups.flatMap(mergeOutcomesByTimeoutRange)
@@ -125,7 +135,7 @@ export function createCheckedVariantTransitions(
             draws: draws.slice(0, result.drawn),
             probability,
           }));
-    cache.set(key, computed);
+    cache.set(key, { ...coverage, outcomes: computed });
     return computed;
   };
 

@@ -12,6 +12,9 @@ import { compileFunction } from "node:vm";
 import type * as Esbuild from "esbuild";
 
 import { UsageError } from "../usage-error.ts";
+import { addCoverage, recordCoverage } from "./coverage.ts";
+import { instrumentStatements, probeName } from "./instrument.ts";
+import type { ModuleStatement } from "./instrument.ts";
 import { runWithoutClocksOrRandomness } from "./purity.ts";
 import type { ModuleTopLevelVariables } from "./purity.ts";
 
@@ -52,7 +55,6 @@ export function compileModule(file: string): {
       write: false,
       metafile: true,
       sourcemap: "inline",
-      sourcesContent: false,
       format: "cjs",
       platform: "node",
       target: "node20",
@@ -80,6 +82,8 @@ export interface EvaluatedModule {
   readonly exports: Readonly<Record<string, unknown>>;
   /** The compiled JavaScript code. */
   readonly code: string;
+  /** The statements that report when they run, except those that ran while the module was loaded. */
+  readonly statements: readonly ModuleStatement[];
   /** Returns the current values of the module's top-level variables. */
   readonly readVariables: () => ModuleTopLevelVariables;
   /**
@@ -99,18 +103,22 @@ const scriptName = "user-module";
 /**
  * Runs a script that `compileModule` returned.
  *
+ * @param isVariant - Whether its statements add to the current coverage when they run.
  * @throws UsageError if the module throws.
  */
-export function evaluateModule(file: string, script: string): EvaluatedModule {
+export function evaluateModule(file: string, script: string, isVariant = false): EvaluatedModule {
   const [code, sourceMap] = script.split(/^\/\/# sourceMappingURL=.*base64,(?=.*\n$)/m) as [
     string,
     string,
   ];
+  const payload = JSON.parse(Buffer.from(sourceMap, "base64").toString()) as SourceMapPayload;
+  const instrumented = isVariant
+    ? instrumentStatements(file, code, payload)
+    : { code, statements: [] };
   function locateError(error: unknown): string {
     const stack = error instanceof Error ? String(error.stack) : "";
     const position = new RegExp(`${scriptName}:(\\d+):(\\d+)`).exec(stack);
     if (position === null) return "";
-    const payload = JSON.parse(Buffer.from(sourceMap, "base64").toString()) as SourceMapPayload;
     const entry = new SourceMap(payload).findEntry(
       Number(position[1]) - 1,
       Number(position[2]) - 1,
@@ -124,18 +132,24 @@ export function evaluateModule(file: string, script: string): EvaluatedModule {
 
   const module = { exports: {} };
   // In strict mode a write to a frozen argument throws instead of being ignored.
-  const body = `"use strict";${code}\nreturn () => ({ ${listTopLevelVariables(code).join()} });`;
+  const body = `"use strict";${instrumented.code}\nreturn () => ({ ${listTopLevelVariables(code).join()} });`;
   try {
-    const run = compileFunction(body, ["module", "exports", "require"], { filename: scriptName });
-    const readVariables = runWithoutClocksOrRandomness(
-      () =>
-        Reflect.apply(run, undefined, [
-          module,
-          module.exports,
-          requireExternal,
-        ]) as () => ModuleTopLevelVariables,
+    const parameters = {
+      module,
+      exports: module.exports,
+      require: requireExternal,
+      [probeName]: addCoverage,
+    };
+    const run = compileFunction(body, Object.keys(parameters), { filename: scriptName }) as (
+      ...values: unknown[]
+    ) => () => ModuleTopLevelVariables;
+    const [readVariables, loading] = recordCoverage(() =>
+      runWithoutClocksOrRandomness(() => run(...Object.values(parameters))),
     );
-    return { exports: { ...module.exports }, code, readVariables, locateError };
+    const statements = instrumented.statements.filter(
+      ({ bit }) => (loading.statements & bit) === 0n,
+    );
+    return { exports: { ...module.exports }, code, statements, readVariables, locateError };
   } catch (error) {
     throw new UsageError(
       `${file}: the module threw an exception while loading${locateError(error)}: ${formatThrownValue(error)}`,

@@ -24,6 +24,11 @@ export interface Question<Asked extends Property = Property> {
    */
   readonly anyNetwork: ({ readonly maxEntries: number } & Omit<SamplingOptions, "setup">) | null;
   readonly properties: readonly Asked[];
+  /**
+   * Marks the question about any network in a plain check, which names no scenario and no property.
+   * Its verdicts then speak for the whole module, so a statement that never ran makes them unknown.
+   */
+  readonly isPlainCheck?: boolean;
 }
 
 /** A way to decide properties: a proof, a search for counterexamples, or the exact search. */

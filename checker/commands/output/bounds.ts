@@ -9,6 +9,7 @@ import type {
   SearchStatistics,
 } from "../../../traces/format/documents.ts";
 import { formatWithThousandsSeparators, wrapText } from "../../../traces/util/format.ts";
+import { formatLocations } from "../../check/module-coverage.ts";
 
 /** The texts that describe one variant or cell of a table, keyed by their titles in the report. */
 export interface LabeledFields {
@@ -59,6 +60,7 @@ export function formatScopeBounds(
 /** Returns the assumptions of a scope, keyed by their titles in the report. */
 export const listAssumptions = ({
   assumptions,
+  unreached,
 }: CheckConfigurationSummary): LabeledFields["fields"] => ({
   Model: assumptions.model,
   Scenario: assumptions.scenario,
@@ -68,6 +70,7 @@ export const listAssumptions = ({
   Faults: assumptions.faults.join("; "),
   Excluded: assumptions.excludedFaults.join(", "),
   Fairness: assumptions.fairness ?? "",
+  "Never ran": formatLocations(unreached),
 });
 
 const methodTitles: Readonly<Record<MethodName, string>> = {

@@ -10,7 +10,8 @@ import {
 
 /**
  * Returns an error annotation for each unexpected verdict, or a warning if the verdict is unknown
- * or vacuous. These are followed by a notice with the totals and the bounds.
+ * or vacuous, and a warning at each statement that never ran. These are followed by a notice
+ * with the totals and the bounds.
  */
 export function formatGithubAnnotations(report: CheckReport): string {
   const { results } = report;
@@ -21,6 +22,12 @@ export function formatGithubAnnotations(report: CheckReport): string {
   );
   return [
     ...unexpected.map(formatAnnotation),
+    ...report.checks
+      .flatMap(({ unreached = [] }) => unreached)
+      .map(
+        ({ file, line }) =>
+          `::warning file=${escapeProperty(file)},line=${line},title=quorate::No exhaustive search or proof executed this statement.`,
+      ),
     `::notice title=quorate::${escapeData(notice)}`,
   ].join("\n");
 }
@@ -38,12 +45,13 @@ function formatAnnotation({
   if (reason !== undefined) lines.push(reason);
   if (expected !== undefined) lines.push(`expected verdict: ${expected}`);
   if (trace !== undefined) lines.push(`trace: ${trace}`);
-  // Escape commas and colons too, because either would end the title.
-  const title = escapeData(`quorate: ${property} ${verdict} (${variant}, ${scope})`)
-    .replaceAll(":", "%3A")
-    .replaceAll(",", "%2C");
+  const title = escapeProperty(`quorate: ${property} ${verdict} (${variant}, ${scope})`);
   return `::${isInconclusiveVerdict(verdict) ? "warning" : "error"} title=${title}::${escapeData(lines.join("\n"))}`;
 }
 
 const escapeData = (text: string): string =>
   text.replaceAll("%", "%25").replaceAll("\r", "%0D").replaceAll("\n", "%0A");
+
+/** Escapes commas and colons too, because either would end the value. */
+const escapeProperty = (text: string): string =>
+  escapeData(text).replaceAll(":", "%3A").replaceAll(",", "%2C");

@@ -14,7 +14,7 @@ import { formatCommandHint } from "../../command-hint.ts";
 import { findProperty } from "../../properties/properties.ts";
 
 /** The arguments of `quorate check`, and the questions for each of its variants. */
-interface CheckArguments extends SearchLimitOptions {
+export interface CheckArguments extends SearchLimitOptions {
   readonly variants: readonly string[];
   readonly checks: readonly (readonly Question[])[];
   readonly modelOptions: ModelOptions;

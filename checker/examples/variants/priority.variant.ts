@@ -6,6 +6,7 @@ import type { VariantModule } from "quorate";
 export const variant: VariantModule = {
   extends: "etcd-3.4",
   step(node, input, rules, base) {
+    /* c8 ignore next -- tie-break.variant.ts passes only messages to this step. */
     if (input.kind !== "deliver") return base(node, input, rules);
     const { type, from, logTerm, index } = input.message;
     const end = node.log.runs.at(-1) ?? node.log.base;

@@ -13,6 +13,7 @@ import type { SamplingOptions } from "../../schedules/random.ts";
 import { resolveSetupRules, ScheduleRunner } from "../../schedules/runner.ts";
 import { shrinkCounterexample } from "../../schedules/shrink.ts";
 import { recordCounterexample } from "../../schedules/trace.ts";
+import { runWithoutCoverage } from "../../variants/coverage.ts";
 import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
 import { AbstractProtocol } from "./abstract-protocol.ts";
 import type { BrokenAssumption } from "./assumptions.ts";
@@ -112,7 +113,8 @@ export async function checkAsyncSafety(
       stopReason !== null || outcome.suspected.length > 0 || findBrokenAssumption() !== null;
 
     const tests = audit.testMadeUpSteps(local.steps, auditSize.madeUpSteps * scale);
-    while (!hasFailed() && tests.next().done !== true) stopReason = await budget.poll();
+    while (!hasFailed() && runWithoutCoverage(() => tests.next()).done !== true)
+      stopReason = await budget.poll();
     if (!hasFailed() && protocol.refinements > refinements) continue;
     return {
       ...outcome,

@@ -34,7 +34,7 @@ export class BoundCoverage {
 }
 
 /** Returns the smallest bound on log length with which the search can take a step. */
-function countEntries({ node, input, result }: StepFunctionCall): number {
+export function countEntries({ node, input, result }: StepFunctionCall): number {
   // The search checks the election of a member whose log is full.
   const isElection = result.node.role === "leader" && node.role !== "leader";
   return Math.max(

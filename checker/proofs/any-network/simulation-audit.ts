@@ -20,12 +20,13 @@ import { termByTermInvariants } from "../../properties/properties.ts";
 import { runPlan } from "../../schedules/random.ts";
 import type { Chooser, RandomPlan } from "../../schedules/random.ts";
 import { observeNode, ScheduleRunner, unreadSharedState } from "../../schedules/runner.ts";
+import { addCoverage, recordCoverage, runWithoutCoverage } from "../../variants/coverage.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../variants/step-call.ts";
 import { copyTimers } from "./abstract-protocol.ts";
 import type { AbstractProtocol } from "./abstract-protocol.ts";
 import { obeysTermOrder, simulateStep } from "./assumptions.ts";
 import type { BrokenAssumption } from "./assumptions.ts";
-import { BoundCoverage } from "./bound-coverage.ts";
+import { BoundCoverage, countEntries } from "./bound-coverage.ts";
 import { listLogTerms, relabelInput, relabelMessage, relabelNode } from "./relabel.ts";
 import type { Relabeling, Renaming } from "./relabel.ts";
 import {
@@ -67,13 +68,19 @@ export class SimulationAudit {
     this.coverage = protocol.rules.module === undefined ? null : new BoundCoverage(maxEntries);
   }
 
-  /** Tests every step of a random execution. */
+  /**
+   * Tests every step of a random execution. The search represents many steps, such as those of a
+   * pre-candidate, only by their counterparts. A real step within the bound on logs therefore counts
+   * as executed by the proof, which fails unless the search has explored its effect.
+   */
   testExecution(plan: RandomPlan): void {
     const { protocol } = this;
     const { members } = protocol.rules;
     const rotations = members.map((_, i) => [noNode, ...members.slice(i), ...members.slice(0, i)]);
     const step: ConcreteTimeoutStepFunction = (node, input, rules) => {
-      const call = { node, input, rules, result: protocol.step(node, input, rules) };
+      const [result, executed] = recordCoverage(() => protocol.step(node, input, rules));
+      const call = { node, input, rules, result };
+      if (countEntries(call) <= this.maxEntries) addCoverage(executed.statements, executed.differs);
       protocol.recordOwnValue(call.result.node);
       this.coverage?.record(call, "real");
       append(this.#callsByRole, node.role, call);
@@ -206,7 +213,7 @@ export class SimulationAudit {
   #test(call: StepFunctionCall, ids: Renaming): void {
     if (this.brokenAssumption !== null) return;
     this.steps += 1;
-    if (simulateStep(this.protocol, call, ids)) return;
+    if (runWithoutCoverage(() => simulateStep(this.protocol, call, ids))) return;
     const name = obeysTermOrder(call.node, call.result) ? "simulation" : "termOrder";
     this.brokenAssumption = { name, step: call };
   }

@@ -1,0 +1,37 @@
+/** Records which parts of a variant module a search has executed. */
+
+import { AsyncLocalStorage } from "node:async_hooks";
+
+/** What some calls of a module's step function have exercised. */
+export interface ModuleCoverage {
+  /** The statements that ran, as a union of their bits (see instrument.ts). */
+  statements: bigint;
+  /** Whether some step had another result than the built-in step. */
+  differs: boolean;
+}
+
+/** Several checks can interleave on one thread, so each asynchronous task has its own record. */
+const records = new AsyncLocalStorage<ModuleCoverage | undefined>();
+
+/** Returns the record to which a module's steps are added now, or undefined if they do not count. */
+export const getCurrentCoverage = (): ModuleCoverage | undefined => records.getStore();
+
+/**
+ * Calls `run` with a new record, which is not added to the current one. If `run` returns a promise,
+ * the record is complete once that has settled.
+ */
+export function recordCoverage<T>(run: () => T): [T, ModuleCoverage] {
+  const coverage = { statements: 0n, differs: false };
+  return [records.run(coverage, run), coverage];
+}
+
+/** Calls `run` without counting its steps, which are samples or made up rather than searched. */
+export const runWithoutCoverage = <T>(run: () => T): T => records.run(undefined, run);
+
+/** Adds to the current record, if there is one. */
+export function addCoverage(statements: bigint, differs = false): void {
+  const current = records.getStore();
+  if (current === undefined) return;
+  current.statements |= statements;
+  current.differs ||= differs;
+}

@@ -1,0 +1,95 @@
+/**
+ * Makes each statement of a compiled module report that it ran. V8's own coverage cannot be used,
+ * because its counters belong to the whole thread, and reading them resets those of tools like c8.
+ */
+
+import { SourceMap } from "node:module";
+import type { SourceMapPayload } from "node:module";
+import { dirname, join } from "node:path";
+
+import { parse } from "acorn";
+import type { Statement } from "acorn";
+import { ancestor } from "acorn-walk";
+
+/** A statement in the user's source. */
+export interface ModuleStatement {
+  /** The path of the module or of a file that it imports. */
+  readonly file: string;
+  readonly line: number;
+  /** A power of two that identifies the statement. */
+  readonly bit: bigint;
+}
+
+/** The function that instrumented code calls with the bit of each statement. It returns nothing. */
+export const probeName = "__quorateRan";
+
+/**
+ * Inserts a probe before each statement, except those of esbuild's helpers and npm packages, and
+ * those that an ignore comment exempts. Every line keeps its number.
+ *
+ * @param payload - The source map of `code`, with the sources, which are relative to `file`.
+ */
+export function instrumentStatements(
+  file: string,
+  code: string,
+  payload: SourceMapPayload,
+): { code: string; statements: ModuleStatement[] } {
+  const sourceMap = new SourceMap(payload);
+  const ignoredLines = new Map(
+    payload.sources.map((source, i) => [source, listIgnoredLines(payload.sourcesContent[i] ?? "")]),
+  );
+  const found: { node: Statement; source: string; line: number }[] = [];
+  const ignored: Statement[] = [];
+  ancestor(parse(code, { ecmaVersion: "latest", locations: true }), {
+    Statement(node, _state, ancestors) {
+      const entry = sourceMap.findEntry(node.loc!.start.line - 1, node.loc!.start.column);
+      if (!("originalSource" in entry) || entry.originalSource.includes("node_modules/")) return;
+      const [source, line] = [entry.originalSource, entry.originalLine + 1];
+      if (ignoredLines.get(source)?.has(line) === true) ignored.push(node);
+      // A probe must not come between a label and its loop, or before the block of a function.
+      const isLabeled = ancestors.at(-2)?.type === "LabeledStatement";
+      if (!isLabeled && !/^(Block|Empty|Function)/.test(node.type))
+        found.push({ node, source, line });
+    },
+  });
+
+  const statements: ModuleStatement[] = [];
+  let instrumented = "";
+  let copied = 0;
+  for (const { node, source, line } of found.sort((a, b) => a.node.start - b.node.start)) {
+    if (ignored.some(({ start, end }) => start <= node.start && node.end <= end)) continue;
+    const bit = 1n << BigInt(statements.length);
+    statements.push({ file: join(dirname(file), source), line, bit });
+    // Any other statement may be the whole body of an `if` or a loop, so it must remain one statement.
+    const isLexical =
+      node.type === "ClassDeclaration" ||
+      (node.type === "VariableDeclaration" && node.kind !== "var");
+    const probe = `${probeName}(${bit}n)`;
+    instrumented +=
+      code.slice(copied, node.start) + (isLexical ? `${probe};` : `if(${probe});else `);
+    copied = node.start;
+  }
+  return { code: instrumented + code.slice(copied), statements };
+}
+
+const ignoreComment = /\/[/*]\s*(?:c8|v8|istanbul) ignore (next|start|stop)\b(?: (\d+))?/;
+
+/**
+ * Returns the numbers of the lines that comments such as `c8 ignore next` exempt. As in c8, such a
+ * comment applies to its own line if it follows code.
+ */
+function listIgnoredLines(source: string): Set<number> {
+  const lines = new Set<number>();
+  let lastIgnored = 0;
+  for (const [i, text] of source.split("\n").entries()) {
+    const match = ignoreComment.exec(text);
+    if (match !== null) {
+      const followsCode = text.slice(0, match.index).trim() !== "";
+      const next = followsCode ? 0 : Number(match[2] ?? 1);
+      if (match[1] === "start") lastIgnored = Infinity;
+      else lastIgnored = match[1] === "stop" ? i + 1 : Math.max(lastIgnored, i + 1 + next);
+    }
+    if (i + 1 <= lastIgnored) lines.add(i + 1);
+  }
+  return lines;
+}
