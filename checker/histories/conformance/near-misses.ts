@@ -5,6 +5,7 @@
 
 import { stepNode } from "../../../model/raft/step.ts";
 import type { RaftEvent } from "../../../model/raft/events.ts";
+import { requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import type { VersionRules } from "../../../model/raft/rules.ts";
 import { formatRaftEventAsLogLine } from "../../../traces/format/raft-lines.ts";
 import {
@@ -59,30 +60,14 @@ function describeGuard(
   return `${explanation === null ? "" : `${explanation}, so `}the member logs "${printed}" instead`;
 }
 
-/**
- * The rule values to try, one at a time, to find out which rule keeps a step from printing a line.
- */
-const ruleAlternatives: Readonly<
-  Partial<Record<keyof VersionRules, readonly VersionRules[keyof VersionRules][]>>
-> = {
-  checkQuorum: [true, false],
-  preVote: [true, false],
-  higherTermLead: ["sender", "leadersOnly"],
-  answersOldLeader: ["checkQuorum", "checkQuorumOrPreVote"],
-  lowerTermPreVote: ["ignored", "rejected"],
-  preVoteGrantTerm: ["voters", "requests"],
-  preCandidateKeeps: ["votesAndLead", "neither"],
-  voteNeeds: ["noVote", "noVoteAndNoLead"],
-  tally: ["exactly", "atLeast"],
-};
-
+/** Changes one rule at a time, to find out which keeps a step from printing a line. */
 function findBlockingRule(
   { input, node, from, to }: RejectedCandidateStep,
   lines: readonly LogLineToReproduce[],
   context: LogMatchContext,
 ): string | null {
   const { rules } = context;
-  for (const [rule, values] of Object.entries(ruleAlternatives)) {
+  for (const [rule, { values }] of Object.entries(requiredRuleDefinitions)) {
     const current = rules[rule as keyof VersionRules];
     for (const value of values) {
       if (value === current) continue;

@@ -236,18 +236,15 @@ function listRows({ scenario, outage }: ImprovementRequest): Row[] {
       format: (checked) => formatWorstCase(findResult(checked, "ElectionRounds"), String),
     },
   ];
-  const hasTimes = countRunning(scenario) <= maxMembersForTimes;
-  if (hasTimes) {
-    rows.push({
-      label: "Recovery time, worst case",
-      properties: ["TimeToStableLeader"],
-      format: (checked) => formatWorstCase(findResult(checked, "TimeToStableLeader"), formatTicks),
-    });
-  }
-  // The model assigns no probability to the time of a transfer.
-  if (hasTimes && scenario.budgets === undefined) {
+  if (countRunning(scenario) <= maxMembersForTimes) {
     const seconds = Math.max(1, Math.round(outage.durationMs / 100)) / 10;
     rows.push(
+      {
+        label: "Recovery time, worst case",
+        properties: ["TimeToStableLeader"],
+        format: (checked) =>
+          formatWorstCase(findResult(checked, "TimeToStableLeader"), formatTicks),
+      },
       {
         label: "Recovery time, mean",
         properties: [`RecoveryTime:${seconds}s`],
@@ -324,12 +321,11 @@ function formatWorstCase(
 }
 
 function describeBounds(scenario: ScenarioFile): string {
-  const { cluster = [], tickMs, electionTick, budgets } = scenario;
+  const { cluster = [], tickMs, electionTick } = scenario;
   const down = cluster.length - countRunning(scenario);
   return (
     `${cluster.length} members${down > 0 ? `, ${down} of them down` : ""}, synchronous network, ` +
-    `${budgets === undefined ? "" : "1 transfer, "}no further faults or writes, ` +
-    `heartbeat ${tickMs} ms, election timeout ${formatDuration(tickMs! * electionTick!)}`
+    `no further faults or writes, heartbeat ${tickMs} ms, election timeout ${formatDuration(tickMs! * electionTick!)}`
   );
 }
 
@@ -352,9 +348,8 @@ function concludeFromLogs({ scenario, outage, rounds, isStateKnown }: Improvemen
     return doesNotHelp(
       `no leader can be elected while ${size - running} of ${size} members are down or cut off.`,
     );
-  const wasNeeded =
-    kind === "transfer" || (outage.clusterWide && kind !== "higherTerm" && kind !== "unknown");
-  if (rounds === 1 && wasNeeded)
+  if (kind === "transfer") return doesNotHelp("a leadership transfer skips the pre-vote.");
+  if (rounds === 1 && outage.clusterWide && kind !== "higherTerm" && kind !== "unknown")
     return doesNotHelp("the cluster needed an election, and the first one succeeded.");
   return null;
 }
@@ -408,27 +403,18 @@ function drawConclusion(
     const conclusion = "Unknown: a search was incomplete. Raise --max-seconds.";
     return { preVote: "unknown", conclusion };
   }
-  if (before !== "holds") {
-    const conclusion =
-      "PreVote would not have prevented this outage: the cluster needs an election with or without it. " +
-      "The search without PreVote was incomplete, so the recovery times are not compared.";
-    return { preVote: "doesNotPrevent", conclusion };
-  }
-
+  // The recovery times are compared only if both were computed.
   const [slow, fast] = [findOdds(asItWas)?.meanTicks, findOdds(withPreVote)?.meanTicks];
-  if (slow != null && fast != null && fast <= helpfulFraction * slow) {
-    const conclusion =
-      "PreVote would not have prevented this outage, but it shortens the recovery.";
-    return { preVote: "doesNotPrevent", conclusion };
-  }
-  let reason =
-    "with or without it, the cluster needs an election and always ends up with a stable leader.";
-  const [worstBefore, worstAfter] = [asItWas, withPreVote].map(
-    ({ results }) => results.find(({ property }) => property === "TimeToStableLeader")?.worst,
-  );
-  if (typeof worstBefore === "number" && typeof worstAfter === "number" && worstAfter < worstBefore)
-    reason += " With PreVote, the slowest such election ends sooner.";
-  return doesNotHelp(reason);
+  const isFaster = slow != null && fast != null && fast <= helpfulFraction * slow;
+  if (before === "holds" && !isFaster)
+    return doesNotHelp(
+      "with or without it, the cluster needs an election and always ends up with a stable leader.",
+    );
+  const effect = isFaster
+    ? ", but it shortens the recovery"
+    : ". Its effect on the recovery is unknown";
+  const conclusion = `PreVote would not have prevented this outage${effect}.`;
+  return { preVote: "doesNotPrevent", conclusion };
 }
 
 const isPrevented = (prevention: CheckResult | null): boolean =>

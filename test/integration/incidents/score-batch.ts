@@ -11,7 +11,10 @@ import { join } from "node:path";
 import { Command } from "commander";
 
 import { parseTrace, replay } from "../../../checker/api.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { validateLogsAgainstVariants } from "../../../checker/histories/conformance/select-variant.ts";
 import type { IncidentReport } from "../../../traces/format/incident.ts";
+import { readLogHistoryOrThrow } from "../../checker/histories/helpers.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { generateRearrangedLogs } from "./collections.ts";
 import { findFalseAnswerToExcerpt, generateLogExcerpts } from "./excerpts.ts";
@@ -41,6 +44,7 @@ const counts = {
   right: 0,
   unknown: 0,
   false: 0,
+  falseAlarms: 0,
   withTrace: 0,
   withoutTrace: 0,
   withoutOutage: 0,
@@ -111,6 +115,13 @@ for (const directory of command.args) {
     ];
     for (const line of details) console.log(`    ${line}`);
   }
+  for (const subset of [logs, ...logs.map((log) => [log])]) {
+    const history = await readLogHistoryOrThrow(...subset);
+    const { verdict } = validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
+    if (verdict === "nonconforming") counts.falseAlarms += 1;
+    if (verdict !== "conforming")
+      console.log(`${name}, ${subset.map((log) => log.name).join(" ")}: validate says ${verdict}`);
+  }
   for (const collection of options.collections ? generateRearrangedLogs(recording) : []) {
     counts.collections += 1;
     const collectionScore = scoreExplanation(await explainLogs(collection.logs), truth);
@@ -131,7 +142,7 @@ for (const directory of command.args) {
 console.table(
   [counts],
   [
-    ...["right", "unknown", "false"],
+    ...["right", "unknown", "false", "falseAlarms"],
     ...(options.logsOnly ? [] : ["withTrace", "withoutTrace", "withoutOutage", "slowestSeconds"]),
     ...(options.excerpts ? ["excerpts", "falseExcerpts"] : []),
     ...(options.collections ? ["collections", "falseCollections"] : []),
@@ -141,6 +152,7 @@ const hasTooManyFalseExcerpts =
   counts.falseExcerpts > 0 && counts.falseExcerpts >= 0.01 * counts.excerpts;
 if (
   counts.false > 0 ||
+  counts.falseAlarms > 0 ||
   counts.falseCollections > 0 ||
   counts.right < 0.95 * command.args.length ||
   counts.withoutTrace > 0.15 * command.args.length ||

@@ -140,7 +140,7 @@ export type ServerLogEvent =
    * existing data.
    */
   | { readonly kind: "started"; readonly mode: "new" | "restart" | "began" }
-  | { readonly kind: "tickAdvance"; readonly ticks: number | null; readonly skipped: boolean }
+  | { readonly kind: "tickAdvance"; readonly skipped: boolean }
   | { readonly kind: "peerActive" | "streamUp"; readonly peer: string }
   /**
    * A connection to a peer failed. `isClosedByPeer` is true if the peer's host closed or refused it,

@@ -32,7 +32,6 @@ const zapFieldsByValue = {
   ],
   error: ["error"],
   urls: ["added-peer-peer-urls", "remote-peer-urls", "recovered-remote-peer-urls"],
-  ticks: ["forward-ticks"],
   version: ["local-server-version"],
   duration: [],
   name: [],
@@ -59,11 +58,7 @@ const startEvent =
   () => ({ kind: "started", mode });
 const tickAdvanceEvent =
   (skipped: boolean): EventFactory =>
-  ({ ticks }) => ({
-    kind: "tickAdvance",
-    ticks: ticks === undefined ? null : Number(ticks),
-    skipped,
-  });
+  () => ({ kind: "tickAdvance", skipped });
 const memberUrlsEvent: EventFactory = ({ peer, urls = "" }) => ({
   kind: "memberMap",
   names:
@@ -159,7 +154,7 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     tickAdvanceEvent(false),
     "initialized peer connections; fast-forwarding election ticks",
     "started as single-node; fast-forwarding election ticks",
-    /(?:as single-node|initiali?z?ed peer connection); fast-forwarding (?<ticks>\d+) ticks/,
+    /(?:as single-node|initiali?z?ed peer connection); fast-forwarding \d+ ticks/,
   ],
   [tickAdvanceEvent(true), "skipping initial election tick advance"],
   [
