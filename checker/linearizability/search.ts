@@ -167,11 +167,12 @@ export class Search {
       this.frontier = Math.max(this.frontier, rest.frontier);
       if (probed !== null && writers.has(probed.state)) continue;
       if (probed !== null && rest.frontier >= goal) writers.set(probed.state, probed.writer);
-      if (rest.frontier >= goal || !this.#visit(current)) continue;
+      if (rest.frontier >= goal) continue;
 
       effort.stopReason ??= effort.budget.findStopReason(effort.states);
       if (this.states >= maxMapSize - 1) effort.stopReason ??= "memory";
       if (effort.stopReason !== null) return false;
+      if (!this.#visit(current)) continue;
       effort.states += 1;
       this.states += 1;
     }
