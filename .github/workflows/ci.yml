@@ -17,4 +17,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          cache: false
       - run: .ci/run

@@ -65,7 +65,10 @@ export function describeIncident(history: LogHistory, options: IncidentOptions):
   const analyzed = selectOutage(findings, options.outage);
   let title = `${findLoggedRelease(findings) ?? "etcd"}: `;
   if (analyzed === null) {
-    title += logs.claims.length > 0 ? "the logs show no outage" : "the logs show no election";
+    title +=
+      logs.claims.length + logs.electionEvents.length > 0
+        ? "the logs show no outage"
+        : "the logs show no election";
   } else {
     const period = listReportedOutages(logs)[analyzed]!;
     const { length, cause } = findings.outages[analyzed]!;
