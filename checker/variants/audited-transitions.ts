@@ -168,7 +168,7 @@ export function createCheckedVariantTransitions(
  * Adds or removes events so that they match the state change. Searches count campaigns, elections
  * and step-downs from events, and these counts must not depend on what a module logs.
  */
-function reconcileEvents(
+export function reconcileEvents(
   before: NodeState,
   input: InputWithChosenTimeouts,
   result: RaftStepResult,

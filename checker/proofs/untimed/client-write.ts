@@ -2,6 +2,8 @@
  * Proves `EventuallyCommitted` in the untimed model. As in analysis/client-write.ts, one write is
  * submitted once the cluster has settled, at any time and to any connected member, and no fault
  * follows it. Every settled state of the real model has a counterpart on a fair untimed cycle.
+ * Terms are not normalized here: there is no campaign, and the numbering of a
+ * canonical state already covers the index of one more entry.
  */
 
 import { groupBy } from "es-toolkit";
@@ -52,7 +54,8 @@ export async function proveWriteCommits(
 
 /**
  * Allows the write and nothing else. An isolated member cannot affect the others, so it is treated
- * as down. Votes are forgotten, which merges most states: only a campaign would read them.
+ * as down. Votes are forgotten, which merges most states: in the built-in rules, only a
+ * campaign would read them.
  */
 const prepareForWrite = (
   { members, messages, budget }: UntimedState,
@@ -60,7 +63,9 @@ const prepareForWrite = (
 ): UntimedState => ({
   members: members.map((member) => ({
     ...member,
-    node: steps.intern({ ...member.node.state, vote: member.node.state.lead }),
+    node: steps.isModule
+      ? member.node
+      : steps.intern({ ...member.node.state, vote: member.node.state.lead }),
     up: member.up && !member.isolated,
   })),
   messages,
