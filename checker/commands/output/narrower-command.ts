@@ -44,7 +44,7 @@ export function formatNarrowerCommand(report: CheckReport, given: CheckArguments
   const names = properties.some(({ name }) => findProperty(name) === null)
     ? given.property
     : uniq(results.map((result) => (isSafetyResult(result) ? "safety" : result.property)));
-  const options = narrowOptions(variant, given.modelOptions, properties);
+  const options = narrowOptions(variant, given.modelOptions, properties) ?? given.modelOptions;
   const isNarrower = !isEqual(toCliArguments(options), toCliArguments(given.modelOptions));
   const { maxSeconds = defaultMaxSeconds, maxStates } = given;
   const isSameLimit = maxSeconds >= defaultMaxSeconds && maxStates === undefined;

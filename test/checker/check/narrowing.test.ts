@@ -9,20 +9,25 @@ import { toCliArguments } from "../../../traces/format/options.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { runQuorate } from "../commands/in-process.ts";
 
-const narrow = (options: ModelOptions, property = "ElectionRounds"): string =>
-  toCliArguments(narrowOptions("etcd-3.5", options, resolveProperties([property]))).join(" ");
+function narrow(options: ModelOptions, variant = "etcd-3.5"): string | null {
+  const narrowed = narrowOptions(variant, options, resolveProperties(["ElectionRounds"]));
+  return narrowed && toCliArguments(narrowed).join(" ");
+}
 
-test("changes only as many options as necessary", () => {
-  assert.equal(narrow({ members: 7 }), "--members 7");
-  assert.equal(narrow({ members: 7, loss: 3 }), "--members 5 --loss 1");
-  assert.equal(narrow({ members: 5, delay: 2 }), "--members 3 --delay 0");
-  assert.equal(narrow({ members: 5 }, "TimeToStableLeader"), "--members 3");
-  assert.equal(narrow({ electionTick: 10 }, "TimeToStableLeader"), "--election-tick 5");
+test("keeps only the options that do not enlarge the search", () => {
+  assert.equal(narrow({ members: 7, loss: 3, electionTick: 10 }), "");
+  assert.equal(narrow({ electionTick: 3, delay: 2 }), "--election-tick 3");
+  assert.equal(narrow({ scenario: "rejoin", members: 5 }), "--scenario rejoin");
+});
+
+test("suggests nothing whose cost is unknown", () => {
+  assert.equal(narrow({ scenario: "partition", members: 5 }), null);
+  assert.equal(narrow({ loss: 1 }, "checker/examples/variants/backoff.variant.ts"), null);
 });
 
 test("the report ends with the smaller command", async () => {
   const options = "--delay 2 --property ElectionRounds --max-states 10";
   const { code, out } = await runQuorate("check", "etcd-3.5", ...options.split(" "));
   assert.equal(code, 3);
-  assert.match(out, /likely to finish:\n.* check etcd-3.5 --delay 0 --property ElectionRounds$/m);
+  assert.match(out, /likely to finish:\n.* check etcd-3.5 --property ElectionRounds$/m);
 });
