@@ -4,22 +4,13 @@
  */
 
 import { execFileSync } from "node:child_process";
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import type { Metafile } from "esbuild";
 
 import { hashSourceFiles } from "../checker/sweep/store.ts";
-import { schemasByFormat } from "../traces/format/read.ts";
 import { writeViewerBundles } from "../traces/render/html/page.tsx";
 import { bundleSources } from "./bundle.js";
 
@@ -81,11 +72,7 @@ export async function buildPackage(): Promise<void> {
   cpSync(join(root, "checker/variants/etcd-library/driver"), join(dist, "driver"), {
     recursive: true,
   });
-  mkdirSync(join(dist, "schema"));
-  for (const schema of Object.values(schemasByFormat)) {
-    const { $id } = schema as unknown as { readonly $id: string };
-    writeFileSync(join(dist, "schema", $id), `${JSON.stringify(schema, null, 1)}\n`);
-  }
+  cpSync(join(root, "traces/schema"), join(dist, "schema"), { recursive: true });
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) await buildPackage();

@@ -5,6 +5,7 @@ import { availableParallelism } from "node:os";
 import type { Command } from "commander";
 
 import type { CheckReport } from "../../traces/format/documents.ts";
+import { serializeQuorateDocument } from "../../traces/format/write.ts";
 import { modelOptionSchemas, pickDefined } from "../../traces/format/options.ts";
 import type { ModelOptions, SearchLimitOptions } from "../../traces/format/options.ts";
 import { check } from "../check/check.ts";
@@ -128,7 +129,7 @@ async function runCheckCommand(
   const exitCode = computeCheckExitCode(report.results);
   const given = { variants, checks, modelOptions, ...options };
   const formatters = {
-    json: () => JSON.stringify(report, null, 1),
+    json: () => serializeQuorateDocument(report).trimEnd(),
     junit: () => formatJunitReport(report),
     github: () => formatGithubAnnotations(report),
     text: async () =>

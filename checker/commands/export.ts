@@ -1,10 +1,18 @@
 /** `quorate export`: converts a trace to another format. */
 
+import { writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+
 import type { Command } from "commander";
 import { Option } from "commander";
 
 import type { Trace } from "../../traces/format/documents.ts";
 import type { ModelClusterState } from "../../traces/format/record.ts";
+import {
+  describeSystemError,
+  ensureDirectory,
+  serializeQuorateDocument,
+} from "../../traces/format/write.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { verifyTrace } from "../check/replay.ts";
 import { findInvariant } from "../properties/properties.ts";
@@ -15,7 +23,12 @@ import { readTraceFile, variantHelp } from "./replay.ts";
 export interface TraceExporter {
   readonly name: string;
   readonly description: string;
-  readonly write: (trace: Trace, states: readonly ModelClusterState[]) => Promise<string>;
+  /** @param directory - Where the result will be saved, if that is known. */
+  readonly write: (
+    trace: Trace,
+    states: readonly ModelClusterState[],
+    directory?: string,
+  ) => Promise<string> | string;
 }
 
 /** The output formats. Each loads its renderer on demand. */
@@ -50,8 +63,7 @@ export const traceExporters: readonly TraceExporter[] = [
   {
     name: "json",
     description: "the trace in JSON",
-    write: async (trace) =>
-      (await import("../../traces/format/write.ts")).serializeQuorateDocument(trace),
+    write: (trace, _states, directory) => serializeQuorateDocument(trace, directory),
   },
 ];
 
@@ -66,11 +78,29 @@ export function addExportCommand(program: Command, { out }: CommandContext): voi
     .argument("<trace>", "the trace file (JSON)")
     .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
     .option("--variant <file>", variantHelp)
-    .action(async (path: string, { format, variant }: { format: string; variant?: string }) => {
-      out(
-        (await verifyAndExportTrace(readTraceFile(path, variant), format, path)).replace(/\n$/, ""),
+    .option("--out <file>", "the file to write (default: standard output)")
+    .action(async (path: string, options: { format: string; variant?: string; out?: string }) => {
+      const { format, variant, out: file } = options;
+      const directory = file && dirname(file);
+      const text = await verifyAndExportTrace(
+        readTraceFile(path, variant),
+        format,
+        path,
+        directory,
       );
+      if (file === undefined) out(text.replace(/\n$/, ""));
+      else saveExport(file, text);
     });
+}
+
+/** Writes in place, because the user may name a device or a link, which a rename would replace. */
+function saveExport(file: string, text: string): void {
+  try {
+    ensureDirectory(dirname(file));
+    writeFileSync(file, text);
+  } catch (error) {
+    throw new UsageError(`--out ${file}: cannot be written (${describeSystemError(error)}).`);
+  }
 }
 
 /**
@@ -82,6 +112,7 @@ export async function verifyAndExportTrace(
   trace: Trace,
   format: string,
   where = "the trace",
+  directory?: string,
 ): Promise<string> {
   const exporter = traceExporters.find(({ name }) => name === format);
   if (exporter === undefined)
@@ -95,5 +126,5 @@ export async function verifyAndExportTrace(
   const found = verifyTrace(trace, findInvariant(trace.claim.property));
   if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
   // The wording in the file is not verified, so it must not be shown as a result.
-  return await exporter.write({ ...trace, reason: found.reason }, found.states);
+  return await exporter.write({ ...trace, reason: found.reason }, found.states, directory);
 }

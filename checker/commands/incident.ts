@@ -9,16 +9,19 @@ import { join } from "node:path";
 
 import type { Command } from "commander";
 
-import type { IncidentReport } from "../../traces/format/incident.ts";
 import { serializeQuorateDocument, writeQuorateDocument } from "../../traces/format/write.ts";
 import type { LogSource } from "../../traces/logs/ingest/read-files.ts";
-import type { IncidentReportTrace } from "../../traces/render/html/incident-report.tsx";
 import { check } from "../check/check.ts";
 import { defaultMaxSeconds } from "../check/limits.ts";
 import { isRunningFromSource } from "../command-hint.ts";
 import type { Budget } from "../explore/budget.ts";
 import type { CheckRunner } from "../histories/incident/improvement.ts";
 import type { IncidentAnalysis, IncidentOptions } from "../histories/incident/incident.ts";
+import {
+  buildIncidentReport,
+  listIncidentTraces,
+  scenarioFileName,
+} from "../histories/incident/report.ts";
 import { createCheckJob } from "../jobs/job.ts";
 import { WorkerPool } from "../jobs/worker-pool.ts";
 import { unwrapOrThrowUsageError } from "../usage-error.ts";
@@ -111,7 +114,7 @@ export async function runIncidentCommand(
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
 
   const described = describeIncident(history, options);
-  if (options.format === "text") out(formatLogFindings(buildReport(described, null)));
+  if (options.format === "text") out(formatLogFindings(buildIncidentReport(described, null)));
   const analysis = await runOnTwoThreads(options, (runners, budget) =>
     checkIncident(described, options, runners, budget),
   );
@@ -120,7 +123,7 @@ export async function runIncidentCommand(
     if (options.out !== false) directory = await writeReportFiles(analysis, options.out);
   } finally {
     // The analysis is printed even if a file cannot be written.
-    const report = buildReport(analysis, directory);
+    const report = buildIncidentReport(analysis, directory);
     const text =
       options.format === "json"
         ? serializeQuorateDocument(report).trimEnd()
@@ -154,59 +157,17 @@ function runOnTwoThreads(
   });
 }
 
-const scenarioFileName = "outage.scenario.json";
-
-/** Returns the base name of the files of an outage's trace. */
-const nameTrace = (outage: number, { analyzed }: IncidentAnalysis): string =>
-  outage === analyzed ? "incident" : `outage-${outage + 1}`;
-
-/** @param directory - Where the files were written, or null if they were not. */
-function buildReport(analysis: IncidentAnalysis, directory: string | null): IncidentReport {
-  const { title, findings, analyzed, reproductions, model } = analysis;
-  const locate = (name: string, exists: boolean): string | null =>
-    exists && directory !== null ? join(directory, name) : null;
-  return {
-    format: "quorate-incident",
-    version: 2,
-    title,
-    ...findings,
-    outages: findings.outages.map((outage, i) => ({
-      ...outage,
-      trace: locate(`${nameTrace(i, analysis)}.trace.json`, reproductions.get(i)?.trace != null),
-    })),
-    analyzed,
-    reproduction: analyzed === null ? null : (reproductions.get(analyzed)?.message ?? null),
-    ...(model && { improvement: model.improvement }),
-    scenario: locate(scenarioFileName, model !== null),
-    html: locate("index.html", true),
-  };
-}
-
 /** Writes the scenario, the traces and the HTML pages, and returns `directory`. */
 async function writeReportFiles(analysis: IncidentAnalysis, directory: string): Promise<string> {
   const { writeIncidentPages } = await import("../../traces/render/html/page.tsx");
   const { buildLogPageData } = await import("../histories/incident/log-page.ts");
-  const { logs, analyzed, reproductions, model } = analysis;
-  const traces: IncidentReportTrace[] = [];
-  for (const [i, { trace }] of reproductions) {
-    const isDrawn = i === analyzed;
-    const title = isDrawn ? "The matching trace" : `The trace of outage ${i + 1}`;
-    if (trace !== null) traces.push({ name: nameTrace(i, analysis), title, trace, isDrawn });
-  }
-  if (model !== null) {
-    const { scenario, worstWithPreVote, livelock, improvement } = model;
-    unwrapOrThrowUsageError(writeQuorateDocument(directory, scenarioFileName, scenario));
-    if (worstWithPreVote !== undefined) {
-      const title = "Worst case with PreVote";
-      traces.push({ name: "prevote", title, trace: worstWithPreVote, isDrawn: true });
-    }
-    if (livelock !== undefined) {
-      const title = `Livelock in ${improvement.columns[0]!.title}`;
-      traces.push({ name: "livelock", title, trace: livelock, isDrawn: false });
-    }
-  }
-  const report = buildReport(analysis, directory);
+  const { logs, analyzed, model } = analysis;
+  if (model !== null)
+    unwrapOrThrowUsageError(writeQuorateDocument(directory, scenarioFileName, model.scenario));
+  const report = buildIncidentReport(analysis, directory);
   const page = buildLogPageData(logs, report, analyzed);
-  unwrapOrThrowUsageError(await writeIncidentPages(directory, report, page, traces));
+  unwrapOrThrowUsageError(
+    await writeIncidentPages(directory, report, page, listIncidentTraces(analysis)),
+  );
   return directory;
 }

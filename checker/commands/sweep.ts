@@ -10,6 +10,7 @@ import type { Command } from "commander";
 import { partition, sumBy, uniq, without } from "es-toolkit";
 
 import type { CheckReport, PropertyResult } from "../../traces/format/documents.ts";
+import { serializeQuorateDocument } from "../../traces/format/write.ts";
 import type { SweepReport, SweepCell } from "../../traces/format/sweep.ts";
 import { formatCountWithNoun, formatProbability } from "../../traces/util/format.ts";
 import { combineVerdicts, computeCheckExitCode, isSafetyResult } from "../check/expectations.ts";
@@ -122,7 +123,7 @@ async function runSweepCommand(
   const { found: report, hasUsageError } = await runSweepJobs(path, options);
   const table = buildSweepTable(report);
   const formatters = {
-    json: () => JSON.stringify(report, null, 1),
+    json: () => serializeQuorateDocument(report).trimEnd(),
     csv: () => formatCsvTable(table),
     text: () =>
       [

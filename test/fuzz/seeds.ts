@@ -103,8 +103,8 @@ export const fuzzSeedLogs: readonly string[] = [
   formatTraceAsLogLines(walk),
 ].map((text) => text.slice(0, maxCharacters));
 
-export const fuzzSeedTraces: readonly string[] = [toyLassoTrace, walk].map(
-  serializeQuorateDocument,
+export const fuzzSeedTraces: readonly string[] = [toyLassoTrace, walk].map((trace) =>
+  serializeQuorateDocument(trace),
 );
 
 export const fuzzSeedSweepPlan: string = JSON.stringify({

@@ -56,7 +56,11 @@ const readme = ["README.md", "checker/GUIDE.md", "checker/examples/README.md"]
   .join("\n");
 
 test("the console examples in the READMEs match the output", () => {
-  const inputs = ["checker/examples", "test/traces/logs/samples", "test/checker/linearizability/clients"];
+  const inputs = [
+    "checker/examples",
+    "test/traces/logs/samples",
+    "test/checker/linearizability/clients",
+  ];
   for (const path of inputs)
     cpSync(join(repositoryRoot, path), join(directory, path), { recursive: true });
   const blocks = [...readme.matchAll(/^```console\n([^]*?)\n```$/gm)].map(
@@ -103,6 +107,15 @@ test("the installed CLI finds its bundled assets and reports missing optional pa
   );
 });
 
+test("a saved trace names the installed schema", () => {
+  const trace = join(repositoryRoot, "traces/examples/prevote.trace.json");
+  assert.equal(quorate("export", trace, "--to", "json", "--out", "copy.json"), "exit 0\n");
+  const { $schema } = JSON.parse(readFileSync(join(directory, "copy.json"), "utf8")) as {
+    $schema: string;
+  };
+  assert.match(readFileSync(join(directory, $schema), "utf8"), /"title": "quorate-trace"/);
+});
+
 test("builds the driver for etcd's Raft library from the installed package", () => {
   const options = ["--scenario", "partition", "--election-tick", "3", "--quiet"];
   assert.match(quorate("check", "etcd-library+prevote", ...options), /^exit 0\n/);
@@ -114,6 +127,8 @@ const programs = readdirSync(examples)
   .filter((text) => /^import .* from "quorate";$/m.test(text));
 
 test("each example program prints the output shown in its comments", () => {
+  const log = join("traces", "examples", "incident.txt");
+  cpSync(join(repositoryRoot, log), join(directory, log));
   for (const program of programs) {
     writeFileSync(join(directory, "example.mjs"), program);
     const { stdout, stderr } = spawnSync(process.execPath, ["example.mjs"], {

@@ -85,11 +85,13 @@ export const nameMembersInSchema = <Value>(schema: TSchema) =>
   Type.Unsafe<Named<Value>>(mapSchema(schema, ""));
 
 function mapSchema(schema: object, field: string): object {
-  const { items, properties, patternProperties } = schema as {
+  const { anyOf, items, properties, patternProperties } = schema as {
+    anyOf?: object[];
     items?: object;
     properties?: Record<string, object>;
     patternProperties?: Record<string, object>;
   };
+  if (anyOf !== undefined) return { ...schema, anyOf: anyOf.map((one) => mapSchema(one, field)) };
   if (items !== undefined) return { ...schema, items: mapSchema(items, field) };
   if (properties !== undefined) return { ...schema, properties: mapValues(properties, mapSchema) };
   if (field === keyedByMember)

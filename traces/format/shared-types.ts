@@ -20,7 +20,7 @@ export const noAdditionalProperties = { additionalProperties: false } as const;
 export const strictObject = <Fields extends TProperties>(fields: Fields) =>
   Type.Object(fields, noAdditionalProperties);
 
-/** Creates the schema of a versioned document, which is published as `schema/FILE.json`. */
+/** Creates the schema of a versioned document, which is published as traces/schema/FILE.json. */
 export const createDocumentSchema = <
   const Format extends string,
   Fields extends TProperties,
@@ -33,7 +33,12 @@ export const createDocumentSchema = <
   version = 2 as Version,
 ) =>
   Type.Object(
-    { format: Type.Literal(format), version: Type.Literal(version), ...fields },
+    {
+      $schema: Type.Optional(Type.String()),
+      format: Type.Literal(format),
+      version: Type.Literal(version),
+      ...fields,
+    },
     {
       $schema: "https://json-schema.org/draft/2020-12/schema",
       $id: `${file}.json`,

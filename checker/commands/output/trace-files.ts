@@ -66,7 +66,7 @@ export class TraceFileSaver {
    */
   #saveJson(trace: Trace): string | null {
     if (this.directory === null) return null;
-    const text = serializeQuorateDocument(trace);
+    const text = serializeQuorateDocument(trace, this.directory);
     const name = formatTraceFileName(trace);
     if (claimFile(this.directory, name, text)) return name;
     return this.#save(name.replace(/(?=\.trace\.json$)/, `.${hashForFileName(text)}`), text);

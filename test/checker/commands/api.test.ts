@@ -108,25 +108,20 @@ test("RecoveryTime gives the mean recovery time of etcd 3.1.4 after a stale memb
   assert.equal(atLeast[0]?.ticks, 44);
 });
 
-test("parseLogs returns the same history from a file and from a string", async () => {
-  const fromFile = await quorate.parseLogs([incident]);
-  const text = readFileSync(incident, "utf8");
-  const fromText = await quorate.parseLogs([{ name: incident, text }]);
-  assert.deepEqual(fromText, fromFile);
-  assert.equal(quorate.validate(fromText).validation.verdict, "conforming");
+test("validate reads logs from a file, and rejects other sources", async () => {
+  assert.equal((await quorate.validate([incident], { maxSeconds: 3600 })).verdict, "conforming");
   for (const source of [
     join(repositoryRoot, "none.txt"),
     { name: "a text", text: "no log\n" },
     { name: "b", text: "" },
   ]) {
-    await assert.rejects(quorate.parseLogs([source]), UsageError);
+    await assert.rejects(quorate.validate([source]), UsageError);
   }
 });
 
 test("validate accepts an etcd 3.1.4 log excerpt and infers the variant", async () => {
   const text = readFileSync(incident, "utf8").split("\n").slice(0, 60).join("\n");
-  const history = await quorate.parseLogs([{ name: "excerpt.txt", text }]);
-  const { validation } = quorate.validate(history);
+  const validation = await quorate.validate([{ name: "excerpt.txt", text }]);
   assert.deepEqual([validation.variant, validation.verdict], ["etcd-3.1.4", "conforming"]);
 });
 
@@ -151,14 +146,10 @@ test("lists the built-in variants, scenarios and properties, and rejects unknown
 });
 
 test("throws UsageError for incomplete arguments from untyped callers", async () => {
-  const history = { members: [] } as never;
   const trace = quorate.parseTrace(
     readFileSync(join(repositoryRoot, "traces", "examples", "prevote.trace.json"), "utf8"),
   );
-  assert.throws(() => quorate.validate(history), /expected the awaited result of parseLogs/);
-  await assert.rejects(
-    quorate.parseLogs([{ name: "a" } as never]),
-    /missing required field "text"/,
-  );
+  await assert.rejects(quorate.incident([incident], { outage: 9 }), /contain 1 outage/);
+  await assert.rejects(quorate.incident([{ name: "a" } as never]), /missing required field "text"/);
   await assert.rejects(quorate.exportTrace(trace, undefined as never), UsageError);
 });

@@ -198,10 +198,9 @@ fastTest(
       (await runQuorate("replay", path)).out,
       /every state, message and log line matches/,
     );
-    assert.deepEqual(
-      JSON.parse((await runQuorate("export", path, "--to", "json")).out),
-      trace.value,
-    );
+    const copy = join(out, "copy.json");
+    assert.equal((await runQuorate("export", path, "--to", "json", "--out", copy)).out, "");
+    assert.equal(readFileSync(copy, "utf8"), readFileSync(path, "utf8"));
     assert.match(
       (await runQuorate("export", path, "--to", "log")).out,
       /8296553e8d2c027d became candidate at term 153/,
@@ -220,10 +219,7 @@ fastTest(
     writeFileSync(path, JSON.stringify({ ...trace.value, claim }));
     const exported = await runQuorate("export", path, "--to", "log");
     assert.deepEqual([exported.code, exported.out], [2, ""]);
-    assert.match(
-      exported.err,
-      /: claim\.step: recorded 0, computed \d+\.\n$/,
-    );
+    assert.match(exported.err, /: claim\.step: recorded 0, computed \d+\.\n$/);
   },
 );
 

@@ -4,12 +4,13 @@
  */
 
 import assert from "node:assert/strict";
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { writeFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
 
-import { replay } from "../../../checker/api.ts";
+import { parseTrace, replay } from "../../../checker/api.ts";
+import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
@@ -60,10 +61,10 @@ test("quorate incident prints the results shown in the README and regenerates th
   );
 
   for (const file of exampleFiles) {
-    if (process.env["UPDATE"] === "1") copyFileSync(join(directory, file), join(examples, file));
-    const isCurrent = readFileSync(join(directory, file)).equals(
-      readFileSync(join(examples, file)),
-    );
+    const saved = parseTrace(readFileSync(join(directory, file), "utf8"));
+    const text = serializeQuorateDocument(saved, examples);
+    if (process.env["UPDATE"] === "1") writeFileSync(join(examples, file), text);
+    const isCurrent = readFileSync(join(examples, file), "utf8") === text;
     assert.ok(isCurrent, `${file} has changed: run this test with UPDATE=1 and review the diff`);
   }
 });

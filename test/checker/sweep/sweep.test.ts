@@ -61,7 +61,11 @@ fastTest(
     for (const { command, result } of first.cells) {
       const { out } = await runQuorate(...command.split(" "), "--format", "json");
       const printed = JSON.parse(out) as object;
-      assert.deepEqual({ ...result, run: null }, { ...printed, run: null }, command);
+      assert.deepEqual(
+        { ...result, run: null, $schema: null },
+        { ...printed, run: null, $schema: null },
+        command,
+      );
     }
     const second = await runSweep({ electionTick: [3, 4], property: ["liveness"] });
     assert.equal(second.run?.["uncachedJobs"], 1);

@@ -32,7 +32,10 @@ test("writes and overwrites a document without leaving temporary files", () => {
     for (const name of [formatTraceFileName(toyLassoTrace), formatTraceFileName(toyLassoTrace)]) {
       const written = writeQuorateDocument(out, name, toyLassoTrace);
       assert.ok(written.ok, JSON.stringify(written));
-      assert.equal(readFileSync(written.value, "utf8"), serializeQuorateDocument(toyLassoTrace));
+      assert.equal(
+        readFileSync(written.value, "utf8"),
+        serializeQuorateDocument(toyLassoTrace, out),
+      );
       assert.deepEqual(readdirSync(out), [name]);
     }
   });

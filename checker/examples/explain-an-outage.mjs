@@ -1,0 +1,12 @@
+/** Analyzes the logs of etcd#9464, and lists the leaders in the trace that reproduces them. */
+
+import { incident } from "quorate";
+
+const { report, traces } = await incident(["traces/examples/incident.txt"], { maxSeconds: 600 });
+console.log(report.outages[0]?.cause.kind, report.improvement?.preVote);
+for (const { changes, leader } of traces["incident"]?.steps ?? [])
+  if (changes.leader !== undefined && leader !== null) console.log(leader);
+// higherTerm helps
+// mn-0
+// sn-2
+// mn-0

@@ -1,0 +1,59 @@
+/** Keeps the files in traces/schema current, and checks that documents lead an editor to them. */
+
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+import { pathToFileURL } from "node:url";
+
+import { schemasByFormat } from "../../../traces/format/read.ts";
+import { serializeQuorateDocument } from "../../../traces/format/write.ts";
+import { repositoryRoot } from "../../support/repository.ts";
+import { toyLassoTrace } from "./toy-traces.ts";
+
+const directory = join(repositoryRoot, "traces", "schema");
+
+test("the schema files are current", async () => {
+  const names: string[] = [];
+  for (const schema of Object.values(schemasByFormat)) {
+    const name = (schema as { $id?: string }).$id!;
+    const path = join(directory, name);
+    const json = JSON.stringify(schema);
+    if (process.env["UPDATE"] === "1") {
+      const { format } = await import("prettier");
+      writeFileSync(path, await format(json, { parser: "json", printWidth: 160 }));
+    }
+    const isCurrent = JSON.stringify(JSON.parse(readFileSync(path, "utf8"))) === json;
+    assert.ok(isCurrent, `${name} has changed: run this test with UPDATE=1 and review the diff`);
+    names.push(name);
+  }
+  assert.deepEqual(readdirSync(directory).sort(), names.sort());
+});
+
+/** Follows `$schema` as an editor does for a document at `path`. */
+function assertNamesItsSchema(path: string, text: string): void {
+  const { $schema, format } = JSON.parse(text) as { $schema?: string; format: string };
+  assert.ok($schema !== undefined, `${path}: missing "$schema"`);
+  const schema = readFileSync(new URL($schema, pathToFileURL(path)), "utf8");
+  assert.equal((JSON.parse(schema) as { title: string }).title, format, path);
+}
+
+test("every example names its schema", () => {
+  for (const examples of ["checker", "traces"].map((name) =>
+    join(repositoryRoot, name, "examples"),
+  ))
+    for (const name of readdirSync(examples, { recursive: true, encoding: "utf8" })) {
+      const path = join(examples, name);
+      if (name.endsWith(".json")) assertNamesItsSchema(path, readFileSync(path, "utf8"));
+    }
+});
+
+test("a saved or printed document names its schema", () => {
+  const out = join(repositoryRoot, "..", "some where", "out");
+  assertNamesItsSchema(join(out, "a.json"), serializeQuorateDocument(toyLassoTrace, out));
+  assertNamesItsSchema(join(out, "a.json"), serializeQuorateDocument(toyLassoTrace));
+});
+
+test("the schema of a trace has no member numbers", () => {
+  assert.doesNotMatch(JSON.stringify(schemasByFormat["quorate-trace"]), /a member number/);
+});
