@@ -29,7 +29,9 @@ test("the keep-timer variant fixes the livelock, but loser-waits still livelocks
         "--property safety,ElectionRounds,TimeToStableLeader,RecoveryTime --scenario",
         scenario,
       );
-      assert.equal(combineVerdicts(report.results.filter(isSafetyResult)), "holds");
+      // With a member down, no campaign is ever lost, so the change of loser-waits never runs.
+      const safety = variant === "loser-waits" && scenario === oneDown ? "vacuous" : "holds";
+      assert.equal(combineVerdicts(report.results.filter(isSafetyResult)), safety);
       const { meanTicks, tickMs } = result("RecoveryTime").recovery!;
       const mean = scenario === "rejoin" ? [((meanTicks! * tickMs) / 1000).toFixed(3)] : [];
       rows.push([
