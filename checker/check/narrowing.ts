@@ -38,9 +38,9 @@ export function narrowOptions(
   }
 }
 
-function isSmall({ setup, anyNetwork }: Question): boolean {
+function isSmall({ setup, anyNetwork, isFromAnyState }: Question): boolean {
   const { module, bug } = setup.variant.rules;
   if (module !== undefined || bug !== null) return false;
-  if (anyNetwork !== null) return setup.scenario.members <= 3;
+  if (anyNetwork !== null || isFromAnyState) return setup.scenario.members <= 3;
   return estimateExactSearch(setup) === "instant" && !mayTermsDiverge(setup.scenario);
 }

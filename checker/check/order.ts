@@ -6,6 +6,7 @@
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { Property } from "../properties/properties.ts";
 import { absentMemberProof } from "./methods/absent-member.ts";
+import { anyStateProof } from "./methods/any-state.ts";
 import { faultFreeLassoSearch, faultyLassoSearch } from "./methods/fixed-timeouts.ts";
 import { invariantSearch } from "./methods/invariants.ts";
 import { selectScenarioProperties } from "./methods/method.ts";
@@ -27,6 +28,7 @@ export const methodOrder: readonly {
   { method: termByTermProof },
   { method: longRandomSearch },
   { method: absentMemberProof, isWanted: allowsAbstraction },
+  { method: anyStateProof, isWanted: needsShortcut },
   { method: faultFreeLassoSearch, isWanted: needsShortcut },
   { method: untimedProof, isWanted: needsUntimedProof },
   { method: faultyLassoSearch, isWanted: needsShortcut },

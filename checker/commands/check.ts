@@ -208,5 +208,7 @@ function needsWorkers(
 }
 
 /** Tests whether a question is expected to be answered within a second or two. */
-const isSmall = ({ setup, anyNetwork }: Question): boolean =>
-  anyNetwork === null ? estimateExactSearch(setup) === "instant" : setup.scenario.members <= 3;
+const isSmall = ({ setup, anyNetwork, isFromAnyState }: Question): boolean =>
+  anyNetwork === null && !isFromAnyState
+    ? estimateExactSearch(setup) === "instant"
+    : setup.scenario.members <= 3;

@@ -265,6 +265,11 @@ function buildSearchConfig(
   }
   const { skew = delay === "async" ? "async" : 1 } = options;
   const overrides: SearchConfigOverrides = {
+    // A channel holds what was sent while its oldest message waited: a few messages for each tick.
+    ...(typeof delay === "number" &&
+      typeof skew === "number" && {
+        capacity: defaultSearchConfig.bounds.capacity * (delay + 2 * skew + 1),
+      }),
     ...pickDefined(options, ["order", "loss", "dup", "capacity", "maxCampaigns"]),
     ...(options.fairTimeouts === false && { fairTimeouts: false }),
   };

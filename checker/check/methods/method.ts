@@ -23,12 +23,19 @@ export interface Question<Asked extends Property = Property> {
    * faults. `setup` is then the model in which counterexamples are recorded.
    */
   readonly anyNetwork: ({ readonly maxEntries: number } & Omit<SamplingOptions, "setup">) | null;
+  /**
+   * If set, the scope consists of the executions from any state with the size, timing and network of
+   * `setup`. Only a proof can answer such a question, and the report omits it if that proof fails.
+   */
+  readonly isFromAnyState?: true;
   readonly properties: readonly Asked[];
   /**
    * Marks the question about any network in a plain check, which names no scenario and no property.
    * Its verdicts then speak for the whole module, so a statement that never ran makes them unknown.
    */
   readonly isPlainCheck?: boolean;
+  /** The names of the properties that a check has by default on other networks, but not on this. */
+  readonly omitted?: readonly string[];
 }
 
 /** A way to decide properties: a proof, a search for counterexamples, or the exact search. */
@@ -70,10 +77,10 @@ export interface Finding extends Evidence {
 
 /** Returns the properties of the given kinds that a question asks about a scenario. */
 export function selectScenarioProperties<Kind extends Property["kind"]>(
-  { anyNetwork, properties }: Question,
+  { anyNetwork, isFromAnyState, properties }: Question,
   ...kinds: readonly Kind[]
 ): (Property & { readonly kind: Kind })[] {
-  if (anyNetwork !== null) return [];
+  if (anyNetwork !== null || isFromAnyState) return [];
   return properties.filter((property): property is Property & { readonly kind: Kind } =>
     kinds.some((kind) => kind === property.kind),
   );

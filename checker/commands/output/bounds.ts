@@ -78,6 +78,7 @@ const methodTitles: Readonly<Record<MethodName, string>> = {
   "long-random-schedules": "random schedules",
   "term-by-term": "term-by-term proof",
   "absent-member": "absent-member proof",
+  "any-state": "any-state proof",
   "fixed-timeouts": "search with fixed timeouts",
   "fixed-timeouts-faults": "search with fixed timeouts",
   untimed: "proof without tick counters",

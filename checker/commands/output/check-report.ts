@@ -104,7 +104,8 @@ function tabulateVerdicts(
     row[0]!.scope,
     ...variants.map((variant) => {
       const result = row.find((candidate) => candidate.variant === variant);
-      return result === undefined ? "not checked" : formatVerdictCell(result);
+      if (result !== undefined) return formatVerdictCell(result);
+      return row[0]!.method === "any-state" ? "not proved" : "not checked";
     }),
   ]);
   const table = { head: ["Property", "Scope", ...variants], rows };

@@ -4,7 +4,7 @@
  * given only if the logs leave the question open, show that state, and agree with the results.
  */
 
-import { sumBy } from "es-toolkit";
+import { sumBy, without } from "es-toolkit";
 
 import { quorumSize } from "../../../model/raft/node.ts";
 import type { PropertyResult, ScenarioFile, Trace } from "../../../traces/format/documents.ts";
@@ -20,6 +20,7 @@ import { resolveQuestions } from "../../check/questions.ts";
 import type { CheckResult } from "../../check/results.ts";
 import { buildModel, resolveVariant } from "../../options/setup.ts";
 import { resolveProperties } from "../../options/user-files.ts";
+import { computeMaxCoveredDelay } from "../../proofs/any-state/applicability.ts";
 import { safetyProperties } from "../../properties/properties.ts";
 import type { Budget } from "../../explore/budget.ts";
 
@@ -51,6 +52,7 @@ export interface ImprovementResult {
 }
 
 const liveness = "EventuallyStableLeader";
+const preVoteRounds = "PreVoteRounds";
 
 /**
  * The conditions under which a fix is checked again, each as a row label and the options for the
@@ -66,7 +68,16 @@ const harderConditions: readonly {
       scenario.cluster!.length < 5 ? { scenario: addFollowers(scenario, 5) } : null,
   },
   { label: "  with one lost message", getOptions: (scenario) => ({ scenario, loss: 1 }) },
+  {
+    label: "  with delayed messages",
+    getOptions: (scenario) =>
+      selectDelay(scenario) > 0 ? { scenario, delay: selectDelay(scenario) } : null,
+  },
 ];
+
+/** Returns the largest delay, in ticks, under which liveness with PreVote can be proved. */
+const selectDelay = ({ electionTick }: ScenarioFile): number =>
+  computeMaxCoveredDelay(electionTick!, 1);
 
 /** The share of the time for the checks on which the conclusion depends. */
 const firstShare = 0.7;
@@ -87,7 +98,10 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
     columns.map(({ variant }) => ask(variant, options, names));
 
   const properties = rows.flatMap((row) => row.properties);
-  const first = request.isStateKnown ? askEachColumn({ scenario }, properties) : [];
+  const first = (request.isStateKnown ? columns : []).map(({ variant }) => {
+    const hasPreVote = resolveVariant(variant).rules.preVote;
+    return ask(variant, { scenario }, hasPreVote ? properties : without(properties, preVoteRounds));
+  });
   const isRejoin = outage.cause.kind === "higherTerm";
   if (isRejoin)
     first.push(
@@ -132,7 +146,7 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
         { label, cells: checked.map(format) },
         ...(properties.includes(liveness) ? harderRows : []),
       ]),
-      bounds: describeBounds(scenario),
+      bounds: describeBounds(scenario, isFixed ? selectDelay(scenario) : 0),
     },
     livelock: asItWas.traces[livelock],
     worstWithPreVote:
@@ -240,6 +254,14 @@ function listRows({ scenario, outage }: ImprovementRequest): Row[] {
     const seconds = Math.max(1, Math.round(outage.durationMs / 100)) / 10;
     rows.push(
       {
+        label: "Pre-vote rounds, worst case",
+        properties: [preVoteRounds],
+        format: ({ results }) => {
+          const result = results.find(({ property }) => property === preVoteRounds);
+          return result === undefined ? { text: "-" } : formatWorstCase(result, String);
+        },
+      },
+      {
         label: "Recovery time, worst case",
         properties: ["TimeToStableLeader"],
         format: (checked) =>
@@ -320,12 +342,17 @@ function formatWorstCase(
     : { text: format(worst), status: "pass" };
 }
 
-function describeBounds(scenario: ScenarioFile): string {
+/** @param delay - The delay of the row for delayed messages, in ticks, or 0 if there is none. */
+function describeBounds(scenario: ScenarioFile, delay = 0): string {
   const { cluster = [], tickMs, electionTick } = scenario;
   const down = cluster.length - countRunning(scenario);
+  const delayed =
+    delay <= 0 ? "" : ` or delays up to ${delay * tickMs!} ms (votes split finitely often)`;
   return (
-    `${cluster.length} members${down > 0 ? `, ${down} of them down` : ""}, synchronous network, ` +
-    `no further faults or writes, heartbeat ${tickMs} ms, election timeout ${formatDuration(tickMs! * electionTick!)}`
+    `${cluster.length} members${down > 0 ? `, ${down} of them down` : ""}, ` +
+    `no further faults or writes, ` +
+    `synchronous network (worst cases assume no split vote)${delayed}, ` +
+    `heartbeat ${tickMs} ms, election timeout ${formatDuration(tickMs! * electionTick!)}`
   );
 }
 

@@ -272,6 +272,8 @@ fastTest("an incomplete search reports unknown and exits with 3", async () => {
     "rejoin",
     "--delay",
     "0",
+    "--skew",
+    "3",
     "--max-states",
     "5000",
     "--format",

@@ -32,7 +32,7 @@ test("quorate incident prints the results shown in the README and regenerates th
   const { code, out } = await runQuorate("incident", "--out", directory, "--quiet");
   assert.equal(code, 0);
   const lines = out.trimEnd().split("\n");
-  assert.ok(lines.length <= 40, `${lines.length} lines`);
+  assert.ok(lines.length <= 42, `${lines.length} lines`);
   assert.deepEqual(
     lines.filter((line) => line.length > 80 && !line.includes(directory)),
     [],
@@ -44,9 +44,11 @@ test("quorate incident prints the results shown in the README and regenerates th
 
   const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8").replaceAll(/ +/g, " ");
   const rows = lines.filter((line) =>
-    /^ +(Safety|Liveness|with five|with one|Election|Recovery|Chance)/.test(line),
+    /^ +(Safety|Liveness|with five|with one|with delayed|Election|Pre-vote|Recovery|Chance)/.test(
+      line,
+    ),
   );
-  assert.equal(rows.length, 8);
+  assert.equal(rows.length, 10);
   for (const row of rows)
     assert.ok(readme.includes(`| ${row.trim().replaceAll(/ {2,}/g, " | ")} |`), row);
 

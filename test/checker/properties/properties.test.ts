@@ -108,7 +108,11 @@ test("a property that bounds a counter is violated once the counter exceeds the 
 });
 
 test("liveness is checked by default only if delay and skew are bounded", () => {
-  assert.deepEqual(selectDefaultPropertyNames(buildSearchConfig().network), [
+  assert.deepEqual(selectDefaultPropertyNames(buildSearchConfig({ delay: 0 }).network), [
+    "safety",
+    "EventuallyStableLeader",
+  ]);
+  assert.deepEqual(selectDefaultPropertyNames(buildSearchConfig({ delay: "sync" }).network), [
     "safety",
     "EventuallyStableLeader",
     "ElectionRounds",

@@ -44,6 +44,7 @@ export const oraclePropertyGroups: Readonly<Record<"safety" | "progress", Proper
   progress: {
     properties: [
       "ElectionRounds",
+      "PreVoteRounds",
       "StepDowns",
       "TimeToStableLeader",
       "EventuallyStableLeader",
