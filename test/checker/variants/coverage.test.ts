@@ -76,7 +76,11 @@ fastTest("neither a probe nor a concurrent check adds to the coverage of a check
   const lines = (await Promise.all(checks)).map((result) =>
     result.checks[0]!.unreached!.map(({ line }) => line),
   );
-  assert.deepEqual(lines, [[2], [2, 3], [2]]);
+  assert.deepEqual(lines, [
+    [2, 4],
+    [2, 3],
+    [2, 4],
+  ]);
 });
 
 slowTest("the suggested command reaches the missing code", async () => {
