@@ -18,12 +18,7 @@ import type { VersionRules } from "../../model/raft/rules.ts";
 import { formatRaftEventAsLogLine } from "./raft-lines.ts";
 import type { FieldChanges, TraceStateChanges, Trace, TraceClaim, TraceStep } from "./documents.ts";
 import { nameMembers, numberMembers } from "./member-names.ts";
-import type {
-  TraceAction,
-  TraceEnvironmentState,
-  TraceMemberState,
-  TraceMessage,
-} from "./model-schema.ts";
+import type { TraceEnvironmentState, TraceMemberState, TraceMessage } from "./model-schema.ts";
 import { createTickCounter, hasCommonTime } from "./step-times.ts";
 import { isJsonEqual } from "../util/json-diff.ts";
 
@@ -161,7 +156,7 @@ function toTraceAction(
     "message" in action
       ? { ...action, message: toTraceMessage(action.message, members) }
       : nameMembers(action, members);
-  return { member: members[member - 1]!.name, action: named as TraceAction };
+  return { member: members[member - 1]!.name, action: named };
 }
 
 /** Tests whether a step of a trace records this action of the model. */
