@@ -30,8 +30,10 @@ export const methodOrder: readonly {
   { method: absentMemberProof, isWanted: allowsAbstraction },
   { method: anyStateProof, isWanted: needsShortcut },
   { method: faultFreeLassoSearch, isWanted: needsShortcut },
+  // Without PreVote, a livelock is likelier than a proof, and much cheaper to find.
+  { method: faultyLassoSearch, isWanted: (asked) => needsShortcut(asked) && !hasPreVote(asked) },
   { method: untimedProof, isWanted: needsUntimedProof },
-  { method: faultyLassoSearch, isWanted: needsShortcut },
+  { method: faultyLassoSearch, isWanted: (asked) => needsShortcut(asked) && hasPreVote(asked) },
   { method: stricterNetworkSearch },
   { method: invariantSearch },
   { method: progressSearch },
@@ -52,6 +54,8 @@ export const planRuns = (question: Question): PlannedRun[] =>
     const groups = method.plan({ ...question, properties: wanted });
     return groups.filter(({ length }) => length > 0).map((properties) => ({ method, properties }));
   });
+
+const hasPreVote = ({ setup }: Question): boolean => setup.variant.rules.preVote;
 
 function allowsAbstraction({ setup }: Question): boolean {
   return setup.searchConfig.reductions.abstraction !== "none";

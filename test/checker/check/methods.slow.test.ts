@@ -25,7 +25,7 @@ async function decide(question: string) {
 test("the table lists every method, in order", () => {
   assert.deepEqual(
     rows.map(([, name]) => name),
-    methodOrder.map(({ method }) => method.name),
+    [...new Set(methodOrder.map(({ method }) => method.name))],
   );
 });
 
