@@ -28,7 +28,7 @@ export const methodOrder: readonly {
   { method: termByTermProof },
   { method: longRandomSearch },
   { method: absentMemberProof, isWanted: allowsAbstraction },
-  { method: anyStateProof, isWanted: needsShortcut },
+  { method: anyStateProof, isWanted: (asked) => asked.isFromAnyState ?? needsShortcut(asked) },
   { method: faultFreeLassoSearch, isWanted: needsShortcut },
   // Without PreVote, a livelock is likelier than a proof, and much cheaper to find.
   { method: faultyLassoSearch, isWanted: (asked) => needsShortcut(asked) && !hasPreVote(asked) },

@@ -2,6 +2,7 @@
 
 import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
 import { asTerm } from "../../../model/raft/ids.ts";
+import { lastIndex } from "../../../model/raft/log.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
@@ -36,7 +37,7 @@ function checkFollowing(before: NodeState, protocol: Protocol): void {
     // No term has two leaders.
     for (const gap of before.role === "leader" ? [1, 2] : [0, 1, 2]) {
       const term = asTerm(before.term + gap);
-      const { node, sent } = deliver(before, { type, term }, protocol);
+      const { node, sent } = deliver(before, { type, term, commit: before.commit }, protocol);
       const follows = node.role === "follower" && node.term === term && node.electionElapsed === 0;
       const answers = sent.length === 1 && sent[0]!.type === answer && sent[0]!.term === term;
       demand(follows && answers && sent[0]!.to === node.lead, "members follow a leader (F2)");
@@ -87,7 +88,9 @@ function checkLeading(candidate: NodeState, protocol: Protocol): void {
   const quorum = members.filter((other) => other !== id).slice(0, quorumSize(members.length) - 1);
   let node = candidate;
   const respond = (type: Message["type"], reject: boolean): void => {
-    for (const from of quorum) node = deliver(node, { type, term, from, reject }, protocol).node;
+    const index = reject ? lastIndex(candidate.log) : lastIndex(node.log);
+    for (const from of quorum)
+      node = deliver(node, { type, term, from, reject, index }, protocol).node;
   };
   respond("MsgVoteResp", false);
   for (const state of ["probe", "replicate", "snapshot"] as const) {

@@ -77,7 +77,12 @@ const createLog = (term: number, last: number): RaftLog => ({
 });
 
 const campaignerLog = createLog(2, 5);
-const logsNotAhead = [campaignerLog, createLog(2, 4), createLog(1, 6)];
+const logsNotAhead = [
+  campaignerLog,
+  createLog(2, 4),
+  createLog(1, 6),
+  { ...campaignerLog, runs: [] },
+];
 const logsAhead = [createLog(2, 6), createLog(3, 4)];
 
 /** A representative has the first or the last ID, and exchanges messages with the other one. */
@@ -94,7 +99,8 @@ export function listRepresentatives(member: AbstractMember, rules: RaftRules): N
     const roles = listRoleStates(member, id, rules);
     for (const term of representativeTerms[member.term]) {
       for (const log of logs) {
-        const node = createNode(id, { term, vote: noNode, commit: noIndex, log }, rules, "open");
+        const commit = id === 1 ? noIndex : lastIndex(log);
+        const node = createNode(id, { term, vote: noNode, commit, log }, rules, "open");
         nodes.push(...roles.map((fields) => ({ ...node, ...fields })));
       }
     }
@@ -183,8 +189,11 @@ function listSteps(
 }
 
 /** Returns what becomes of any node that learns a higher term from a response (F3). */
-export const createTaughtNode = ({ id, log }: NodeState, term: Term, rules: RaftRules): NodeState =>
-  createNode(id, { term, vote: noNode, commit: noIndex, log }, rules, "open");
+export const createTaughtNode = (
+  { id, log, commit }: NodeState,
+  term: Term,
+  rules: RaftRules,
+): NodeState => createNode(id, { term, vote: noNode, commit, log }, rules, "open");
 
 function toStepKey({ member, sent, raisesTerm }: AbstractStep): string {
   const { term, isLeaderless, isNotAhead, campaign } = member;
@@ -286,12 +295,11 @@ function toCampaignerStep(
 ): AbstractStep {
   const [request] = sent;
   if (request !== undefined) {
-    const { term: logTerm, last: index } = before.log.runs[0]!;
     const isAlike = (message: Message): boolean =>
       message.type === request.type &&
       message.term === request.term &&
-      message.logTerm === logTerm &&
-      message.index === index &&
+      message.logTerm === lastTerm(before.log) &&
+      message.index === lastIndex(before.log) &&
       message.context === "";
     demand(reachesAll(sent, node, rules) && sent.every(isAlike), "all get the same request");
   }

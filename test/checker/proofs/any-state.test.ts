@@ -13,6 +13,7 @@ import { eventuallyStableLeader } from "../../../checker/properties/progress.ts"
 import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { noNode } from "../../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
+import { lastIndex } from "../../../model/raft/log.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
@@ -66,6 +67,9 @@ const edits: Readonly<Record<string, Edit>> = {
   "heartbeats are not answered": dropMessages(({ type }) => type === "MsgHeartbeatResp"),
   "a peer that awaits a snapshot gets no heartbeat": dropMessages(({ to }, { progress }) =>
     progress.some(({ id, state }) => id === to && state === "snapshot"),
+  ),
+  "a peer that has caught up gets no heartbeat": dropMessages(({ to }, { progress, log }) =>
+    progress.some(({ id, match }) => id === to && match === lastIndex(log)),
   ),
   "a new leader sends no append": dropMessages(({ type }) => type === "MsgApp"),
   "only lower IDs get a vote": dropMessages(
