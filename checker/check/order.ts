@@ -12,7 +12,11 @@ import { invariantSearch } from "./methods/invariants.ts";
 import { selectScenarioProperties } from "./methods/method.ts";
 import type { Method, Question } from "./methods/method.ts";
 import { progressSearch, stricterNetworkSearch } from "./methods/progress.ts";
-import { longRandomSearch, shortRandomSearch } from "./methods/random-schedules.ts";
+import {
+  longRandomSearch,
+  shortRandomSearch,
+  wideRandomSearch,
+} from "./methods/random-schedules.ts";
 import { markovChainAnalysis } from "./methods/recovery-time.ts";
 import { countFaults, estimateExactSearch } from "./methods/reductions.ts";
 import { termByTermProof } from "./methods/term-by-term.ts";
@@ -27,6 +31,7 @@ export const methodOrder: readonly {
   { method: shortRandomSearch },
   { method: termByTermProof },
   { method: longRandomSearch },
+  { method: wideRandomSearch },
   { method: absentMemberProof, isWanted: allowsAbstraction },
   { method: anyStateProof, isWanted: (asked) => asked.isFromAnyState ?? needsShortcut(asked) },
   { method: faultFreeLassoSearch, isWanted: needsShortcut },

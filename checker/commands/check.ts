@@ -15,6 +15,7 @@ import {
   parseExpectedVerdicts,
 } from "../check/expectations.ts";
 import { validateSearchLimits } from "../check/limits.ts";
+import { isWideQuestion } from "../check/methods/method.ts";
 import type { Question } from "../check/methods/method.ts";
 import { estimateExactSearch } from "../check/methods/reductions.ts";
 import { resolveQuestions } from "../check/questions.ts";
@@ -110,7 +111,10 @@ async function runCheckCommand(
   );
   const checks = variants.map((variant) => resolveQuestions(variant, modelOptions, properties));
   assertDistinctVariantNames(checks.map(([question]) => question!.setup.variant));
-  const names = checks.flat().flatMap((question) => question.properties.map(({ name }) => name));
+  const names = checks
+    .flat()
+    .filter((question) => !isWideQuestion(question))
+    .flatMap((question) => question.properties.map(({ name }) => name));
   const expectations = parseExpectedVerdicts(options.expect, names);
 
   const startMs = performance.now();

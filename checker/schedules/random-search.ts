@@ -4,6 +4,7 @@
  * invariant holds.
  */
 
+import { stepNodeUnfrozen } from "../../model/raft/step.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import type { Budget, SearchStopReason } from "../explore/budget.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
@@ -14,6 +15,7 @@ import type { RandomPlan, SamplingOptions } from "./random.ts";
 import { ScheduleRunner } from "./runner.ts";
 import { shrinkCounterexample } from "./shrink.ts";
 import { recordCounterexample } from "./trace.ts";
+import type { Counterexample } from "./trace.ts";
 
 export interface RandomSearchRequest extends SamplingOptions {
   readonly step: ConcreteTimeoutStepFunction;
@@ -51,6 +53,11 @@ export async function searchRandomSchedules(
   let stopReason: SearchStopReason | null = null;
   let contractError: VariantModuleContractError | undefined;
 
+  /** Tests whether a wide counterexample shows a bug that the module's base variant has too. */
+  const isInherited = ({ start, schedule, property }: Counterexample): boolean =>
+    request.wideSizes !== undefined &&
+    new ScheduleRunner(start, stepNodeUnfrozen, [property]).run(schedule).violated !== null;
+
   /** Runs a plan, and runs it again without each invariant that it violates. */
   async function examine(plan: RandomPlan, properties: readonly ClusterInvariant[]): Promise<void> {
     const { start } = plan;
@@ -58,12 +65,15 @@ export async function searchRandomSchedules(
     states += schedule.length;
     if (violated === null) return;
     const found = { start, schedule, property: violated };
-    const trace = recordCounterexample(
-      await shrinkCounterexample(found, setup, step, budget),
-      step,
-    );
-    if (trace === null) throw new Error(`the model cannot repeat a violation of ${violated.name}`);
-    counterexamples.set(violated, trace);
+    const shrunk = isInherited(found)
+      ? null
+      : await shrinkCounterexample(found, setup, step, budget);
+    if (shrunk !== null && !isInherited(shrunk)) {
+      const trace = recordCounterexample(shrunk, step);
+      if (trace === null)
+        throw new Error(`the model cannot repeat a violation of ${violated.name}`);
+      counterexamples.set(violated, trace);
+    }
     const others = properties.filter((property) => property !== violated);
     if ((await budget.poll()) === null) await examine(plan, others);
   }
@@ -82,6 +92,8 @@ export async function searchRandomSchedules(
     }
     if (counterexamples.size > 0 || contractError !== undefined)
       maxExecutions = Math.min(maxExecutions, executions + executionsAfterFailure);
+    // Wide executions are slow to shrink, and one of them is enough to show the bug.
+    if (counterexamples.size > 0 && request.wideSizes !== undefined) break;
   }
   if (contractError !== undefined && counterexamples.size === 0) throw contractError;
   return { counterexamples, executions, states, stopReason };

@@ -8,6 +8,8 @@
  * execution has its own fault rates (swarm testing, Groce et al., 2012), because one fault often
  * masks another: with frequent restarts, for example, no delayed message survives.
  *
+ * A wide execution also has its own cluster (see wide.ts) and its own kinds of request.
+ *
  * Which actions are enabled depends on the state, so fast-check generates the rates and a list of
  * choices, and the choices select actions once the state is known.
  */
@@ -15,12 +17,15 @@
 import { uniqBy } from "es-toolkit";
 import type * as FastCheck from "fast-check";
 
+import { listArbitraryChanges } from "../../model/cluster/membership-changes.ts";
+import type { Scenario } from "../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { noNode } from "../../model/raft/ids.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import { listTermConstants } from "../variants/load.ts";
 import type { Execution, ScheduleAction, ScheduleRunner, ScheduleStart } from "./runner.ts";
+import { createClusterArbitrary } from "./wide.ts";
 
 /** The executions to sample, and the seed that selects the sample. */
 export interface SamplingOptions {
@@ -31,6 +36,8 @@ export interface SamplingOptions {
   readonly seed: number;
   /** The size of each sample, as a fraction of its usual size. */
   readonly effort: number;
+  /** The cluster sizes of wide executions. If it is absent, executions start as `setup` does. */
+  readonly wideSizes?: readonly number[];
 }
 
 /** The probability of each event, in percent. The first five are decided once per round. */
@@ -58,6 +65,16 @@ interface FaultRates {
   readonly interruption: number;
   /** The delivery of earlier messages to a member that has just changed its role. */
   readonly redeliver: number;
+  /** A round that starts at a leader rather than at any member. */
+  readonly atLeader: number;
+  /** A request instead of a timeout at a member that knows a leader. */
+  readonly atFollower: number;
+  /** A leader that keeps its lease on the other side of a partition. */
+  readonly staleLeader: number;
+  /** The late arrival of the messages that a partition has stopped, when the partition changes. */
+  readonly release: number;
+  /** The isolation of a member just before it would receive one of the `rareTypes`. */
+  readonly ambush: number;
 }
 
 /** The random values that determine one execution. */
@@ -81,6 +98,17 @@ export const listNotableTerms = ({ variant }: ModelSetup): number[] => [
   ...roundTerms,
   ...listTermConstants(variant).filter((term) => term >= roundTerms[0]!),
 ];
+
+/**
+ * The rates that a wide execution may have instead of its own. Snapshots, transfers and reads need a
+ * leader that lasts, and the bugs of larger clusters need elections with several candidates.
+ */
+const fewFaults = { restart: 0, loss: 0, appendLoss: 0, outage: 0, expireLeases: 90 };
+const calmRates = { ...fewFaults, atLeader: 90, partition: 25, blockType: 10, collision: 0 };
+const contestedRates = { ...fewFaults, atLeader: 0, collision: 100, reorder: 100, duplicate: 80 };
+
+/** The number of choices in a wide execution, which makes it about 400 steps long. */
+const wideChoices = 1500;
 
 const batchSize = 20;
 
@@ -117,6 +145,7 @@ export async function generatePlans({
   setup,
   electionTicks,
   seed,
+  wideSizes,
 }: SamplingOptions): Promise<Generator<RandomPlan, never>> {
   const fc = await import("fast-check");
   // Start just below notable terms too, so that the execution crosses them.
@@ -128,7 +157,9 @@ export async function generatePlans({
     electionTick: fc.constantFrom(...electionTicks),
     oneEntryPerAppend: fc.boolean(),
   });
-  const length = 200 * setup.scenario.members;
+  const length = wideSizes === undefined ? 200 * setup.scenario.members : wideChoices;
+  const onlyIfWide = (...rates: number[]) =>
+    wideSizes ? fc.constantFrom(...rates) : fc.constant(0);
   const plans = fc.record({
     start: fc.record({
       setup: settings.map((fields) => ({ ...setup, scenario: { ...setup.scenario, ...fields } })),
@@ -148,10 +179,31 @@ export async function generatePlans({
       delay: fc.constantFrom(0, 0, 0, 25),
       interruption: fc.constantFrom(0, 3, 15),
       redeliver: fc.constantFrom(0, 10, 50),
+      atLeader: onlyIfWide(0, 50, 80),
+      atFollower: onlyIfWide(30),
+      staleLeader: onlyIfWide(50, 100),
+      ambush: onlyIfWide(0, 40, 40),
+      release: onlyIfWide(0, 50, 100, 100),
     }),
     choices: fc.array(fc.nat(), { minLength: length, maxLength: length }),
   });
-  return generateValues(fc, plans, seed);
+  if (wideSizes === undefined) return generateValues(fc, plans, seed);
+  const clusters = createClusterArbitrary(fc, setup.variant.rules, wideSizes, notableTerm);
+  const profiles = fc.constantFrom<Partial<FaultRates>>(
+    {},
+    {},
+    calmRates,
+    calmRates,
+    calmRates,
+    contestedRates,
+  );
+  const widePlans = fc.tuple(plans, clusters, profiles).map(([plan, widen, profile]) => {
+    const scenario = widen(plan.start.setup.scenario);
+    const start = { ...plan.start, setup: { ...plan.start.setup, scenario } };
+    const rates = listRequests(scenario).length > 0 ? profile : contestedRates;
+    return { ...plan, start, rates: { ...plan.rates, ...rates } };
+  });
+  return generateValues(fc, widePlans, seed);
 }
 
 /** The types whose loss ends an election or its replication halfway, repeated to weight them. */
@@ -163,8 +215,25 @@ const blockableTypes: readonly MessageType[] = [
   "MsgAppResp",
 ];
 
+/** The types that are too rare to meet a partition by chance. */
+const rareTypes: readonly MessageType[] = ["MsgTimeoutNow", "MsgSnap", "MsgReadIndexResp"];
+
 /** The number of latest messages to a member from which a duplicate is chosen. */
 const recentMessages = 8;
+
+const optionalRequests = [
+  ["transfer", "transfers"],
+  ["read", "reads"],
+  ["compact", "compactions"],
+  ["change", "reconfigurations"],
+] as const;
+
+/** Lists the kinds of request, apart from writes, for which a scenario has a budget. */
+const listRequests = ({ budgets }: Scenario) =>
+  optionalRequests.flatMap(([kind, budget]) => (budgets[budget] ? [kind] : []));
+
+/** The number of latest messages that can outlast a partition. */
+const maxHeldMessages = 30;
 
 /** Runs a plan to its end, or to the first violation. */
 export const runPlan = (runner: ScheduleRunner, plan: RandomPlan): Execution =>
@@ -175,6 +244,9 @@ class Nemesis {
   #usedChoices = 0;
   /** The messages of this round that have been neither delivered nor lost, oldest first. */
   readonly #pending: Message[] = [];
+  /** The messages that a partition or a blocked type has stopped. They arrive late or never. */
+  readonly #held: Message[] = [];
+  readonly #requests: ReturnType<typeof listRequests>;
   /** The members that are cut off from the others. */
   #isolated: readonly NodeId[] = [];
   #blockedType: MessageType | null = null;
@@ -184,6 +256,7 @@ class Nemesis {
     readonly plan: RandomPlan,
   ) {
     this.#execution = runner.initial;
+    this.#requests = listRequests(plan.start.setup.scenario);
   }
 
   run(): Execution {
@@ -205,15 +278,37 @@ class Nemesis {
     if (this.#happens(rates.partition)) {
       const size = this.#choose(4) === 0 ? 0 : members.length >> 1;
       this.#isolated = Array.from({ length: size }, () => this.#pick(members));
+      const late = this.#held.splice(0).slice(-maxHeldMessages);
+      if (this.#happens(rates.release)) this.#pending.push(...late);
+      if (this.#pending.length > 0) return;
     }
     this.#blockedType = this.#happens(rates.blockType) ? this.#pick(blockableTypes) : null;
     if (this.#happens(rates.restart)) this.#act("restart", this.#pick(members));
 
-    const { id: member, role } = this.#pick(this.#execution.nodes);
-    if (role === "leader") return this.#act(this.#choose(2) === 0 ? "propose" : "timeout", member);
+    const { nodes } = this.#execution;
+    const leaders = nodes.filter(({ role }) => role === "leader");
+    const isAtLeader = leaders.length > 0 && this.#happens(rates.atLeader);
+    const {
+      id: member,
+      role,
+      lead,
+      leadTransferee,
+      progress,
+    } = this.#pick(isAtLeader ? leaders : nodes);
+    for (const { id: to, state } of progress) {
+      if (state === "snapshot" && this.#happens(50))
+        this.#apply({ kind: "reportSnapshot", member, to, hasFailed: this.#happens(50), draw: 0 });
+    }
+    if (role === "leader" || (lead !== noNode && this.#happens(rates.atFollower))) {
+      // A pending transfer blocks all other requests until it times out.
+      if (leadTransferee !== noNode && this.#happens(50)) this.#act("tick", member, electionTick);
+      return this.#act(this.#pick(["propose", "timeout", ...this.#requests] as const), member);
+    }
     if (this.#happens(rates.expireLeases)) {
-      for (const { id, lead } of this.#execution.nodes) {
-        if (id !== member && lead !== noNode) this.#act("tick", id, electionTick);
+      const keepsLeader = this.#happens(rates.staleLeader);
+      for (const { id, lead } of nodes) {
+        if (id !== member && lead !== noNode && !(keepsLeader && this.#isCut(id, member)))
+          this.#act("tick", id, electionTick);
       }
       this.#pending.length = 0;
     }
@@ -224,7 +319,8 @@ class Nemesis {
 
   #interrupt(): void {
     const { members, electionTick } = this.runner.rules;
-    const kind = this.#pick(["propose", "restart", "timeout", "tick", "redeliver"] as const);
+    const kinds = ["propose", "restart", "timeout", "tick", "redeliver"] as const;
+    const kind = this.#pick([...kinds, ...this.#requests]);
     const member = this.#pick(members);
     if (kind === "redeliver") this.#redeliver(member);
     else this.#act(kind, member, kind === "tick" ? 1 + this.#choose(electionTick) : 1);
@@ -259,9 +355,21 @@ class Nemesis {
     this.#apply({ kind: "deliver", member: message.to, message, draw: this.#chooseDraw() });
   }
 
-  #act(kind: Exclude<ScheduleAction["kind"], "deliver">, member: NodeId, times = 1): void {
-    const action = { kind, member, draw: this.#chooseDraw() };
-    for (let i = 0; i < times; i += 1) this.#apply(action);
+  #act(
+    kind: Exclude<ScheduleAction["kind"], "deliver" | "reportSnapshot">,
+    member: NodeId,
+    times = 1,
+  ): void {
+    const { rules } = this.runner;
+    const draw = this.#chooseDraw();
+    if (kind === "transfer")
+      return this.#apply({ kind, member, draw, to: this.#pick(rules.members) });
+    if (kind === "change") {
+      const changes = listArbitraryChanges(this.#execution.nodes[member - 1]!, rules);
+      if (changes.length > 0) this.#apply({ kind, member, draw, change: this.#pick(changes) });
+      return;
+    }
+    for (let i = 0; i < times; i += 1) this.#apply({ kind, member, draw });
   }
 
   #apply(action: ScheduleAction): void {
@@ -270,9 +378,15 @@ class Nemesis {
     if (next === null) return;
     this.#execution = next;
     for (const message of next.lastSent) {
-      const isCut = this.#isolated.includes(message.from) !== this.#isolated.includes(message.to);
-      if (!isCut && message.type !== this.#blockedType) this.#pending.push(message);
+      if (rareTypes.includes(message.type) && this.#happens(this.plan.rates.ambush))
+        this.#isolated = [message.to];
+      const isStopped = this.#isCut(message.from, message.to) || message.type === this.#blockedType;
+      (isStopped ? this.#held : this.#pending).push(message);
     }
+  }
+
+  #isCut(a: NodeId, b: NodeId): boolean {
+    return this.#isolated.includes(a) !== this.#isolated.includes(b);
   }
 
   #choose(count: number): number {

@@ -1,43 +1,50 @@
 /**
- * Runs schedules against a step function, with concrete terms, timers and flow control. The members
- * start with empty logs, and the network may delay, lose, duplicate and reorder every message.
+ * Runs schedules against a step function, with concrete terms, timers and flow control. The network
+ * may delay, lose, duplicate and reorder every message. A removed member keeps running.
  */
 
+import { advanceClients } from "../../model/cluster/environment.ts";
+import type { ReadLinearizabilityState } from "../../model/cluster/environment.ts";
 import { createMember, toObservableMemberState } from "../../model/cluster/member.ts";
-import type { ObservableMemberState } from "../../model/cluster/member.ts";
-import { getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
+import type { Member, ObservableMemberState } from "../../model/cluster/member.ts";
+import { listArbitraryChanges } from "../../model/cluster/membership-changes.ts";
+import { advanceReadLoop, createNextReadIndexRequest } from "../../model/cluster/reads.ts";
+import { createInitialState, getScenarioClusterSettings } from "../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
-import { asTerm, noIndex, noNode, noTerm } from "../../model/raft/ids.ts";
+import { noIndex, noNode, noTerm } from "../../model/raft/ids.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
-import type { RaftStepResult } from "../../model/raft/inputs.ts";
+import { withTimeoutDraws } from "../../model/raft/inputs.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
+import { compactNode } from "../../model/raft/membership.ts";
 import type { Message } from "../../model/raft/message.ts";
-import type { NodeState, RaftLog } from "../../model/raft/node.ts";
-import { createNode } from "../../model/raft/restart.ts";
+import type { ConfChange, NodeState, RaftLog } from "../../model/raft/node.ts";
+import { countImmediateRestartTicks } from "../../model/raft/restart.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
+import { createSnapshotStatusMessage } from "../../model/raft/step.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import type {
-  ConcreteTimeoutStepFunction,
-  InputWithChosenTimeouts,
-} from "../variants/step-call.ts";
+import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../variants/step-call.ts";
 import { isPlainDataEqual } from "./plain-data.ts";
 
 /**
  * One action of a schedule. On "timeout" the member ticks until it sends a message or changes its
  * role. On "restart" it crashes, which drops the messages in flight to it, and starts again. A lost
- * message is one that is never delivered.
+ * message is one that is never delivered. A "read" is a retry if the member has a pending read.
  */
 export type ScheduleAction = {
   readonly member: NodeId;
   /** Selects the election timeouts that the action draws. 0 selects the shortest ones. */
   readonly draw: number;
 } & (
-  | { readonly kind: "tick" | "timeout" | "restart" | "propose" }
+  | { readonly kind: "tick" | "timeout" | "restart" | "propose" | "read" | "compact" }
+  | { readonly kind: "transfer"; readonly to: NodeId }
+  | { readonly kind: "change"; readonly change: ConfChange }
+  | { readonly kind: "reportSnapshot"; readonly to: NodeId; readonly hasFailed: boolean }
   | { readonly kind: "deliver"; readonly message: Message }
 );
 
 /** The initial state of a schedule. */
 export interface ScheduleStart {
-  /** A model of the bootstrap scenario, which gives the rules, the timers and the initial term. */
+  /** Gives the rules, the timers and the initial state. Reads need a budget above 0. */
   readonly setup: ModelSetup;
   /** Selects the initial election timeouts, like `ScheduleAction.draw`. */
   readonly draw: number;
@@ -50,8 +57,16 @@ export interface Execution {
   readonly inFlight: readonly Message[];
   readonly schedule: readonly ScheduleAction[];
   readonly lastSent: readonly Message[];
+  /** The state of reads, or null if the scenario has none. */
+  readonly reads: Reads | null;
   /** An invariant that the last action violated, or null. */
   readonly violated: ClusterInvariant | null;
+}
+
+interface Reads {
+  /** The read loop of each member's server. */
+  readonly loops: readonly Member["serverReads"][];
+  readonly clients: ReadLinearizabilityState;
 }
 
 export const emptyLog: RaftLog = { base: { term: noTerm, last: noIndex }, runs: [] };
@@ -111,12 +126,21 @@ export class ScheduleRunner {
     readonly properties: readonly ClusterInvariant[],
   ) {
     const rules = resolveSetupRules(start.setup);
-    const term = asTerm(start.setup.scenario.term);
-    const persistent = { term, vote: noNode, commit: noIndex, log: emptyLog };
+    const { localStates, shared } = createInitialState(
+      rules,
+      start.setup.scenario,
+      start.setup.searchConfig,
+    );
     const timeouts = drawTimeouts(start.draw, rules, rules.members.length);
-    const nodes = rules.members.map((id, i) => createNode(id, persistent, rules, timeouts[i]!));
+    const nodes = localStates.map(({ node }, i) => ({
+      ...node,
+      timeout: timeouts[i]!,
+      timeoutOpen: false,
+    }));
+    const { clients } = shared;
+    const reads = clients === undefined ? null : { loops: nodes.map(() => undefined), clients };
     this.rules = rules;
-    this.initial = { nodes, inFlight: [], schedule: [], lastSent: [], violated: null };
+    this.initial = { nodes, inFlight: [], schedule: [], lastSent: [], reads, violated: null };
   }
 
   /** Applies actions up to the first violation, skipping those that are not enabled. */
@@ -133,40 +157,80 @@ export class ScheduleRunner {
    * Applies one action. Returns null if it is not enabled, or ends in a panic that violates none of
    * the properties.
    */
-  apply({ nodes, inFlight, schedule }: Execution, requested: ScheduleAction): Execution | null {
+  apply(execution: Execution, requested: ScheduleAction): Execution | null {
+    const { nodes, inFlight } = execution;
     const action = requested.kind === "deliver" ? resolveDelivery(requested, inFlight) : requested;
     if (action === null) return null;
     const { rules } = this;
     const i = action.member - 1;
     const before = nodes[i]!;
-    // As in the exact model, only a variant module gets proposals while it knows no leader.
-    if (action.kind === "propose" && before.lead === noNode && rules.module === undefined)
-      return null;
+    const schedule = execution.schedule.concat(action);
+    if (action.kind === "compact") {
+      const node = compactNode(before);
+      return node && { ...execution, nodes: nodes.with(i, node), schedule, lastSent: [] };
+    }
+    const request = createInput(action, execution, rules);
+    if (request === null) return null;
 
-    const input = createInput(action, rules);
+    const input = withTimeoutDraws(request, drawTimeouts(action.draw, rules));
     const others = nodes.toSpliced(i, 1);
+    let { reads } = execution;
     let node = before;
     let stepsLeft = action.kind === "timeout" ? maxTimeoutsWithoutOutput * rules.electionTick : 1;
     let result: RaftStepResult;
     let violated: ClusterInvariant | undefined;
     do {
       result = this.step(node, input, rules);
+      reads &&= advanceReads(reads, { node, input, rules, result });
       [violated] = listViolatedInvariants(this.properties, node, result, others);
+      if (reads?.clients.stale) violated ??= this.properties.find(({ kind }) => kind === "reads");
       if (result.panic !== null && violated === undefined) return null;
       node = result.node;
       stepsLeft -= 1;
     } while (stepsLeft > 0 && !violated && result.sent.length === 0 && node.role === before.role);
 
-    const kept =
-      action.kind === "restart" ? inFlight.filter(({ to }) => to !== action.member) : inFlight;
+    const kept = listRemainingMessages(inFlight, action);
     return {
       nodes: nodes.with(i, node),
       inFlight: result.sent.length === 0 ? kept : kept.concat(result.sent),
-      schedule: schedule.concat(action),
+      schedule,
       lastSent: result.sent,
+      reads,
       violated: violated ?? null,
     };
   }
+}
+
+/**
+ * Returns the messages that can still be delivered after an action. MsgReadIndex is never
+ * duplicated, because etcd's own rules could then serve a stale read (as in etcd#20418).
+ */
+function listRemainingMessages(
+  inFlight: readonly Message[],
+  action: ScheduleAction,
+): readonly Message[] {
+  if (action.kind === "restart") return inFlight.filter(({ to }) => to !== action.member);
+  const isConsumed = action.kind === "deliver" && action.message.type === "MsgReadIndex";
+  return isConsumed ? inFlight.toSpliced(inFlight.indexOf(action.message), 1) : inFlight;
+}
+
+const createServer = (node: NodeState, { loops }: Reads): Member =>
+  Object.assign(createMember(node), { serverReads: loops[node.id - 1] });
+
+/** Applies a step to the read loop of the member's server, and to the history of the clients. */
+function advanceReads(reads: Reads, { node, input, rules, result }: StepFunctionCall): Reads {
+  const before = createServer(node, reads);
+  const request = input.kind === "readIndex" ? createNextReadIndexRequest(before, rules) : null;
+  const { next, read } = advanceReadLoop(before, {
+    kind: request?.kind ?? "deliver",
+    localState: { ...(request?.member ?? before), node: result.node, up: input.kind !== "restart" },
+    readStates: result.readStates ?? [],
+  });
+  const processIndex = node.id - 1;
+  return {
+    loops: reads.loops.with(processIndex, next.serverReads),
+    clients: advanceClients(reads.clients, { processIndex, read }),
+  };
 }
 
 /**
@@ -187,18 +251,42 @@ function resolveDelivery(
   return message === undefined ? null : { ...action, message };
 }
 
-function createInput(action: ScheduleAction, rules: RaftRules): InputWithChosenTimeouts {
-  const draws = drawTimeouts(action.draw, rules);
+/** Returns the input of an action's Raft steps, or null if the exact model does not enable it. */
+function createInput(
+  action: ScheduleAction,
+  { nodes, reads }: Execution,
+  rules: RaftRules,
+): InputWithoutTimeoutDraws | null {
+  const node = nodes[action.member - 1]!;
+  // A variant module also gets the requests that the built-in rules would drop or forward.
+  const isModule = rules.module !== undefined;
   switch (action.kind) {
     case "deliver":
-      return { kind: "deliver", message: action.message, draws };
+      return { kind: "deliver", message: action.message };
     case "propose":
-      return { kind: "propose", draws };
-    case "restart": {
-      const advance = rules.restartTicks === "electionTickLess1AtOnce" ? rules.electionTick - 1 : 0;
-      return { kind: "restart", advance, draws };
+      return isModule || node.lead !== noNode ? { kind: "propose" } : null;
+    case "restart":
+      return { kind: "restart", advance: countImmediateRestartTicks(rules) };
+    case "transfer": {
+      const isEnabled = isModule || (node.role === "leader" && action.to !== node.id);
+      return isEnabled ? { kind: "transferLeader", to: action.to } : null;
+    }
+    case "read": {
+      const request = reads && createNextReadIndexRequest(createServer(node, reads), rules);
+      return request && { kind: "readIndex", context: request.context };
+    }
+    case "change": {
+      const isEnabled = listArbitraryChanges(node, rules).some((change) =>
+        isPlainDataEqual(change, action.change),
+      );
+      return isEnabled ? { kind: "propose", change: action.change } : null;
+    }
+    case "reportSnapshot": {
+      const peer = node.progress.find(({ id }) => id === action.to);
+      const message = createSnapshotStatusMessage(node, action.to, action.hasFailed);
+      return peer?.state === "snapshot" ? { kind: "deliver", message } : null;
     }
     default:
-      return { kind: "tick", fires: false, draws };
+      return { kind: "tick", fires: false };
   }
 }

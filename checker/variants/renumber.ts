@@ -36,7 +36,11 @@ export function mapNumericFields<T>(
     if (typeof part !== "object" || part === null || key === "own") return part;
     if (Array.isArray(part)) return part.map((item) => visit(item, key));
     const copy: Record<string, unknown> = { ...part };
-    for (const field in copy) copy[field] = visit(copy[field], field);
+    for (const field in copy) {
+      // In an event, `inflights` is a count rather than a list of indexes.
+      const isCount = field === "inflights" && typeof copy[field] === "number";
+      if (!isCount) copy[field] = visit(copy[field], field);
+    }
     return copy;
   }
   return visit(value, "") as T;

@@ -36,6 +36,7 @@ export function findAcceptableChanges(
  * change is pending, because it is Raft's task to refuse them.
  */
 export function listArbitraryChanges(node: NodeState, rules: RaftRules): ConfChange[] {
+  if (node.role !== "leader" || node.applied === undefined) return [];
   const { voters, learners } = membershipOf(node, rules);
   return rules.members.flatMap((member): ConfChange[] => {
     if (voters.includes(member)) return voters.length > 2 ? [{ kind: "remove", member }] : [];

@@ -71,12 +71,19 @@ export const attachClientReadEffects = (
   ),
 });
 
-function applyReadResult(
-  transition: ModelMemberTransition,
+/**
+ * Advances a server's read loop after a step.
+ *
+ * @returns The member's new state, and what clients observe of the step.
+ */
+export function advanceReadLoop(
   before: Member,
-  alwaysAttachesEffect: boolean,
-): ModelMemberTransition {
-  const { localState, kind, readStates = [] } = transition;
+  {
+    localState,
+    kind,
+    readStates = [],
+  }: Pick<ModelMemberTransition, "localState" | "kind" | "readStates">,
+): { readonly next: Member; readonly read: ClientReadEffect } {
   const { serverReads = noServerReads, node } = localState;
   const hasNewLead = node.lead !== noNode && node.lead !== before.node.lead;
   // If a step returns several read states, the server uses only the last one (etcdserver/raft.go
@@ -96,6 +103,15 @@ function applyReadResult(
   const next = isUnchanged
     ? localState
     : { ...localState, serverReads: { ...serverReads, waiting: [] } };
+  return { next, read };
+}
+
+function applyReadResult(
+  transition: ModelMemberTransition,
+  before: Member,
+  alwaysAttachesEffect: boolean,
+): ModelMemberTransition {
+  const { next, read } = advanceReadLoop(before, transition);
   if (!alwaysAttachesEffect && !changesClients(read, before))
     return { ...transition, localState: next };
   return {

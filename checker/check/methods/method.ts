@@ -38,6 +38,10 @@ export interface Question<Asked extends Property = Property> {
   readonly omitted?: readonly string[];
 }
 
+/** Tests whether a question is only sampled by wide schedules, so that nothing can hold in it. */
+export const isWideQuestion = ({ anyNetwork }: Question): boolean =>
+  anyNetwork?.wideSizes !== undefined;
+
 /** A way to decide properties: a proof, a search for counterexamples, or the exact search. */
 export interface Method<Decidable extends Property = Property> {
   readonly name: MethodName;

@@ -76,6 +76,7 @@ export const listAssumptions = ({
 const methodTitles: Readonly<Record<MethodName, string>> = {
   "random-schedules": "random schedules",
   "long-random-schedules": "random schedules",
+  "wide-schedules": "wide random schedules",
   "term-by-term": "term-by-term proof",
   "absent-member": "absent-member proof",
   "any-state": "any-state proof",

@@ -19,7 +19,8 @@ async function decide(question: string) {
     .map((arg) => (arg.includes("/") ? join(repositoryRoot, arg) : arg));
   const { out, err } = await runQuorate("check", ...args, "--format", "json", "--quiet");
   assert.equal(err, "");
-  return (JSON.parse(out) as CheckReport).results[0]!;
+  const { results } = JSON.parse(out) as CheckReport;
+  return results.find(({ verdict }) => verdict === "violated") ?? results[0]!;
 }
 
 test("the table lists every method, in order", () => {

@@ -1,0 +1,63 @@
+/** Tests the wide random schedules on modules whose bugs lie beyond the proof. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { replay } from "../../../checker/api.ts";
+import { check } from "../../../checker/check/check.ts";
+import { isWideQuestion } from "../../../checker/check/methods/method.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { resolveProperties } from "../../../checker/options/user-files.ts";
+
+const findCase = (name: string): string =>
+  fileURLToPath(new URL(`cases/${name}.variant.mjs`, import.meta.url));
+
+const listWideQuestions = (name: string) =>
+  resolveQuestions(findCase(name), {}).filter(isWideQuestion);
+
+for (const [name, property] of [
+  ["safe/duplicate-vote", "ElectionSafety"],
+  ["wide/long-log", "LeaderCompleteness"],
+  ["wide/quorum-two", "LeaderCompleteness"],
+  ["wide/read-local", "LinearizableReads"],
+  ["wide/snap-keeps-log", "LeaderCompleteness"],
+  ["wide/transfer-no-log-check", "LeaderCompleteness"],
+] as const) {
+  test(`${name} violates ${property}, with a short trace that replays`, async () => {
+    const { results, traces } = await check(listWideQuestions(name), new Budget());
+    assert.ok(results.every(({ verdict }) => verdict === "violated"));
+    const trace = traces[property] ?? assert.fail(JSON.stringify(results));
+    assert.ok(replay(trace).ok);
+    assert.ok(trace.steps.length <= 80, `${trace.steps.length} steps`);
+  });
+}
+
+test("a module is not blamed for a bug of its base variant", async () => {
+  const [question] = listWideQuestions("wide/read-local");
+  const { setup, anyNetwork } = question!;
+  const rules = { ...setup.variant.rules, bug: "twoVotesInOneTerm" } as const;
+  const inherited = {
+    ...question!,
+    setup: { ...setup, variant: { ...setup.variant, rules } },
+    anyNetwork: { ...anyNetwork!, effort: 0.05 },
+    properties: resolveProperties(["VoteOncePerTerm"]),
+  };
+  assert.deepEqual((await check([inherited], new Budget())).results, []);
+});
+
+test("a sample that a limit cuts short is unknown", async () => {
+  const { results } = await check(listWideQuestions("wide/long-log"), new Budget({ maxStates: 1 }));
+  assert.deepEqual(new Set(results.map(({ verdict }) => verdict)), new Set(["unknown"]));
+});
+
+test("only a plain check of a module runs wide schedules", () => {
+  const variant = findCase("wide/long-log");
+  for (const questions of [
+    resolveQuestions("etcd-3.5", {}),
+    resolveQuestions(variant, { scenario: "rejoin" }),
+    resolveQuestions(variant, {}, resolveProperties(["safety"])),
+  ])
+    assert.ok(!questions.some(isWideQuestion));
+});
