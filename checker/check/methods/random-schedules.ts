@@ -23,7 +23,7 @@ export const selectAnyNetworkInvariants = ({
 export const wideInvariants = [...safetyProperties, linearizableReadsInvariant];
 
 /** The number of wide executions in a check of a module. */
-export const wideExecutions = 400;
+const wideExecutions = 400;
 
 /** Creates a method that has findings only if it has found a violation. */
 const createRandomSearch = (name: MethodName, executions: number): Method<ClusterInvariant> => ({
