@@ -126,19 +126,6 @@ describe("interactive HTML report", () => {
     );
   });
 
-  test("Enter selects the next search match", async () => {
-    await withPage(await tracePage, {}, async ({ page }) => {
-      await page.keyboard.press("/");
-      await page.keyboard.type("lease is not expired");
-      await page.keyboard.press("Enter");
-      const first = await readSelectedStep(page);
-      await page.keyboard.press("Enter");
-      assert.ok((await readSelectedStep(page)) > first);
-      await waitForText(page, "output", /^2 of \d+$/);
-      await page.waitForSelector(".row.found");
-    });
-  });
-
   test("the sequence diagram shows the roles and messages of the trace", async () => {
     await withPage(await tracePage, { hash: "#step=5" }, async ({ page }) => {
       assert.ok((await page.locator(".drawing .band.leader").count()) > 0);

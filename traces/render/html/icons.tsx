@@ -150,7 +150,6 @@ const legendEntries: readonly (readonly [meaning: string, shape: ComponentChildr
 const shortcuts = {
   "← →": "previous or next row",
   e: "show every step, or only events",
-  "/": "search; Enter selects the next match",
 };
 
 export function DiagramLegend() {

@@ -106,20 +106,14 @@ export function useStepInUrl(
   return [clamp(step), select];
 }
 
-/**
- * Binds actions to `KeyboardEvent.key` values. The shortcuts are disabled while an input element
- * has focus.
- */
+/** Binds actions to `KeyboardEvent.key` values. */
 export function useKeyboardShortcuts(actions: Readonly<Record<string, () => void>>): void {
   const latest = useRef(actions);
   latest.current = actions;
   useEffect(() => {
     const onKeyDown = (event: KeyboardEvent): void => {
-      const { target, key } = event;
-      const isTyping = target instanceof HTMLElement && target.closest("input") !== null;
-      const action = latest.current[key];
-      if (action === undefined || isTyping || event.ctrlKey || event.metaKey || event.altKey)
-        return;
+      const action = latest.current[event.key];
+      if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
       event.preventDefault();
       action();
     };
