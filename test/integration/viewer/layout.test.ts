@@ -161,7 +161,7 @@ describe("HTML report layout", () => {
     const trace = traces["StableLeaderReachable"];
     assert.ok(trace !== undefined);
     const { page } = await openHtmlInBrowser(await renderTracePage(trace));
-    assert.match(await page.innerText(".topology p"), /mn-0 ↔ mn-1, mn-0 ↔ sn-2, mn-1 → sn-2/);
+    assert.match(await page.innerText(".state"), /broken links\s+↔ mn-1, ↔ sn-2\s.*→ sn-2/s);
     assert.equal(await page.locator(".drawing .cycle").count(), 2);
     assert.ok((await page.locator('.drawing [data-icon="preCampaign"]').count()) > 0);
     await page.close();
