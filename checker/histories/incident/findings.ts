@@ -95,7 +95,7 @@ function describeEnd(analysis: LogAnalysis): LogFindings["end"] {
 
 type OutageLength = Pick<LoggedOutage, "durationMs" | "maxDurationMs" | "ongoing">;
 
-export function measureOutage(
+function measureOutage(
   outage: LeaderOutage,
   { lastMs, leader, leaderless }: LogAnalysis,
 ): OutageLength {

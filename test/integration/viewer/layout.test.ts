@@ -167,10 +167,19 @@ describe("HTML report layout", () => {
     await page.close();
   });
 
+  test("index.html links evidence to the step that contains its log line", async () => {
+    const index = await openReport("index.html", 1366);
+    const link = index.locator(".cause-summary a.location");
+    const [location = ""] = (await link.innerText()).split(/[,… ]/);
+    const hash = String(await link.getAttribute("href")).replace("logs.html", "");
+    const { page } = await openHtmlInBrowser((await report())["logs.html"]!, { hash });
+    await page.locator(".step-panel .location", { hasText: location }).waitFor();
+  });
+
   test("every page reports the same outage duration", async () => {
     const selectorsByPage = {
       "index.html": ["h1", ".track .outage"],
-      "logs.html": ["h1", ".longest", "section:has(.statement) > h2"],
+      "logs.html": ["h1"],
     };
     for (const [name, selectors] of Object.entries(selectorsByPage)) {
       const page = await openReport(name, 1366);

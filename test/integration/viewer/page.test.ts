@@ -199,17 +199,6 @@ describe("interactive HTML report", () => {
     }
   });
 
-  test("links evidence to the step that contains its log line", async () => {
-    await withPage(await historyPage(), {}, async ({ page }) => {
-      await page.locator(".citation a.location").first().click();
-      const location = await page.locator(".citation a.location").first().textContent();
-      await page.click("#tab-Step");
-      const shown = (await page.textContent("#page")) ?? "";
-      assert.ok(location !== null && shown.includes(location));
-      assert.ok((await page.locator(".row .location").count()) > 0);
-    });
-  });
-
   const schemes = ["light", "dark"] as const;
 
   test(`axe finds no accessibility violations in ${schemes.join(" or ")} mode`, async () => {

@@ -39,7 +39,7 @@ interface ReportProps {
 }
 
 export function IncidentReportView({ report, logs, traces }: ReportProps) {
-  const { end, outages, violations, warnings, improvement, notes } = report;
+  const { end, outages, downtimes, violations, warnings, improvement, notes } = report;
   const { outage } = logs;
   const linked = traces.filter(({ isDrawn }) => !isDrawn);
   const cite = (statement: LogStatement) => <Cited {...{ statement, report, logs }} />;
@@ -110,6 +110,10 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
           </ol>
         </>
       )}
+      {downtimes.length > 0 && <h2>Stops and starts</h2>}
+      {downtimes.map((downtime, i) => (
+        <p key={i}>{cite(downtime)}</p>
+      ))}
       {linked.length > 0 && <h2>More traces</h2>}
       {linked.map(({ name, title }) => (
         <p key={name} class="track-head">
