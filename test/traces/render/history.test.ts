@@ -45,12 +45,11 @@ test("no message arrives before it is sent, and the time axis is monotonic", asy
   const timeline = toTimeline(await loadIncidentHistory());
   for (const { sendStep, endStep } of timeline.arrows)
     assert.ok(endStep !== null && sendStep <= endStep);
-  const { positions, breaks } = createTimeScale(timeline, 10);
+  const { positions } = createTimeScale(timeline, 10);
   assert.deepEqual(
     positions,
     positions.toSorted((a, b) => a - b),
   );
-  assert.equal(breaks.length, 1, "the logs are idle for 16 s while mn-1 is down");
 });
 
 test("includes every Raft line once, in the order of its member's log", async () => {
@@ -96,17 +95,8 @@ test("infers a leader's state from a follower's log when the leader's own log is
   assert.deepEqual([leader?.role, leader?.term], ["leader", 6]);
 });
 
-test("uses a linear time axis and labels steps with their original timestamps in ascending order", async () => {
+test("labels steps with their original timestamps in ascending order", async () => {
   const timeline = toTimeline(await loadIncidentHistory());
-  const { labels: axisLabels, breaks } = createTimeScale(timeline, 10);
-  const positions = axisLabels
-    .map(({ position }) => position)
-    .filter((position) => position > (breaks[0]?.to ?? 0));
-  const distances = positions
-    .slice(1)
-    .map((position, i) => (position - (positions[i] ?? 0)).toFixed(6));
-  assert.ok(distances.length > 3);
-  assert.equal(new Set(distances).size, 1);
   const labels = timeline.steps.map(({ index }) => formatStepTime(timeline, index));
   for (const [i, label] of labels.entries())
     assert.ok(timeline.steps[i]?.lines[0]?.location?.timestamp?.includes(label));

@@ -381,7 +381,7 @@ function TrackView({
           )}
           <MemberTermStrips
             timeline={timeline}
-            scale={{ positions, labels, breaks: [] }}
+            scale={{ positions, labels }}
             iconSpacing={0.04}
             {...{ markedKinds, end }}
           />
