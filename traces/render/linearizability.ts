@@ -1,4 +1,4 @@
-/** Words the results of a linearizability check, for both the terminal and the HTML timeline. */
+/** Words the results of a linearizability check. */
 
 import type {
   ClientOperation,
