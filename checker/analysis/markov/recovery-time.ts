@@ -1,6 +1,6 @@
 /** Computes the distribution of the time to a stable leader on a synchronous network. */
 
-import { sumBy } from "es-toolkit";
+import { range, sumBy } from "es-toolkit";
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import {
@@ -15,16 +15,13 @@ import { computeLastElectionDistribution, probabilityTolerance } from "./distrib
 import {
   computeTailProbability,
   isCompleteDistribution,
-  computeRelativeDifferenceOfMeans,
   computeMeanTicks,
   averageDistributions,
   computeQuantileTicks,
-  extrapolateToElectionTimeout,
   secondsToTicks,
 } from "./statistics.ts";
 import type { LastElectionDistribution } from "./distribution.ts";
 import { createMarkovChainBuilder } from "./chain.ts";
-import type { MarkovChainBuilder } from "./chain.ts";
 import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 
@@ -83,7 +80,7 @@ export function computeRecoveryTimeOdds(
 ): RecoveryTimeOdds {
   const { tickMs } = setup.scenario;
   const { atLeast: seconds = [] } = options;
-  const { found, states, assumptions, approximations } = solveOrScale(setup, options);
+  const { found, states, assumptions, approximations } = solveAllOrders(setup, options);
   const isComplete = isCompleteDistribution(found);
   const isUndetermined = !isComplete && found.neverStableProbability <= probabilityTolerance;
   return {
@@ -154,65 +151,12 @@ interface ChainSolution {
   readonly approximations: readonly string[];
 }
 
-/**
- * The election timeout, in ticks, to fall back to if the chain for the requested timeout has too
- * many states. The resulting distribution is scaled up to the requested timeout.
- */
-const scalingBaseTicks = 12;
-
-/**
- * Solves the Markov chain or, if it is too large, scales up the solution for a shorter timeout. To
- * estimate the scaling error, the chain is also solved for a timeout of `scalingBaseTicks / 2`.
- * That solution is scaled up to `scalingBaseTicks` and compared with the exact solution for that
- * timeout.
- */
-function solveOrScale(setup: ModelSetup, options: OddsOptions): ChainSolution {
-  const { electionTick, members, memberOverrides = {} } = setup.scenario;
-  const orders = listPermutations(
-    Array.from({ length: members }, (_, processIndex) => processIndex),
-  );
-  const createBuilder = (ticks: number): MarkovChainBuilder => {
-    const resized = { ...setup, scenario: { ...setup.scenario, electionTick: ticks } };
-    return createMarkovChainBuilder(
-      createChainCluster(resized),
-      options.maxStates ?? defaultMaxStates(members),
-      options.throwIfAborted,
-    );
-  };
-  const builder = createBuilder(electionTick);
-  const hasUniformTimeout = Object.values(memberOverrides).every(
-    (overrides) => overrides.electionTick === undefined,
-  );
-  const mayScale =
-    electionTick > scalingBaseTicks &&
-    members === 3 &&
-    options.maxStates === undefined &&
-    hasUniformTimeout;
-  // All tick orders have about the same number of states, so it is enough to check the first one.
-  if (!mayScale || !builder.build(orders[0] ?? []).isTruncated)
-    return solveAllOrders(builder, orders);
-  const half = solveAllOrders(createBuilder(scalingBaseTicks / 2), orders);
-  const base = solveAllOrders(createBuilder(scalingBaseTicks), orders);
-  const error = computeRelativeDifferenceOfMeans(
-    extrapolateToElectionTimeout(half.found, scalingBaseTicks / 2, scalingBaseTicks),
-    base.found,
-  );
-  const approximation =
-    `The results were extrapolated from an election timeout of ${scalingBaseTicks} ticks, so times may be off by about ` +
-    `${(100 * error).toFixed(1)} % plus ${Math.ceil(electionTick / scalingBaseTicks)} ticks. ` +
-    "Small probabilities are unreliable. Use --max-states 1000000 to disable the extrapolation.";
-  return {
-    ...base,
-    found: extrapolateToElectionTimeout(base.found, scalingBaseTicks, electionTick),
-    approximations: [approximation, ...base.approximations],
-  };
-}
-
 /** Solves the chain of each tick order and averages the results. */
-function solveAllOrders(
-  builder: MarkovChainBuilder,
-  orders: readonly (readonly number[])[],
-): ChainSolution {
+function solveAllOrders(setup: ModelSetup, options: OddsOptions): ChainSolution {
+  const { members } = setup.scenario;
+  const { maxStates = defaultMaxStates(members), throwIfAborted } = options;
+  const builder = createMarkovChainBuilder(createChainCluster(setup), maxStates, throwIfAborted);
+  const orders = listPermutations(range(members));
   const chains = orders.map(builder.build);
   const panic = builder.firstPanic();
   const panicNotes =

@@ -33,10 +33,9 @@ export const isCompleteDistribution = ({
 
 /** Returns the mean, or null if some executions never stabilize or were truncated. */
 export const computeMeanTicks = (recovery: LastElectionDistribution): number | null =>
-  isCompleteDistribution(recovery) ? sumWeightedTicks(recovery) : null;
-
-const sumWeightedTicks = ({ distribution }: LastElectionDistribution): number =>
-  sum(distribution.map((probability, ticks) => probability * ticks));
+  isCompleteDistribution(recovery)
+    ? sum(recovery.distribution.map((probability, ticks) => probability * ticks))
+    : null;
 
 /** Returns a quantile in ticks, or null if it is infinite or truncation could change it. */
 export function computeQuantileTicks(
@@ -69,45 +68,3 @@ export const computeTailProbability = (
 /** Converts seconds to ticks, rounding up. */
 export const secondsToTicks = (seconds: number, tickMs: number): number =>
   Math.ceil((seconds * 1000) / tickMs - probabilityTolerance);
-
-/**
- * Given the distribution for an election timeout of `from` ticks, approximates the distribution for
- * a timeout of `to` ticks by linearly scaling the time axis of the cumulative distribution.
- * Recovery time is a sum of timeouts, which are all proportional to the election timeout, so the
- * error shrinks as `from` grows.
- */
-export function extrapolateToElectionTimeout(
-  original: LastElectionDistribution,
-  from: number,
-  to: number,
-): LastElectionDistribution {
-  const [noElection = 0, ...byRound] = original.distribution;
-  const cumulative = byRound.reduce<number[]>(
-    (sums, probability) => [...sums, (sums.at(-1) ?? 0) + probability],
-    [0],
-  );
-  const interpolateCumulative = (ticks: number): number => {
-    const position = Math.max(0, ((ticks + 0.5) * from) / to - 0.5);
-    const index = Math.min(Math.floor(position), byRound.length);
-    const [low, high] = [
-      cumulative[index] ?? 0,
-      cumulative[Math.min(index + 1, byRound.length)] ?? 0,
-    ];
-    return low + (high - low) * (position - index);
-  };
-  const length = Math.ceil(((byRound.length + 1) * to) / from);
-  const distribution = Array.from(
-    { length },
-    (_, ticks) => interpolateCumulative(ticks + 1) - interpolateCumulative(ticks),
-  );
-  return { ...original, distribution: [noElection, ...distribution] };
-}
-
-/** Returns the error of the mean of `a` relative to that of `b`, or 0 if the mean of `b` is 0. */
-export function computeRelativeDifferenceOfMeans(
-  a: LastElectionDistribution,
-  b: LastElectionDistribution,
-): number {
-  const [meanOfA, meanOfB] = [sumWeightedTicks(a), sumWeightedTicks(b)];
-  return meanOfB === 0 ? 0 : Math.abs(meanOfA / meanOfB - 1);
-}

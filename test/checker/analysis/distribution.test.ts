@@ -12,8 +12,6 @@ import {
   computeQuantileTicks,
   averageDistributions,
   computeTailProbability,
-  computeRelativeDifferenceOfMeans,
-  extrapolateToElectionTimeout,
   secondsToTicks,
 } from "../../../checker/analysis/markov/statistics.ts";
 import type {
@@ -107,22 +105,6 @@ test("returns null for statistics that truncated or never-stable executions coul
     );
     assert.equal(computeTailProbability(ticks, 2), 0.5);
   }
-});
-
-test("extrapolateToElectionTimeout interpolates between ticks and preserves the probability of zero ticks", () => {
-  const original = buildDistribution([0.2, 0.16, 0.64], { campaigns: 3 });
-  assertApproximatelyEqual(extrapolateToElectionTimeout(original, 3, 6), {
-    ...original,
-    distribution: [0.2, 0.04, 0.08, 0.2, 0.32, 0.16, 0],
-  });
-  assertApproximatelyEqual(
-    computeRelativeDifferenceOfMeans(
-      buildDistribution([0, 0.5, 0.5]),
-      buildDistribution([0, 0, 1]),
-    ),
-    0.25,
-  );
-  assert.equal(computeRelativeDifferenceOfMeans(original, buildDistribution([1])), 0);
 });
 
 test("measures the time until the last election before the goal state", () => {

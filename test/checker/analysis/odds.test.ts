@@ -217,27 +217,6 @@ fastTest(
   },
 );
 
-slowTest(
-  "a distribution scaled up to a long election timeout matches the exact distribution within the reported error",
-  () => {
-    const scaled = computeOddsFor("etcd-3.4+prevote", "rejoin", 30);
-    const exact = computeOddsFor("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
-    assert.match(
-      scaled.approximations?.[0] ?? "",
-      /^The results were extrapolated from an election timeout of 12 ticks, .* 2\.7 % plus 3 ticks\./,
-    );
-    assert.deepEqual(exact.approximations, []);
-    for (const name of ["meanTicks", "p99Ticks"] as const) {
-      const [actual, expected] = [scaled[name]!, exact[name]!];
-      assert.ok(
-        Math.abs(actual - expected) <= 3 + 0.027 * expected,
-        `${name}: ${actual} scaled, ${expected} exact`,
-      );
-    }
-    assert.ok(Math.abs(sumProbabilities(scaled) - 1) < 1e-9);
-  },
-);
-
 const buildTransition = (
   state: number,
   probability: number,
