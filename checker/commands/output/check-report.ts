@@ -15,8 +15,7 @@ import { eventuallyStableLeader } from "../../properties/progress.ts";
 import { findProgressProperty, safetyProperties } from "../../properties/properties.ts";
 import { formatScopeBounds, summarizeScopeBounds } from "./bounds.ts";
 import { formatRecoveryDistribution, summarizeRecoveryTime } from "./recovery-time.ts";
-import { formatTerminalTable, splitTableToWidth } from "./table.ts";
-import { getTerminalWidth } from "./terminal.ts";
+import { formatTerminalTable } from "./table.ts";
 
 /**
  * Returns the lines of the report.
@@ -34,7 +33,7 @@ export function formatCheckReport(
   const variants = uniq(results.map(({ variant }) => variant));
   const rows = isVerbose ? results : collapseSafety(results);
   const paragraphs = [
-    ...tabulateVerdicts(rows, variants),
+    tabulateVerdicts(rows, variants),
     formatReasons(rows, variants.length > 1),
     ...variants.map((variant) => formatRecoveryTimes(variant, results)),
     ...selectCounterexamples(results, traces, isVerbose).map((trace) => [
@@ -96,7 +95,7 @@ function describeVacuousInvariants(results: readonly PropertyResult[]): string[]
 function tabulateVerdicts(
   results: readonly PropertyResult[],
   variants: readonly string[],
-): string[][] {
+): string[] {
   const rows = Object.values(
     groupBy(results, ({ property, scope }) => `${scope}: ${property}`),
   ).map((row) => [
@@ -108,8 +107,7 @@ function tabulateVerdicts(
       return row[0]!.method === "any-state" ? "not proved" : "not checked";
     }),
   ]);
-  const table = { head: ["Property", "Scope", ...variants], rows };
-  return splitTableToWidth(table, 2, getTerminalWidth()).map(formatTerminalTable);
+  return formatTerminalTable({ head: ["Property", "Scope", ...variants], rows });
 }
 
 /** Formats a verdict with its worst case, such as "holds, at most 1". */

@@ -32,33 +32,6 @@ function colorVerdict(cell: string): string {
   return /^(unknown|vacuous)\b/.test(cell) ? terminalColors.yellow(cell) : cell;
 }
 
-/**
- * Splits a table into tables of at most `width` characters, each of which repeats the first
- * `keyColumns` columns. Each has at least two other columns if that many remain, so that there is
- * something to compare.
- */
-export function splitTableToWidth(
-  table: TextTable,
-  keyColumns: number,
-  width: number,
-): TextTable[] {
-  const widths = measureColumns(table);
-  const columns = [...widths.keys()];
-  const measure = (selected: readonly number[]): number =>
-    selected.reduce((sum, i) => sum + columnGap.length + widths[i]!, -columnGap.length);
-  const selections: number[][] = [];
-  for (const column of columns.slice(keyColumns)) {
-    const last = selections.at(-1);
-    if (last !== undefined && (last.length < keyColumns + 2 || measure([...last, column]) <= width))
-      last.push(column);
-    else selections.push([...columns.slice(0, keyColumns), column]);
-  }
-  return selections.map((selected) => ({
-    head: selected.map((i) => table.head[i]!),
-    rows: table.rows.map((row) => selected.map((i) => row[i]!)),
-  }));
-}
-
 export const formatCsvTable = ({ head, rows }: TextTable): string =>
   [head, ...rows]
     .map((row) =>

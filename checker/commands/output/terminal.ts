@@ -1,4 +1,4 @@
-/** Provides terminal colors, the terminal width, and the escaping of control characters. */
+/** Provides terminal colors and the escaping of control characters. */
 
 import pc from "picocolors";
 
@@ -10,9 +10,6 @@ const { stdout } = process;
  * `CI` is set.
  */
 export const terminalColors = pc.createColors(stdout.isTTY === true && !process.env["NO_COLOR"]);
-
-/** Returns the terminal's width in columns, or Infinity if the output is not a terminal. */
-export const getTerminalWidth = (): number => (stdout.isTTY === true && stdout.columns) || Infinity;
 
 /**
  * Replaces control characters, except tabs and newlines, with JSON escapes such as `\u001b`. ANSI
