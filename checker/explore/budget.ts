@@ -129,18 +129,16 @@ export class Budget {
   }
 
   /** From time to time, reports progress and yields to the event loop, which delivers Ctrl-C. */
-  async yieldIfDue(report: (label: string) => void): Promise<void> {
+  async yieldIfDue(states: number): Promise<void> {
     if (this.options.nowMs() - this.#yieldedMs < msBetweenYields) return;
-    report(this.options.label);
+    this.progress.note(`${this.options.label}: ${states.toLocaleString("en")} states`);
     await new Promise((resume) => setImmediate(resume));
     this.#yieldedMs = this.options.nowMs();
   }
 
   /** Combines {@link yieldIfDue} and {@link findStopReason}. A search must call it regularly. */
   async poll(states = 0): Promise<SearchStopReason | null> {
-    await this.yieldIfDue((label) =>
-      this.progress.note(`${label}: ${states.toLocaleString("en")} states`),
-    );
+    await this.yieldIfDue(states);
     return this.findStopReason(states);
   }
 }

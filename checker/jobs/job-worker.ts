@@ -4,7 +4,6 @@ import { parentPort, workerData } from "node:worker_threads";
 
 import { check } from "../check/check.ts";
 import { startBudget } from "../check/limits.ts";
-import { formatSearchProgress } from "../explore/progress.ts";
 import type { ProgressReporter } from "../explore/progress.ts";
 import { UsageError } from "../usage-error.ts";
 import { restoreQuestions } from "./job.ts";
@@ -15,8 +14,6 @@ const { interrupted, memoryFraction } = workerData as JobWorkerData;
 const post = (message: JobWorkerMessage): void => parentPort?.postMessage(message);
 
 const progress: ProgressReporter = {
-  show: (label, current) =>
-    post({ kind: "note", text: `${label}: ${formatSearchProgress(current)}` }),
   note: (text) => post({ kind: "note", text }),
   print: (text) => post({ kind: "print", text }),
   done: () => undefined,

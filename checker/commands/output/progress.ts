@@ -2,7 +2,7 @@
 
 import { startBudget } from "../../check/limits.ts";
 import type { Budget } from "../../explore/budget.ts";
-import { silentProgressReporter, formatSearchProgress } from "../../explore/progress.ts";
+import { silentProgressReporter } from "../../explore/progress.ts";
 import type { ProgressReporter } from "../../explore/progress.ts";
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
 
@@ -28,7 +28,6 @@ export function createProgressReporter(isQuiet: boolean): ProgressReporter {
     isShown = false;
   };
   return {
-    show: (label, current) => note(`${label}: ${formatSearchProgress(current)}`),
     note,
     print: (text) => {
       done();

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { silentProgressReporter } from "../../../checker/explore/progress.ts";
-import type { SearchProgress } from "../../../checker/explore/progress.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { createCountersSystem } from "./toys/closed-form-systems.ts";
 
@@ -76,7 +75,7 @@ test("an interrupted search returns its partial graph", async () => {
 });
 
 test("a search reports progress and yields to the event loop", async () => {
-  const reports: SearchProgress[] = [];
+  const reports: string[] = [];
   let hasYielded = false;
   setImmediate(() => {
     hasYielded = true;
@@ -84,17 +83,16 @@ test("a search reports progress and yields to the event loop", async () => {
   await exploreWithTestDefaults(wideSystem, {
     limits: {
       nowMs: createSteppingClock(40),
-      progress: { ...silentProgressReporter, show: (_label, progress) => reports.push(progress) },
+      progress: { ...silentProgressReporter, note: (text) => reports.push(text) },
     },
   });
   assert.ok(reports.length > 3);
   assert.ok(hasYielded);
-  assert.ok(reports.at(-1)!.depth > 0);
-  reports
-    .slice(1)
-    .forEach((progress, i) => assert.ok(progress.states >= (reports[i]?.states ?? 0)));
-  assert.ok(
-    reports.every(({ depth, frontier, bytes }) => depth >= 0 && frontier >= 0 && bytes > 0),
+  const counts = reports.map((text) => Number(text.replaceAll(/\D/g, "")));
+  assert.ok(counts.at(-1)! > counts[0]!);
+  assert.deepEqual(
+    counts,
+    counts.toSorted((a, b) => a - b),
   );
 });
 
