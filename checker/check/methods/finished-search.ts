@@ -5,7 +5,6 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
-import { withZeroCounts } from "../../explore/counters.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { canonicalizeState } from "../../explore/successors.ts";
@@ -54,8 +53,8 @@ export function findInitialStateIndex(
   return initial.findIndex((start) => clusterStateKey(canonicalizeState(cluster, start)) === key);
 }
 
-export function toMethodSearch({ setup, cluster, explored }: FinishedSearch): MethodSearch {
-  const { states, transitions, depth, frontier, stopReason } = explored;
+export function toMethodSearch({ setup, explored }: FinishedSearch): MethodSearch {
+  const { states, transitions, depth, frontier, stopReason, boundHits, actions } = explored;
   return {
     states,
     transitions,
@@ -63,7 +62,7 @@ export function toMethodSearch({ setup, cluster, explored }: FinishedSearch): Me
     frontier,
     stopReason,
     reductions: listAppliedReductions(setup),
-    boundHits: withZeroCounts(cluster.bounds, explored.boundHits),
-    actions: withZeroCounts(cluster.actionKinds, explored.actions),
+    boundHits,
+    actions,
   };
 }
