@@ -5,7 +5,7 @@ import { stopDescriptions } from "../../analysis/search-gaps.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
 import { linearizableReadsInvariant } from "../../properties/invariants.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
-import { safetyProperties, termByTermInvariants } from "../../properties/properties.ts";
+import { safetyProperties } from "../../properties/properties.ts";
 import { searchRandomSchedules } from "../../schedules/random-search.ts";
 import { loadStepFunction } from "../../variants/load.ts";
 import { isWideQuestion } from "./method.ts";
@@ -18,7 +18,7 @@ export const selectAnyNetworkInvariants = ({
 }: Question): ClusterInvariant[][] =>
   anyNetwork === null || anyNetwork.wideSizes !== undefined
     ? []
-    : [termByTermInvariants.filter((invariant) => properties.includes(invariant))];
+    : [safetyProperties.filter((invariant) => properties.includes(invariant))];
 
 export const wideInvariants = [...safetyProperties, linearizableReadsInvariant];
 

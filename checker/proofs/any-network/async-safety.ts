@@ -7,7 +7,7 @@
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
-import { termByTermInvariants } from "../../properties/properties.ts";
+import { safetyProperties } from "../../properties/properties.ts";
 import { createRandomChooser, generatePlans, listNotableTerms } from "../../schedules/random.ts";
 import type { SamplingOptions } from "../../schedules/random.ts";
 import { resolveSetupRules, ScheduleRunner } from "../../schedules/runner.ts";
@@ -119,7 +119,7 @@ export async function checkAsyncSafety(
     return {
       ...outcome,
       stopReason,
-      vacuous: termByTermInvariants.filter((_, i) => (local.exercised & (1 << i)) === 0),
+      vacuous: safetyProperties.filter((_, i) => (local.exercised & (1 << i)) === 0),
       unexercised: audit.unexercised,
       brokenAssumption: findBrokenAssumption(),
       unsearchedChanges: audit.coverage?.listUnsearchedChanges() ?? [],
@@ -160,7 +160,7 @@ async function searchAbstraction(
   for (const { boundary, state } of search.run()) {
     if (local.brokenAssumption?.name === "finiteState" || local.protocol.hasTooManyVariations)
       break;
-    for (const [i, property] of termByTermInvariants.entries()) {
+    for (const [i, property] of safetyProperties.entries()) {
       if ((state.suspected & (1 << i)) !== 0) await examine(property, boundary);
     }
     if (counterexamples.size === properties.length || search.states >= lastState) break;

@@ -15,7 +15,7 @@ import type { NodeState, RaftLog } from "../../../model/raft/node.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import { Interner } from "../../explore/interner.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
-import { termByTermInvariants } from "../../properties/properties.ts";
+import { safetyProperties } from "../../properties/properties.ts";
 import { isPlainDataEqual } from "../../schedules/plain-data.ts";
 import {
   drawTimeouts,
@@ -45,14 +45,14 @@ import {
 } from "./term-model.ts";
 import type { LogAndCommitIndex } from "./term-model.ts";
 
-/** A set of invariants: bit `i` stands for `termByTermInvariants[i]`. */
+/** A set of invariants: bit `i` stands for `safetyProperties[i]`. */
 export type InvariantBitmask = number;
 
 /** Returns the set of safety invariants for which `isSelected` is true. */
 export function selectInvariantsAsBitmask(
   isSelected: (property: ClusterInvariant) => boolean,
 ): InvariantBitmask {
-  return termByTermInvariants.reduce(
+  return safetyProperties.reduce(
     (mask, property, i) => (isSelected(property) ? mask | (1 << i) : mask),
     0,
   );
@@ -256,7 +256,7 @@ export class MemberReachableStatesCache {
   });
 
   #markExercised(localStates: readonly ObservableMemberState[]): void {
-    for (const [i, { relevant }] of termByTermInvariants.entries()) {
+    for (const [i, { relevant }] of safetyProperties.entries()) {
       if ((this.exercised & (1 << i)) === 0 && relevant({ localStates, shared }))
         this.exercised |= 1 << i;
     }
@@ -305,7 +305,7 @@ export class MemberReachableStatesCache {
     );
     const step = { node: before, input };
     if (!obeysTermOrder(before, outcome)) this.brokenAssumption ??= { name: "termOrder", step };
-    const violations = listViolatedInvariants(termByTermInvariants, before, outcome);
+    const violations = listViolatedInvariants(safetyProperties, before, outcome);
     const violated = selectInvariantsAsBitmask((property) => violations.includes(property));
     if (node.term !== currentTermPlaceholder) {
       // The search of the term in which this step ends must have a counterpart of it.

@@ -16,7 +16,7 @@ import { lastIndex, lastIndexOfEntries } from "../../../model/raft/log.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState, PeerProgress } from "../../../model/raft/node.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
-import { termByTermInvariants } from "../../properties/properties.ts";
+import { safetyProperties } from "../../properties/properties.ts";
 import { runPlan } from "../../schedules/random.ts";
 import type { Chooser, RandomPlan } from "../../schedules/random.ts";
 import { observeNode, ScheduleRunner, unreadSharedState } from "../../schedules/runner.ts";
@@ -50,7 +50,7 @@ export class SimulationAudit {
   steps = 0;
   brokenAssumption: BrokenAssumption | null = null;
   /** The invariants that no state of a random execution has exercised. */
-  unexercised: readonly ClusterInvariant[] = termByTermInvariants;
+  unexercised: readonly ClusterInvariant[] = safetyProperties;
   /** Compares the tested steps with the built-in ones. It is null for the built-in step function. */
   readonly coverage: BoundCoverage | null;
 
