@@ -50,13 +50,6 @@ export const joinPaths = (first: GraphPath, second: GraphPath): GraphPath => ({
   edges: [...first.edges, ...second.edges],
 });
 
-/** Tests whether the graph is non-empty and has no edge to an unexpanded (frontier) state. */
-export function isGraphFullyExplored(graph: StateGraph): boolean {
-  const { states, targets } = graph;
-  for (const target of targets) if (target >= states) return false;
-  return states > 0;
-}
-
 /** Returns the source state of an edge, by binary search. */
 export function findEdgeSource(graph: StateGraph, edge: number): number {
   let low = 0;

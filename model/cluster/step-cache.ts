@@ -37,8 +37,6 @@ export interface StepCache {
    * for built-in rules.
    */
   readonly expiryProbability: (node: NodeState) => number | null;
-  /** Returns how many times the step function has run. */
-  readonly runs: () => number;
 }
 
 /**
@@ -57,12 +55,9 @@ export function createStepCache(
   /** The cached outcomes, indexed by interned node ID and then by input. */
   const outcomesByNode: Map<number | string, readonly StepOutcomeWithProbability[]>[] = [];
   const hashCons = createHashConsTables();
-  let runs = 0;
   const rulesOf = ({ id }: NodeState): RaftRules => rulesForMember(memberRules, id - 1);
-  const run: RunStep = (node, input, draws) => {
-    runs += 1;
-    return stepNode(node, withTimeoutDraws(input, draws), rulesOf(node));
-  };
+  const run: RunStep = (node, input, draws) =>
+    stepNode(node, withTimeoutDraws(input, draws), rulesOf(node));
   const module = getVariantModuleTransitions(rulesForMember(memberRules, 0));
   const options = { timeouts, normalizedFromTerm };
   const expiryByNode: number[] = [];
@@ -79,7 +74,6 @@ export function createStepCache(
         probability: 1 / choices.length,
       }));
     }
-    runs += 1;
     const branches = module.branches(node, input, rulesOf(node), options);
     return input.kind === "tick"
       ? filterTickOutcomesByTimeoutExpiry(branches, input.fires)
@@ -108,7 +102,6 @@ export function createStepCache(
       outcomesByInput.set(key, computed);
       return computed;
     },
-    runs: () => runs,
   };
 }
 

@@ -276,9 +276,7 @@ export function rankLikelyVariants(
     preVote,
     tickAdvance: members.some((member) => member.settings.tickAdvance === false) ? false : null,
   };
-  const hasExplicitVersion = ({ versionFrom }: MemberHistory): boolean =>
-    versionFrom !== null && versionFrom !== "wording";
-  const loggedVersion = members.find(hasExplicitVersion)?.version ?? null;
+  const loggedVersion = members.find(({ versionFrom }) => versionFrom === "line")?.version ?? null;
   const inferredVersion = members.find(({ version }) => version !== null)?.version ?? null;
   const namesOf = (versions: readonly (string | null)[]): readonly string[] =>
     versions.flatMap((version) => selectVariantForEtcdVersion(version, settings) ?? []);

@@ -233,7 +233,6 @@ export const createUncachedSteps = (rules: RaftRules, stepNode = stepNodeUnfroze
     return [{ draws: "open", step, result: extractRaftStepEffects(node, step), probability: 1 }];
   },
   expiryProbability: () => null,
-  runs: () => 0,
 });
 
 /**

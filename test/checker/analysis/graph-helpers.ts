@@ -176,3 +176,10 @@ export function buildGridGraph(width: number, downwardLabels: number): StateGrap
   }
   return { states, starts, targets, edgeLabels };
 }
+
+/** Tests whether the graph is non-empty and has no edge to an unexpanded (frontier) state. */
+export function isGraphFullyExplored(graph: StateGraph): boolean {
+  const { states, targets } = graph;
+  for (const target of targets) if (target >= states) return false;
+  return states > 0;
+}

@@ -15,7 +15,6 @@ import {
   checkEventuallyAlways,
   findStableStates,
 } from "../../../checker/analysis/liveness.ts";
-import { isGraphFullyExplored } from "../../../checker/analysis/paths.ts";
 import type { AlwaysEventuallyResult } from "../../../checker/analysis/liveness.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
@@ -30,6 +29,7 @@ import {
   arbitraryStateFlags,
   buildGraphFromEdges,
   computeTransitiveClosure,
+  isGraphFullyExplored,
 } from "./graph-helpers.ts";
 import type { LabeledEdge } from "./graph-helpers.ts";
 import { isSlowSuite } from "../../support/suite.ts";

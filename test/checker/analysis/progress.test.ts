@@ -8,7 +8,6 @@ import {
   emptyGraphPath,
   findShortestPath,
   findShortLasso,
-  isGraphFullyExplored,
 } from "../../../checker/analysis/paths.ts";
 import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
 import type { ClusterSearchResult } from "../../../checker/analysis/search-gaps.ts";
@@ -30,7 +29,7 @@ import {
   buildMemberBrokenLinkFields,
 } from "../../support/builders.ts";
 import type { MemberFixtureOverrides } from "../../support/builders.ts";
-import { buildGraphFromEdges } from "./graph-helpers.ts";
+import { buildGraphFromEdges, isGraphFullyExplored } from "./graph-helpers.ts";
 import type { LabeledEdge } from "./graph-helpers.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 

@@ -24,10 +24,10 @@ import {
   buildGraphFromEdges,
   buildGridGraph,
   computeTransitiveClosure,
+  isGraphFullyExplored,
 } from "./graph-helpers.ts";
 import {
   BfsPathFinder,
-  isGraphFullyExplored,
   findShortestPath,
   findEdgeSource,
 } from "../../../checker/analysis/paths.ts";

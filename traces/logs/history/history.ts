@@ -31,11 +31,8 @@ export interface MemberHistory {
    * "3.1-3.2", or null if the version is unknown.
    */
   readonly version: string | null;
-  /**
-   * The source of `version`: a log line that states it, the version-specific wording of the log
-   * lines, or a command-line option.
-   */
-  readonly versionFrom: "line" | "wording" | "option" | null;
+  /** The source of `version`: a log line that states it, or the wording of the log lines. */
+  readonly versionFrom: "line" | "wording" | null;
   readonly settings: LoggedServerSettings;
   /**
    * The member's processes, in chronological order. The first may have started before the log

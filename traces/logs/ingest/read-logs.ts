@@ -33,8 +33,6 @@ export interface StreamedLogFile {
 export interface LogReadOptions {
   /** Member names given by the user. They take precedence over names in the logs. */
   readonly members?: readonly MemberAlias[];
-  /** The etcd version to assume for members that do not log their version. */
-  readonly version?: string;
   /**
    * The maximum number of records to keep from all files. Older records are counted and dropped.
    */
@@ -145,7 +143,7 @@ function buildHistory(
     const { raft, server, processes, warnings: mergeWarnings } = mergeMemberLogFiles(ownLogs);
     warnings.push(...mergeWarnings);
     return {
-      ...identifyMember(id, ownLogs, names, options, unattributed),
+      ...identifyMember(id, ownLogs, names, unattributed),
       processes,
       raft,
       server,
@@ -203,7 +201,6 @@ function identifyMember(
   id: string,
   memberLogs: readonly MemberLogRecords[],
   names: ReadonlyMap<string, string>,
-  { version: assumedVersion }: LogReadOptions,
   unattributed: readonly LogRecord[],
 ): MemberMetadata {
   const records = memberLogs.flatMap((log) => log.records);
@@ -213,12 +210,11 @@ function identifyMember(
   const fromFile = detectEtcdVersion(fileRecords);
   const { version, from } =
     fromMember.from !== "line" && fromFile.from === "line" ? fromFile : fromMember;
-  const isAssumed = from !== "line" && assumedVersion !== undefined;
   return {
     name: names.get(id) ?? id,
     id,
-    version: isAssumed ? assumedVersion : version,
-    versionFrom: isAssumed ? "option" : from,
+    version,
+    versionFrom: from,
     settings: detectEtcdSettings([...fileRecords, ...records]),
   };
 }
