@@ -118,7 +118,9 @@ describe("HTML report layout", () => {
       }
       await page.close();
     });
+  }
 
+  for (const width of [1366, 900]) {
     for (const name of ["logs.html", "incident.html", "livelock.html", "prevote.html"]) {
       test(`${name} has no overlapping label and no response before its request at ${width} px`, async () => {
         const page = await openReport(name, width);

@@ -86,7 +86,7 @@ export function EventBadge({ kind }: { kind: TimelineEventKind }) {
   return (
     <span class={`chip ${icons[kind]?.tone}`}>
       <EventIcon kind={kind} />
-      <span class="badge-label">{getEventIconLabel(kind)}</span>
+      {getEventIconLabel(kind)}
     </span>
   );
 }

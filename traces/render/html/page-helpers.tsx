@@ -1,6 +1,5 @@
 /**
- * Provides the page layout and the helpers for embedded data, the URL, the keyboard and the
- * viewport.
+ * Provides the page layout and the helpers for embedded data, the URL and the keyboard.
  */
 
 import type { ComponentChildren, ComponentProps } from "preact";
@@ -120,17 +119,4 @@ export function useKeyboardShortcuts(actions: Readonly<Record<string, () => void
     addEventListener("keydown", onKeyDown);
     return () => removeEventListener("keydown", onKeyDown);
   }, []);
-}
-
-/** Returns true if the viewport is at most 760 pixels wide. page.css uses the same breakpoint. */
-export function useIsNarrowViewport(): boolean {
-  const [isNarrow, setNarrow] = useState(false);
-  useEffect(() => {
-    const query = matchMedia("(max-width: 760px)");
-    const sync = (): void => setNarrow(query.matches);
-    sync();
-    query.addEventListener("change", sync);
-    return () => query.removeEventListener("change", sync);
-  }, []);
-  return isNarrow;
 }

@@ -3,6 +3,8 @@
  * message.
  */
 
+import { clamp } from "es-toolkit";
+
 import { isJsonEqual } from "../../util/json-diff.ts";
 import type { PartialMemberState } from "../../format/election-events.ts";
 import type { SequenceDiagramMessage, ExecutionTimeline } from "../timeline.ts";
@@ -19,14 +21,11 @@ export interface DiagramGeometry {
   readonly lane: number;
   /** The width of the colored band in each lane. */
   readonly band: number;
-  readonly isNarrow: boolean;
 }
 
 /** Returns the dimensions of a diagram with one lane for each of `members` members. */
-export function computeDiagramGeometry(isNarrow: boolean, members: number): DiagramGeometry {
-  const availableWidth = isNarrow ? 180 : 520;
-  const lane = Math.max(28, Math.min(isNarrow ? 60 : 124, availableWidth / Math.max(1, members)));
-  return { lane, isNarrow, gutter: isNarrow ? 16 : 84, band: isNarrow ? 22 : 26 };
+export function computeDiagramGeometry(members: number): DiagramGeometry {
+  return { gutter: 84, lane: clamp(520 / members, 28, 124), band: 26 };
 }
 
 export const computeDiagramWidth = ({ gutter, lane }: DiagramGeometry, members: number): number =>
@@ -114,15 +113,13 @@ const stripes = {
 
 /** Draws a labeled horizontal line wherever the time changes. */
 function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
-  const { gutter, isNarrow } = geometry;
+  const { gutter } = geometry;
   return times.map(({ index, label }) => (
     <g key={index} class="time">
       <path d={`M${gutter - 4} ${y(index)}H${computeDiagramWidth(geometry, lanes.length)}`} />
-      {isNarrow ? null : (
-        <text x={gutter - 8} y={y(index) + 4}>
-          {label}
-        </text>
-      )}
+      <text x={gutter - 8} y={y(index) + 4}>
+        {label}
+      </text>
     </g>
   ));
 }
@@ -132,9 +129,9 @@ export const computeLaneCenterX = ({ gutter, lane }: DiagramGeometry, index: num
   gutter + lane * (index + 0.5);
 
 /** Draws a bracket for each iteration of the cycle, if the trace ends in one. */
-function Cycle({ timeline: { loop }, geometry, y, from, to }: DrawingProps) {
+function Cycle({ timeline: { loop }, y, from, to }: DrawingProps) {
   if (loop === null) return null;
-  const x = geometry.isNarrow ? 3 : 4;
+  const x = 4;
   return [loop.from, loop.from + loop.length].map((start, iteration) => {
     const end = start + loop.length - 1;
     if (end < from || start >= to) return null;
