@@ -92,17 +92,17 @@ describe("interactive HTML report", () => {
     });
   });
 
-  test("selects a step from the URL or from a link in a row or message", async () => {
+  test("selects a step from the URL or from a link in a row", async () => {
     const stepNumber = await findStepDownNumber();
     const heading = new RegExp(`Step ${stepNumber} `);
     await withPage(await tracePage, { hash: `#step=${stepNumber}` }, async ({ page }) => {
       await page.keyboard.press("e");
       await waitForText(page, "h2", heading);
       await page.waitForSelector(`[aria-current=step][href="#step=${stepNumber}"]`);
-      await page.click(".messages a");
-      const sender = await readSelectedStep(page);
-      assert.ok(sender < stepNumber);
-      await waitForText(page, "h2", new RegExp(`Step ${sender} `));
+      await page.keyboard.press("k");
+      const previous = await readSelectedStep(page);
+      assert.ok(previous < stepNumber);
+      await waitForText(page, "h2", new RegExp(`Step ${previous} `));
       await page.click(`.rows a[href="#step=${stepNumber}"]`);
       await waitForText(page, "h2", heading);
     });

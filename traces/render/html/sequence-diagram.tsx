@@ -3,7 +3,7 @@
  * message.
  */
 
-import { clamp } from "es-toolkit";
+import { clamp, compact, lowerCase } from "es-toolkit";
 
 import { isJsonEqual } from "../../util/json-diff.ts";
 import type { PartialMemberState } from "../../format/election-events.ts";
@@ -223,7 +223,12 @@ function routeArrow(
 }
 
 function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
-  const { from, to, outcome, isRoutine, isSendInferred, type, term } = arrow;
+  const { from, to, outcome, isRoutine, isSendInferred, type, term, reject } = arrow;
+  const notes = [
+    term !== 0 && `term ${term}`,
+    reject && "rejection",
+    isSendInferred && "send time inferred",
+  ];
   const degrees = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
   const tip =
     outcome === "lost" || outcome === "dropped" ? "M-4 -4L4 4M4 -4L-4 4" : "M-8 -4L0 0L-8 4";
@@ -237,7 +242,7 @@ function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
       {isSendInferred && <circle class="inferred" cx={x1} cy={y1} r="3.5" />}
       <title>
         {escapeInvisibleCharacters(
-          `${type} ${from} → ${to}${isSendInferred ? " (send time inferred)" : ""}`,
+          `${type} ${from} → ${to} (${compact([...notes, lowerCase(outcome)]).join(", ")})`,
         )}
       </title>
     </g>
