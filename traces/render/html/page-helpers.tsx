@@ -15,26 +15,24 @@ interface PageLayoutProps extends PageHeaderData {
 /** Renders the page header, followed by `children`. */
 export function PageLayout({ title, paragraphs, subtitle, links = [], children }: PageLayoutProps) {
   return (
-    <div class="shell fitted">
-      <header class="head">
-        <div class="titles">
-          {links.length === 0 ? null : (
-            <nav>
-              {links.map(({ text, href }) => (
-                <a key={href} href={href}>
-                  {escapeInvisibleCharacters(text)}
-                </a>
-              ))}
-            </nav>
-          )}
-          <h1>{escapeInvisibleCharacters(title)}</h1>
-          {paragraphs.map((text) => (
-            <p key={text} class="summary-line">
-              {escapeInvisibleCharacters(text)}
-            </p>
-          ))}
-          <p class="subtitle">{escapeInvisibleCharacters(subtitle)}</p>
-        </div>
+    <div class="shell">
+      <header class="titles">
+        {links.length === 0 ? null : (
+          <nav>
+            {links.map(({ text, href }) => (
+              <a key={href} href={href}>
+                {escapeInvisibleCharacters(text)}
+              </a>
+            ))}
+          </nav>
+        )}
+        <h1>{escapeInvisibleCharacters(title)}</h1>
+        {paragraphs.map((text) => (
+          <p key={text} class="summary-line">
+            {escapeInvisibleCharacters(text)}
+          </p>
+        ))}
+        <p class="subtitle">{escapeInvisibleCharacters(subtitle)}</p>
       </header>
       {children}
     </div>
