@@ -305,21 +305,21 @@ export function findLeaderOutages(
       );
     previous = next;
   }
-  return observations.hasAllLogs
-    ? outages
-    : addMemberOutages(outages, observations, downtimes, tenures);
+  return addMemberOutages(outages, observations, downtimes, tenures);
 }
 
 /**
- * Adds the periods in which a member campaigned or was down, and no other log shows a leader. The
- * members whose logs are missing may or may not have had one.
+ * Adds the outages that need not end a tenure. In these, a member campaigned or was down, and so did
+ * either all others with a log, or too many to leave a quorum. A leader that is paused meanwhile
+ * does not notice, and goes on in its term.
  */
 function addMemberOutages(
   gaps: readonly LeaderOutage[],
-  { leaderless, summaries, electionMs }: LogObservations,
+  observations: LogObservations,
   downtimes: readonly MemberDowntime[],
   tenures: readonly LeaderTenure[],
 ): LeaderOutage[] {
+  const { leaderless, summaries, electionMs, hasAllLogs } = observations;
   const periods = leaderless.flatMap((loss) => {
     const down = downtimes.find(({ restartLine }) => restartLine === loss.first);
     if (loss.endedSilently || (loss.isStart ? down === undefined : loss.campaigns.length === 0))
@@ -333,11 +333,16 @@ function addMemberOutages(
   let outages = [...gaps];
   for (const period of periods) {
     const { member, startMs, endMs, earliestStartMs, next } = period;
-    const isShared = (id: string): boolean =>
-      [...periods, ...downtimes].some((other) => other.member === id && covers(other, period));
+    if (hasAllLogs && period.isStart) continue;
     const overlapping = outages.filter((outage) => intervalsOverlap(outage, period));
-    const isKnown = overlapping.some((outage) => outage.isClusterWide || covers(outage, period));
-    if (isKnown || ![...summaries.keys()].every(isShared)) continue;
+    if (overlapping.some((outage) => outage.isClusterWide || covers(outage, period))) continue;
+    const onsetMs = Math.min(endMs, startMs + electionMs / 2);
+    const unavailable = [...periods, ...downtimes]
+      .filter((other) => covers(other, period) && containsTime(other, onsetMs))
+      .map((other) => other.member);
+    const isClusterWide = !period.isStart && leavesNoQuorum(unavailable, observations, startMs);
+    const isUnknown = !hasAllLogs && [...summaries.keys()].every((id) => unavailable.includes(id));
+    if (!isClusterWide && !isUnknown) continue;
     outages = outages.filter((outage) => !overlapping.includes(outage) || !covers(period, outage));
     outages.push({
       startMs,
@@ -347,7 +352,7 @@ function addMemberOutages(
       next: next && { ...next, first: next.event, startMs: endMs, endMs },
       isBootstrap: false,
       witnesses: [member],
-      isClusterWide: false,
+      isClusterWide,
     });
   }
   return outages.sort(compareByStartTime);
