@@ -248,7 +248,11 @@ function listFollowerFaults(execution: GuidedExecution, i: number): Choice[] {
   const { members, time, context } = execution;
   const { lookAhead } = context;
   const choices: Choice[] = [];
-  if (mustTimeOut(execution, members[i]!)) {
+  // A member that still has its lease long after its leader stepped down has not ticked meanwhile.
+  const keepsLease =
+    lookAhead.getNextLine(time, i)?.kind === "leaseNotExpired" &&
+    lookAhead.getNextLine(time, members[i]!.node.lead - 1)?.kind === "quorumNotActive";
+  if (keepsLease || mustTimeOut(execution, members[i]!)) {
     // A server that starts slowly does not tick yet, which looks like a pause.
     const mayPause =
       !hasLog(execution, i) ||

@@ -113,7 +113,7 @@ export class LookAhead {
 
   /** Returns the next line of a member, or undefined if it has none or its log is missing. */
   getNextLine = (time: ExecutionTime, i: number): EpisodeLine | undefined =>
-    this.members[i]!.lines?.[time.cursors[i]!];
+    this.members[i]?.lines?.[time.cursors[i]!];
 
   /** Tests whether no remaining line shows that the member's current process is running. */
   mayHaveExited(time: ExecutionTime, i: number): boolean {

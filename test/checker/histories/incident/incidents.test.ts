@@ -5,6 +5,10 @@
 
 import assert from "node:assert/strict";
 
+import { replay } from "../../../../checker/api.ts";
+import { check } from "../../../../checker/check/check.ts";
+import { Budget } from "../../../../checker/explore/budget.ts";
+import { checkIncident, describeIncident } from "../../../../checker/histories/incident/incident.ts";
 import type { LogFindings } from "../../../../traces/format/incident.ts";
 import {
   findFalseAnswerToExcerpt,
@@ -24,6 +28,7 @@ import { generateRearrangedLogs } from "../../../integration/incidents/collectio
 import type { IncidentRecording } from "../../../integration/incidents/recording.ts";
 import { shiftLogClock } from "../../../integration/incidents/timed-lines.ts";
 import { fastTest, slowTest } from "../../../support/suite.ts";
+import { readLogHistoryOrThrow } from "../helpers.ts";
 
 const corpus = readIncidentCorpus();
 
@@ -110,4 +115,13 @@ fastTest("the scorer detects each kind of wrong or incomplete answer", async () 
   assert.equal(score({ downtimes: [{ ...downtimes[0]!, exit: "stopped" }] }).statements, "false");
   const cause = { ...outages[0]!.cause, kind: "leaderDown", members: ["kv1"] } as const;
   assert.equal(score({ outages: [{ ...outages[0]!, cause }] }).statements, "false");
+});
+
+slowTest("finds a trace in which a paused member handles several equal pre-votes", async () => {
+  for (const seed of [8101, 8504]) {
+    const described = describeIncident(await readLogHistoryOrThrow(...findRecording(seed).logs), {});
+    const { reproductions, analyzed } = await checkIncident(described, {}, [check], new Budget());
+    const { trace, message } = reproductions.get(analyzed!)!;
+    assert.ok(trace !== null && replay(trace).ok, message);
+  }
 });
