@@ -324,7 +324,8 @@ function addMemberOutages(
     const down = downtimes.find(({ restartLine }) => restartLine === loss.first);
     if (loss.endedSilently || (loss.isStart ? down === undefined : loss.campaigns.length === 0))
       return [];
-    const startMs = down?.startMs ?? loss.startMs;
+    const waitedMs = loss.campaigns[0] === loss.first ? electionMs : 0;
+    const startMs = down?.startMs ?? loss.startMs - waitedMs;
     return { ...loss, startMs, earliestStartMs: down?.earliestStartMs ?? startMs };
   });
   const slackMs = maxFailoverTimeouts * electionMs;

@@ -12,6 +12,8 @@ import {
   checkIncident,
   describeIncident,
 } from "../../../../checker/histories/incident/incident.ts";
+import { checkImprovement } from "../../../../checker/histories/incident/improvement.ts";
+import type { ImprovementRequest } from "../../../../checker/histories/incident/improvement.ts";
 import type { RecordedLogFile } from "../../../integration/incidents/recording.ts";
 import { readLogHistoryOrThrow } from "../helpers.ts";
 
@@ -78,7 +80,7 @@ for (const name of [
 }
 
 for (const [name, expected] of Object.entries({
-  "all-partitioned-3.5.30": /kv2 had no stable leader for 12\.4 s.* campaigned 12 times/,
+  "all-partitioned-3.5.30": /kv2 had no stable leader for 13\.4 s.* campaigned 12 times/,
   "all-stopped-and-back-3.6.6":
     /kv3 had no stable leader for 14\.8 s.* do not show whether the others/,
   "five-split-leader-in-minority-3.6.6": /kv5 had won term 3 by this time, when kv2 heard of it/,
@@ -120,4 +122,22 @@ test("answers logs that hold only warnings, and leaves out those of other progra
       '"unheard of:  [2Jboom" (1 line of m0)',
     ],
   );
+});
+
+test("without PreVote, the table needs a known state and results that the outage bears out", async () => {
+  const described = await describeLogs(samples["leader-killed-and-back-3.6.6"]!);
+  const { scenario } = (await checkIncident(described, {}, [check], new Budget())).model!;
+  const outage = described.findings.outages[0]!;
+  const ask = async (change: Partial<ImprovementRequest>) => {
+    const { improvement } = await checkImprovement({
+      ...{ outage, rounds: 2, isStateKnown: true, scenario: { ...scenario, electionTick: 3 } },
+      ...{ variant: "etcd-3.4", release: "etcd 3.4", runners: [check], budget: new Budget() },
+      ...change,
+    });
+    assert.deepEqual(improvement.rows, []);
+    return improvement.conclusion;
+  };
+  assert.match(await ask({ rounds: 1 }), /the first one succeeded/);
+  assert.match(await ask({ isStateKnown: false }), /do not show the state/);
+  assert.match(await ask({ outage: { ...outage, durationMs: 60_000 } }), /longer than the model/);
 });

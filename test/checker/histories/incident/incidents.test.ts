@@ -8,7 +8,10 @@ import assert from "node:assert/strict";
 import { replay } from "../../../../checker/api.ts";
 import { check } from "../../../../checker/check/check.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
-import { checkIncident, describeIncident } from "../../../../checker/histories/incident/incident.ts";
+import {
+  checkIncident,
+  describeIncident,
+} from "../../../../checker/histories/incident/incident.ts";
 import type { LogFindings } from "../../../../traces/format/incident.ts";
 import {
   findFalseAnswerToExcerpt,
@@ -119,7 +122,10 @@ fastTest("the scorer detects each kind of wrong or incomplete answer", async () 
 
 slowTest("finds a trace in which a paused member handles several equal pre-votes", async () => {
   for (const seed of [8101, 8504]) {
-    const described = describeIncident(await readLogHistoryOrThrow(...findRecording(seed).logs), {});
+    const described = describeIncident(
+      await readLogHistoryOrThrow(...findRecording(seed).logs),
+      {},
+    );
     const { reproductions, analyzed } = await checkIncident(described, {}, [check], new Budget());
     const { trace, message } = reproductions.get(analyzed!)!;
     assert.ok(trace !== null && replay(trace).ok, message);
