@@ -75,7 +75,7 @@ fastTest("accepts durations with units, and an etcd version as a variant", async
   assert.equal(byRelease.code, 0, byRelease.err);
   assert.equal(byRelease.out.replaceAll("etcd-3.5.9", "etcd-3.5"), byName.out);
   assert.match(byName.out, /election\s+timeout\s+5\s+ticks\s+of\s+100\s+ms/);
-  for (const name of ["2.3", "etcd-3.7", "3.10.1"])
+  for (const name of ["2.3", "etcd-3.8", "3.10.1"])
     assert.equal((await runQuorate("check", name)).code, 2, name);
 });
 

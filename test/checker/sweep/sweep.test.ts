@@ -18,7 +18,7 @@ import { WorkerPool } from "../../../checker/jobs/worker-pool.ts";
 import { runSweepJob } from "../../../checker/sweep/executor.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
 
-fastTest(
+slowTest(
   "a sweep returns the same results as the equivalent commands, and runs only uncached jobs",
   async (context) => {
     const directory = createTempDirectory(context);

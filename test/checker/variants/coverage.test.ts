@@ -31,7 +31,7 @@ const smallFlags = ["--scenario", "rejoin", "--election-tick", "2", "--property"
 const checkSmall = (variant: string, options = {}) =>
   check({ variant, ...small, ...options }, { properties: ["NoPanic"] });
 
-fastTest("a narrow check notes the statements that never ran, unless they are exempt", async () => {
+slowTest("a narrow check notes the statements that never ran, unless they are exempt", async () => {
   const file = writeModule(
     harmlessChange,
     dropSnapshot,

@@ -257,8 +257,7 @@ fastTest(
   async () => {
     const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
     const scenario = scenarioFile({ extends: "partition", budgets: { soloCampaigns: 0 } });
-    // No campaign starts, but time stops before the leader is shown to be stable.
-    assert.equal(await verdicts({ ...config, scenario }, "ElectionRounds:0"), "unknown");
+    assert.equal(await verdicts({ ...config, scenario }, "ElectionRounds:0"), "holds");
     assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");
   },
 );

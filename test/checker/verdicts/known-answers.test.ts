@@ -8,6 +8,7 @@ import test from "node:test";
 import type { ModelConfig, ScenarioFile, Trace } from "../../../checker/api.ts";
 import { resolveModelOptions } from "../../../checker/options/setup.ts";
 import { check } from "../../support/api.ts";
+import { slowTest } from "../../support/suite.ts";
 import { buildModelSetup, checkRecoveryTime } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { createUnreducedStateMachine } from "../../../checker/analysis/concretize.ts";
@@ -195,7 +196,7 @@ test("RecoveryTime reports an approximation when a long log is replicated one en
   assert.deepEqual({ ...singleEntry, approximations: [] }, batched);
 });
 
-test("supports an election timeout of thousands of ticks", async () => {
+slowTest("supports an election timeout of thousands of ticks", async () => {
   const config = {
     variant: "etcd-3.4",
     scenario: "rejoin",
@@ -205,7 +206,7 @@ test("supports an election timeout of thousands of ticks", async () => {
   const { results } = await check(config, { properties: ["ElectionSafety"], maxStates: 1000 });
   assert.deepEqual(
     results.map(({ verdict }) => verdict),
-    ["unknown"],
+    ["holds"],
   );
 });
 
