@@ -10,7 +10,7 @@ jobs:
       matrix:
         node: [20, 22]
     container:
-      # Debian packages etcd's Raft library. Partitions of real servers need network namespaces.
+      # Debian 12 packages the etcd 3.4 server. Partitions of real servers need network namespaces.
       image: node:${{ matrix.node }}-bookworm
       options: --privileged
     timeout-minutes: 60

@@ -30,7 +30,7 @@ const topics = {
     {
       name: "etcd-library",
       description:
-        "etcd's real raft library, version 3.4 (requires Go). Use etcd-library:DIR to run a patched copy.",
+        "etcd's real raft library, version 3.7 (requires Go). Use etcd-library:DIR to run a checkout or fork.",
     },
   ],
   combinations,

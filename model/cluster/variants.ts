@@ -58,6 +58,7 @@ export const etcd3_5RaftRules: VersionRules = {
   rejectionHint: "byTerm",
   timeoutNow: "asTimeout",
   forwardsAs: "sender",
+  demotedTransferee: "aborted",
   wording: "3.5",
 };
 
@@ -69,12 +70,19 @@ export const etcd3_6RaftRules: VersionRules = {
   commitUpdate: "ifCommitAdvances",
   fullWindow: "emptyAppend",
   knownMatch: "replicates",
+  snapshotStarts: "atOnce",
   snapshotEnds: "onceLogConnects",
   staleRejection: "aboveMatch",
+  nonMemberRead: "dropped",
+  wording: "3.6",
 };
 
 /** The rules of etcd 3.7, whose library is go.etcd.io/raft 3.7.0. */
-export const etcd3_7RaftRules: VersionRules = { ...etcd3_6RaftRules };
+export const etcd3_7RaftRules: VersionRules = {
+  ...etcd3_6RaftRules,
+  heartbeatContext: "number",
+  wording: "3.7",
+};
 
 /** A named set of protocol rules that can be checked. */
 export interface RaftVariant {

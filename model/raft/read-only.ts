@@ -70,7 +70,10 @@ export function receiveReadAck(
       ? { ...read, acks: [...read.acks, from].sort((a, b) => a - b) }
       : read,
   );
-  const last = after.findLastIndex((read) => isAcknowledged(read) && isConfirmed(read));
+  // With sequence numbers, any response also releases the reads that a smaller quorum now confirms.
+  const last = after.findLastIndex(
+    (read) => (isNumbered || isAcknowledged(read)) && isConfirmed(read),
+  );
   if (pending.length > 0) updateQueue(node, { pending: after.slice(last + 1) });
   return after.slice(0, last + 1);
 }

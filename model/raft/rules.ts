@@ -1,7 +1,7 @@
 /**
  * The protocol rules as plain data. Each difference between etcd versions is one rule,
  * which has a description and a list of values. `quorate list rules` prints them. Unless another
- * source is given, the rules follow raft.go of etcd 3.1.4 to 3.6.
+ * source is given, the rules follow raft.go of etcd 3.1.4 to 3.7.
  */
 
 import type { NodeId } from "./ids.ts";
@@ -88,7 +88,14 @@ export const requiredRuleDefinitions = {
     "electionTickLess2OncePeersConnect",
     "none",
   ),
-  wording: rule("The etcd version whose log messages are printed.", "3.1", "3.4", "3.5"),
+  wording: rule(
+    "The etcd version whose log messages are printed.",
+    "3.1",
+    "3.4",
+    "3.5",
+    "3.6",
+    "3.7",
+  ),
 };
 
 /**
@@ -112,7 +119,7 @@ const ruleDefinitionsAfterEtcd34 = {
     "sender",
   ),
   ownVote: rule(
-    "When a candidate counts its own vote: before it sends its requests or, from 3.6 on, afterwards, once the vote is persisted.",
+    "When a candidate counts its own vote, and a leader its own entry: before it sends its requests or, from 3.6 on, afterwards, once the vote or entry is persisted.",
     "first",
     "afterRequests",
   ),
@@ -131,6 +138,11 @@ const ruleDefinitionsAfterEtcd34 = {
     "ignored",
     "replicates",
   ),
+  snapshotStarts: rule(
+    "When a peer that needs compacted entries gets a snapshot: only in place of an append that may be empty or, from 3.6 on, in place of any append.",
+    "ifAppendIsDue",
+    "atOnce",
+  ),
   snapshotEnds: rule(
     "When appends resume after a snapshot: once the peer has installed the snapshot or, from 3.6 on, once the peer's log reaches the leader's compaction point.",
     "onceHeld",
@@ -140,6 +152,16 @@ const ruleDefinitionsAfterEtcd34 = {
     "Whether a stale rejection can lower the next index arbitrarily or, from 3.6 on, only to just above the match index.",
     "anyNext",
     "aboveMatch",
+  ),
+  demotedTransferee: rule(
+    "Whether a leader transfer continues or, from 3.5 on, is aborted when its target becomes a learner.",
+    "kept",
+    "aborted",
+  ),
+  nonMemberRead: rule(
+    "Whether a read index from a leader outside the member's configuration is accepted or, from 3.6 on, dropped.",
+    "accepted",
+    "dropped",
   ),
 };
 

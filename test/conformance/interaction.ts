@@ -111,11 +111,8 @@ const isLogLine = (text: string): boolean =>
   /^(DEBUG|INFO|WARN|ERROR) |^raft proposal dropped$/.test(text);
 const isMessage = (text: string): boolean => /^(dropped: )?\d+->\d+ Msg/.test(text);
 
-/** Strips entry payloads, and two fields that only etcd 3.6 prints. */
-const normalizeLine = (text: string): string =>
-  text
-    .replace(/(\d+\/\d+) Entry\w+[^,\]]*/g, "$1")
-    .replace(/ applying=\d+,| unstable\.offsetInProgress=\d+,/g, "");
+/** Strips entry payloads. */
+const normalizeLine = (text: string): string => text.replace(/(\d+\/\d+) Entry\w+[^,\]]*/g, "$1");
 
 const appendOutputLine = (output: OutputLines, stream: string, text: string): void =>
   void output.set(stream, [...(output.get(stream) ?? []), normalizeLine(text)]);

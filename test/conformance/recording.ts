@@ -7,12 +7,7 @@ import { readFileSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 
-import type {
-  JsonObject,
-  RecordedConfChange,
-  RecordedStep,
-  RecordingHeader,
-} from "../../checker/variants/etcd-library/records.ts";
+import type { JsonObject, RecordedConfChange, RecordedStep, RecordingHeader } from "./records.ts";
 
 type NodeAction =
   | { readonly type: "tick" }

@@ -9,12 +9,8 @@ import {
   fromRecordedNodeState,
   toRecordedMessage,
   toRecordedNodeState,
-} from "../../checker/variants/etcd-library/records.ts";
-import type {
-  JsonObject,
-  JsonValue,
-  RecordingHeader,
-} from "../../checker/variants/etcd-library/records.ts";
+} from "./records.ts";
+import type { JsonObject, JsonValue, RecordingHeader } from "./records.ts";
 import {
   etcd3_1_4RaftRules,
   etcd3_4RaftRules,

@@ -21,10 +21,17 @@ import { deriveRulesFromRecordingHeader, replayTrace } from "./replay.ts";
 /** The server implements these rules, so no recording of the library exercises them. */
 const serverRules: readonly string[] = ["restartTicks", "repeatedRead"];
 
+const comparedWithLibrary = "integration/etcd-raft/differences.test.ts covers it";
+
 /** The rule values that no recording contradicts, each with the reason. */
 const exceptions: Readonly<Record<string, string>> = {
   "earlyRead=postponed":
     "only the recording of 3.4.23 contains reads, and that release does postpone them",
+  "demotedTransferee=aborted": "it was read from the source of 3.4.23",
+  "demotedTransferee=kept": comparedWithLibrary,
+  "nonMemberRead=accepted": comparedWithLibrary,
+  "snapshotStarts=atOnce": "it was read from the sources of 3.4.23 and 3.5.36",
+  "snapshotStarts=ifAppendIsDue": comparedWithLibrary,
   "snapshotEnds=onceHeld": "the library's interaction tests cover it",
   "tally=atLeast":
     "with three or five voters, both values end a campaign as soon as the grants or the rejections reach a quorum",

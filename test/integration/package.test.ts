@@ -118,7 +118,7 @@ test("a saved trace names the installed schema", () => {
 
 test("builds the driver for etcd's Raft library from the installed package", () => {
   const options = ["--scenario", "partition", "--election-tick", "3", "--quiet"];
-  assert.match(quorate("check", "etcd-library+prevote", ...options), /^exit 0\n/);
+  assert.match(quorate("check", "etcd-library", ...options), /^exit 0\n/);
 });
 
 const programs = readdirSync(examples)

@@ -4,19 +4,15 @@
  */
 
 import type { RaftEvent, RaftEventKind } from "../../model/raft/events.ts";
-import { compileLogLineTemplate } from "./line-template.ts";
+import { compileLogLineTemplate, wordingVersions } from "./line-template.ts";
 import type {
   NodeIdFormatter,
   LogLevel,
   ParsedTemplateFields,
   LogLineTemplate,
+  LogWordingVersion,
+  Printer,
 } from "./line-template.ts";
-
-/**
- * The etcd versions that changed the wording of log lines. Each value also stands for all later
- * versions up to the next one in the list.
- */
-export type LogWordingVersion = "3.1" | "3.4" | "3.5";
 
 interface FormattedRaftLine {
   readonly level: LogLevel;
@@ -47,7 +43,7 @@ const concatenate = <Parts extends Texts>(parts: Parts) => parts.join("") as Con
 
 interface Printable<Fields> {
   readonly level: LogLevel;
-  readonly print: (fields: Fields, formatId: NodeIdFormatter) => string;
+  readonly print: Printer<Fields>;
 }
 
 /** One template for all versions, or one for each version that changed the wording. */
@@ -200,7 +196,7 @@ export const raftLineTemplates = {
   restoringSnapshot: {
     "3.1": info(`${followerLog} starts to restore snapshot ${snapshot}`),
     "3.4": info(
-      "log [committed={commit:dec}, applied={applied:dec}, {offset:offset}] ",
+      "log [committed={commit:dec}, applied={applied:applied}, {offset:offset}] ",
       `starts to restore snapshot ${snapshot}`,
     ),
   },
@@ -329,8 +325,6 @@ interface TemplateEntry {
   readonly template: LogLineTemplate<string>;
 }
 
-const wordingVersions: readonly LogWordingVersion[] = ["3.1", "3.4", "3.5"];
-
 const listTemplateEntries = (table: object): readonly TemplateEntry[] =>
   Object.entries(table).flatMap(([name, versioned]) => {
     const kind = name as keyof Templates;
@@ -373,7 +367,7 @@ export function formatRaftEventAsLogLine(
   );
   if (entry === undefined) return null;
   const { template, source } = entry;
-  return { level: template.level, text: template.print(event, formatId), source };
+  return { level: template.level, text: template.print(event, formatId, wording), source };
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * Builds the driver, a Go program that runs etcd's Raft library for the checker. It is built
- * against Debian's package of the library, or against a patched copy.
+ * against the release that driver/go.mod pins, or against a checkout or fork of that release.
  */
 
 import { spawnSync } from "node:child_process";
@@ -18,117 +18,126 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { difference } from "es-toolkit";
+import { difference, omit } from "es-toolkit";
 
 import { UsageError } from "../../usage-error.ts";
 import { hashSourceTexts } from "../compile.ts";
-import { findUnsupportedEtcdRaftPatch } from "./patch-limits.ts";
 
-/** The directory in which Debian installs the sources of Go libraries. */
-const debianGoPath = "/usr/share/gocode";
-export const debianEtcdRaftDirectory = `${debianGoPath}/src/go.etcd.io/etcd/raft`;
+const modulePath = "go.etcd.io/raft/v3";
+const driverDirectory = fileURLToPath(new URL("driver", import.meta.url));
+
+/** The texts of a Go module's files, by relative path. */
+type Sources = Readonly<Record<string, string>>;
 
 interface BuiltDriver {
   readonly binary: string;
   /** The hash of the library's sources. */
   readonly hash: string;
-  /** The lines of those sources that the packaged library does not contain. */
-  readonly patchedLines: string;
+  /** The lines that a patch adds or changes, or null if the sources are those of the release. */
+  readonly patchedLines: string | null;
 }
 
 /**
- * Builds the driver in a temporary copy of the library, and runs its self-test, which checks that
- * the driver saves and restores all of the library's state. Verified binaries are kept in the
- * user's cache directory.
+ * Returns the read-only directory of the pinned release, which Go downloads on first use.
  *
- * @param directory - The `raft` directory of etcd 3.4. It is not modified.
- * @throws UsageError if Go or the library is missing, if the library has an unsupported patch, or
- *   if building or verifying fails.
+ * @throws UsageError if Go is missing or too old, or if the download fails.
  */
-export function buildEtcdDriver(directory: string = debianEtcdRaftDirectory): BuiltDriver {
-  const install = 'On Debian 12, run "apt-get install golang-go golang-etcd-server-dev".';
-  const goVersion = spawnSync("go", ["version"], { encoding: "utf8" });
-  if (goVersion.status !== 0)
-    throw new UsageError(`etcd-library needs Go, but "go" is not on the PATH. ${install}`);
-  if (!existsSync(debianEtcdRaftDirectory)) {
+export function downloadEtcdRaft(): string {
+  const found = spawnSync("go", ["env", "GOVERSION"], { cwd: driverDirectory, encoding: "utf8" });
+  if (!(Number(/go1\.(\d+)/.exec(found.stdout)?.[1]) >= 26)) {
+    const problem = found.error
+      ? '"go" is not on the PATH'
+      : `found ${found.stdout || found.stderr}`;
     throw new UsageError(
-      `etcd-library needs the sources of etcd 3.4 in ${debianEtcdRaftDirectory}. ${install}`,
+      `etcd-library needs Go 1.26 or later (https://go.dev/dl), but ${problem.trim()}.`,
     );
   }
-  if (!existsSync(join(directory, "raft.go"))) {
-    throw new UsageError(
-      `${directory}: raft.go not found; expected a copy of ${debianEtcdRaftDirectory}.`,
-    );
-  }
+  const failure = `etcd-library: cannot download ${modulePath}`;
+  run(failure, ["go", "mod", "download", modulePath]);
+  return run(failure, ["go", "list", "-m", "-f", "{{.Dir}}", modulePath]).trim();
+}
 
-  const library = readSources(directory);
-  const driver = readSources(fileURLToPath(new URL("driver", import.meta.url)));
-  const hash = hashSourceTexts(library.flat());
-  const packaged = readSources(debianEtcdRaftDirectory);
-  const unsupported = findUnsupportedEtcdRaftPatch(new Map(library), new Map(packaged));
-  if (unsupported !== null) throw new UsageError(`${directory}: ${unsupported}.`);
-  const patchedLines = difference(listLines(library), listLines(packaged)).join("\n");
-  const cache = resolve(
-    process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
-    "quorate",
-    "drivers",
-  );
-  const binary = join(cache, hashSourceTexts([hash, goVersion.stdout, ...driver.flat()]));
-  if (existsSync(binary)) return { binary, hash, patchedLines };
+/**
+ * Builds the driver, unless it is in the user's cache directory.
+ *
+ * @param directory - A checkout or fork of the library, which is not modified.
+ * @throws UsageError if Go is missing, if the library has another version or a patch that the
+ *   driver does not support, or if it does not compile.
+ */
+export function buildEtcdDriver(directory?: string): BuiltDriver {
+  const released = readSources(downloadEtcdRaft());
+  const release = { ...compile("etcd-library", released), patchedLines: null };
+  if (directory === undefined) return release;
 
-  const buildDirectory = createBuildDirectory(cache);
+  assertSupportedVersion(directory);
+  const patched = readSources(directory);
+  if (hashSources(patched) === release.hash) return release;
+  const input = JSON.stringify({
+    released: omitManifest(released),
+    patched: omitManifest(patched),
+  });
+  run(`${directory}: unsupported change to ${modulePath} 3.7`, [release.binary, "limits"], {
+    input,
+  });
+  const patchedLines = difference(listLines(patched), listLines(released)).join("\n");
+  return { ...compile(directory, patched), patchedLines };
+}
+
+/** The library does not state its version, but 3.7 is the first that has replaced gogo/protobuf. */
+function assertSupportedVersion(directory: string): void {
+  const expected = `expected a checkout of ${modulePath} 3.7 (https://github.com/etcd-io/raft)`;
+  const missing = ["raft.go", "go.mod"].find((name) => !existsSync(join(directory, name)));
+  if (missing !== undefined)
+    throw new UsageError(`${directory}: ${missing} not found; ${expected}.`);
+  const manifest = readFileSync(join(directory, "go.mod"), "utf8");
+  if (manifest.includes("github.com/gogo/protobuf"))
+    throw new UsageError(`${directory}: this is version 3.6 or earlier; ${expected}.`);
+  if (/^module\s+(\S+)/m.exec(manifest)?.[1] !== modulePath)
+    throw new UsageError(`${directory}: go.mod declares another module; ${expected}.`);
+}
+
+/** Compiles the driver with a temporary copy of a library, and runs its self-test. */
+function compile(name: string, library: Sources): Omit<BuiltDriver, "patchedLines"> {
+  const driver = readSources(driverDirectory);
+  const hash = hashSources(library);
+  const cache = resolve(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quorate");
+  const binary = join(cache, "drivers", hashSourceTexts([hash, hashSources(driver)]));
+  if (existsSync(binary)) return { binary, hash };
+
+  const cwd = createBuildDirectory(dirname(binary));
+  const write = (path: string, text: string): void => {
+    mkdirSync(dirname(join(cwd, path)), { recursive: true });
+    writeFileSync(join(cwd, path), text);
+  };
   try {
-    const libraryCopy = join(buildDirectory, "raft");
-    const driverCopy = join(buildDirectory, "main");
-    writeSources(libraryCopy, library);
-    writeSources(driverCopy, driver);
-    // Use `go build -overlay` to substitute the copy for the packaged library, so that Go's build
-    // cache stays valid.
-    const replacements: Record<string, string> = {};
-    for (const [path] of packaged) replacements[join(debianEtcdRaftDirectory, path)] = "";
-    for (const [path] of library)
-      replacements[join(debianEtcdRaftDirectory, path)] = join(libraryCopy, path);
-    replacements[join(debianEtcdRaftDirectory, "quorate_probe.go")] = join(
-      driverCopy,
-      "probe/probe.go",
-    );
-    const overlay = join(buildDirectory, "overlay.json");
-    writeFileSync(overlay, JSON.stringify({ Replace: replacements }));
-    const env = {
-      ...process.env,
-      GOPATH: debianGoPath,
-      GO111MODULE: "off",
-      GOFLAGS: "",
-      CGO_ENABLED: "0",
-    };
-    const run = (failure: string, program: string, ...args: string[]): void => {
-      const { status, stderr, error } = spawnSync(program, args, {
-        cwd: libraryCopy,
-        env,
-        encoding: "utf8",
-      });
-      if (status === 0) return;
-      const lines = (error?.message ?? stderr).split("\n").filter((line) => /^[^#]/.test(line));
-      throw new UsageError(`${directory}: ${failure}: ${lines.slice(0, 5).join("; ")}`);
-    };
-    const built = join(buildDirectory, "driver");
-    run(
-      "the library does not compile with the driver for etcd 3.4",
-      "go",
-      "build",
-      "-overlay",
-      overlay,
-      "-ldflags=-s -w",
-      "-o",
-      built,
-      "../main",
-    );
-    run("the driver cannot save this library's state", built, "verify");
-    renameSync(built, binary);
-    return { binary, hash, patchedLines };
+    for (const [path, text] of Object.entries(library))
+      write(join("raft", path), text.replaceAll(/\bglobalRand\s*\.\s*Intn\b/g, "probeDraw"));
+    for (const [path, text] of Object.entries(driver))
+      write(path.replace("probe/", "raft/quorate_"), text);
+    write("go.mod", `${driver["go.mod"]}\nreplace ${modulePath} => ./raft\n`);
+    // With -trimpath, Go's build cache does not depend on the temporary directory.
+    const build = ["go", "build", "-mod=mod", "-trimpath", "-buildvcs=false", "-ldflags=-s -w"];
+    run(`${name}: the library does not compile with the driver for 3.7`, build, { cwd });
+    run(`${name}: the driver cannot save this library's state`, [join(cwd, "driver"), "verify"]);
+    renameSync(join(cwd, "driver"), binary);
+    return { binary, hash };
   } finally {
-    rmSync(buildDirectory, { recursive: true, force: true });
+    rmSync(cwd, { recursive: true, force: true });
   }
+}
+
+/** Returns the output of a command, or throws a `UsageError` that begins with `failure`. */
+function run(
+  failure: string,
+  [program, ...args]: readonly string[],
+  { cwd = driverDirectory, input = "" } = {},
+): string {
+  const env = { ...process.env, GO111MODULE: "on", GOWORK: "off", GOFLAGS: "", CGO_ENABLED: "0" };
+  const result = spawnSync(program!, args, { cwd, input, env, encoding: "utf8" });
+  if (result.status === 0) return result.stdout;
+  const lines = (result.error?.message ?? result.stderr).split("\n");
+  const problems = lines.filter((line) => !/^($|#|go: downloading)/.test(line));
+  throw new UsageError(`${failure}: ${problems.slice(0, 5).join("; ")}`);
 }
 
 function createBuildDirectory(cache: string): string {
@@ -143,20 +152,19 @@ function createBuildDirectory(cache: string): string {
   }
 }
 
-type Sources = readonly (readonly [relativePath: string, text: string])[];
-
 function readSources(directory: string): Sources {
-  return readdirSync(directory, { recursive: true, encoding: "utf8" })
-    .filter((path) => /(?<!_test)\.go$|^layout\.txt$/.test(path) && !path.startsWith("rafttest"))
-    .sort()
-    .map((path) => [path, readFileSync(join(directory, path), "utf8")]);
+  const paths = readdirSync(directory, { recursive: true, encoding: "utf8" })
+    .filter((path) => /(?<!_test)\.go$|^go\.(mod|sum)$/.test(path))
+    .filter((path) => !/^(\.|(rafttest|tools|vendor)\/)/.test(path))
+    .sort();
+  return Object.fromEntries(
+    paths.map((path) => [path, readFileSync(join(directory, path), "utf8")]),
+  );
 }
 
-const listLines = (sources: Sources): string[] => sources.flatMap(([, text]) => text.split("\n"));
+const hashSources = (sources: Sources): string => hashSourceTexts(Object.entries(sources).flat());
 
-function writeSources(directory: string, sources: Sources): void {
-  for (const [path, text] of sources) {
-    mkdirSync(dirname(join(directory, path)), { recursive: true });
-    writeFileSync(join(directory, path), text);
-  }
-}
+const omitManifest = (sources: Sources): Sources => omit(sources, ["go.mod", "go.sum"]);
+
+const listLines = (sources: Sources): string[] =>
+  Object.values(omitManifest(sources)).flatMap((text) => text.split("\n"));

@@ -4,27 +4,30 @@
  */
 
 import { execFileSync, spawn } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import type { RecordedStep, RecordingHeader } from "./records.ts";
+import type { RaftStepResult } from "../../../model/raft/inputs.ts";
+import type { StepFunctionCall } from "../step-call.ts";
 
-/** The driver's response: a header, a step, or the reason why the request was rejected. */
-export type EtcdDriverResponse = RecordingHeader | RecordedStep | { readonly refused: string };
+export type EtcdDriverRequest = Omit<StepFunctionCall, "result">;
 
-export interface EtcdDriverConnection {
-  /** Sends a header, an action, or both in one object. driver/main.go describes the protocol. */
-  readonly request: (request: object) => EtcdDriverResponse;
-  /** Stops the driver. If this is never called, the driver exits when the current thread ends. */
-  readonly close: () => void;
-}
+/** The result of a step, with the library's log lines. After a panic, `node` is meaningless. */
+export type EtcdDriverResult = Omit<RaftStepResult, "events"> & {
+  readonly lines: readonly string[];
+};
+
+/** Computes one step, or says why it cannot. */
+export type EtcdDriver = (
+  request: EtcdDriverRequest,
+) => EtcdDriverResult | { readonly refused: string };
 
 /**
  * Starts the driver and connects to it through named pipes, which Node can read with blocking
- * calls.
+ * calls. The driver exits when the current thread ends.
  */
-export function connectToEtcdDriver(binary: string): EtcdDriverConnection {
+export function connectToEtcdDriver(binary: string): EtcdDriver {
   const directory = mkdtempSync(join(tmpdir(), "quorate-pipes-"));
   const pipes = [join(directory, "requests"), join(directory, "responses")] as const;
   execFileSync("mkfifo", pipes);
@@ -43,25 +46,19 @@ export function connectToEtcdDriver(binary: string): EtcdDriverConnection {
 
   const buffer = Buffer.alloc(1 << 16);
   const exited = { refused: "the driver has exited" };
-  return {
-    request(request) {
-      try {
-        writeFileSync(requests, `${JSON.stringify(request)}\n`);
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code === "EPIPE") return exited;
-        throw error;
-      }
-      let line = "";
-      while (!line.endsWith("\n")) {
-        const length = readSync(responses, buffer);
-        if (length === 0) return exited;
-        line += buffer.toString("utf8", 0, length);
-      }
-      return JSON.parse(line) as EtcdDriverResponse;
-    },
-    close() {
-      closeSync(requests);
-      closeSync(responses);
-    },
+  return (request) => {
+    try {
+      writeFileSync(requests, `${JSON.stringify(request)}\n`);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "EPIPE") return exited;
+      throw error;
+    }
+    let line = "";
+    while (!line.endsWith("\n")) {
+      const length = readSync(responses, buffer);
+      if (length === 0) return exited;
+      line += buffer.toString("utf8", 0, length);
+    }
+    return JSON.parse(line) as ReturnType<EtcdDriver>;
   };
 }

@@ -1,18 +1,19 @@
 /**
- * Runs the interaction tests of etcd's Raft library on the model. Debian's golang-etcd-server-dev
- * provides the test files of etcd 3.4. To add other versions, set QUORATE_RAFT_TESTDATA to a
- * comma-separated list such as `3.6:/path/to/raft/testdata`.
+ * Runs the interaction tests of etcd's Raft library 3.7 on the model. To add other versions, set
+ * QUORATE_RAFT_TESTDATA to a comma-separated list such as `3.6:/path/to/raft/testdata`.
  */
 
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, readdirSync } from "node:fs";
+import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
+import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
 import {
   etcd3_4RaftRules,
   etcd3_5RaftRules,
   etcd3_6RaftRules,
+  etcd3_7RaftRules,
 } from "../../../model/cluster/variants.ts";
 import { runInteractionTest } from "../../conformance/interaction.ts";
 
@@ -20,9 +21,9 @@ const versions = {
   "3.4": etcd3_4RaftRules,
   "3.5": etcd3_5RaftRules,
   "3.6": etcd3_6RaftRules,
+  "3.7": etcd3_7RaftRules,
 } as const;
 
-const debianTestdata = "/usr/share/gocode/src/go.etcd.io/etcd/raft/testdata";
 const extraTestdata = (process.env["QUORATE_RAFT_TESTDATA"] ?? "")
   .split(",")
   .filter((entry) => entry !== "");
@@ -33,12 +34,13 @@ const knownUnsupported =
 
 const isVersion = (name = ""): name is keyof typeof versions => name in versions;
 
-for (const entry of [`3.4:${debianTestdata}`, ...extraTestdata]) {
+for (const entry of [`3.7:${downloadEtcdRaft()}/testdata`, ...extraTestdata]) {
   const [version, directory = ""] = entry.split(":");
   if (!isVersion(version))
-    throw new Error(`QUORATE_RAFT_TESTDATA: ${entry} does not begin with 3.4:, 3.5: or 3.6:`);
+    throw new Error(
+      `QUORATE_RAFT_TESTDATA: ${entry} does not begin with a version from 3.4: to 3.7:`,
+    );
   test(`the model passes the interaction tests of etcd ${version}`, (context) => {
-    assert.ok(existsSync(directory), `${directory} is missing: install golang-etcd-server-dev`);
     const files = readdirSync(directory).filter((name) => name.endsWith(".txt"));
     assert.ok(files.length > 0, `${directory} has no .txt files`);
     let completed = 0;

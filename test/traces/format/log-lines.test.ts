@@ -15,7 +15,7 @@ import {
   parseRaftLine,
   raftLineTemplates,
 } from "../../../traces/format/raft-lines.ts";
-import type { LogWordingVersion } from "../../../traces/format/raft-lines.ts";
+import { wordingVersions } from "../../../traces/format/line-template.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
 const nodes = fc.integer({ min: 1, max: 5 }).map(asNodeId);
@@ -94,11 +94,13 @@ const idFormatters = fc
   .uniqueArray(hexId, { minLength: 5, maxLength: 5 })
   .map((ids) => (node: NodeId) => ids[node - 1] ?? "0");
 
-const wordings = fc.constantFrom<LogWordingVersion>("3.1", "3.4", "3.5");
+const wordings = fc.constantFrom(...wordingVersions);
 
 test("every formatted line matches exactly one template and parses back to its event", (context) => {
   const printed = new Set<string>();
-  const property = fc.property(events, wordings, idFormatters, (event, wording, formatId) => {
+  const property = fc.property(events, wordings, idFormatters, (event, wording, anyId) => {
+    // The hexadecimal lists of 3.7 can be told from decimal ones only if they contain a letter.
+    const formatId = (node: NodeId) => (wording < "3.7" ? anyId(node) : `a${anyId(node).slice(1)}`);
     const line = formatRaftEventAsLogLine(event, wording, formatId);
     if (line === null) {
       assert.equal(`${event.kind} ${wording}`, "switchedConfiguration 3.1");
@@ -113,12 +115,13 @@ test("every formatted line matches exactly one template and parses back to its e
     assert.ok(match?.wordings.includes(wording));
     assert.equal(match?.level, line.level);
     assert.equal(match?.source, line.source);
-    assertRoundTrip(match?.fields ?? {}, event, formatId);
+    const omitsCount = event.kind === "changeNotApplied" && wording >= "3.6";
+    assertRoundTrip(match?.fields ?? {}, omitsCount ? { ...event, count: 0 } : event, formatId);
   });
   fc.assert(property, createSeededFastCheckOptions(context, 4000));
   assert.equal(
     printed.size,
-    3 * kinds.length - 1,
+    wordingVersions.length * kinds.length - 1,
     "every kind of event should be formatted for each etcd version",
   );
 });
@@ -136,7 +139,7 @@ function assertRoundTrip(
   for (const [name, parsed] of Object.entries(fields)) {
     const value = values[name];
     if (ids.has(name)) assert.equal(parsed, value === 0 ? "0" : formatId(value as NodeId));
-    else if (name === "change") assert.match(String(parsed), /^\{ConfChange\w+Node \d+ /);
+    else if (name === "change") assert.match(String(parsed), /ConfChange\w+Node (node_id:)?\d+/);
     else if (Array.isArray(value)) {
       const expected = value.map((node: NodeId) => formatId(node));
       assert.deepEqual([...(parsed as string[])].sort(), expected.sort());
@@ -144,7 +147,7 @@ function assertRoundTrip(
   }
 }
 
-test("formatRaftEventAsLogLine prints voter IDs in decimal and in ascending order", () => {
+test("formatRaftEventAsLogLine prints voter IDs in ascending order, and in decimal before 3.7", () => {
   const formatId = (node: NodeId): string => ["60d0", "4bc7", "ff"][node - 1] ?? "";
   const voters = [1, 2, 3].map(asNodeId);
   const event: RaftEvent = {
@@ -157,6 +160,7 @@ test("formatRaftEventAsLogLine prints voter IDs in decimal and in ascending orde
     formatRaftEventAsLogLine(event, "3.4", formatId)?.text,
     "4bc7 switched to configuration voters=(255 19399 24784)",
   );
+  assert.match(formatRaftEventAsLogLine(event, "3.7", formatId)!.text, /\(ff 4bc7 60d0\)$/);
 });
 
 test("parseRaftLine returns null unless the whole text is a Raft log line", () => {
@@ -174,7 +178,7 @@ const [mn1, sn2] = ["8296553e8d2c027d", "60d080439b99d9ca"];
 test("parses the fields of lines from the etcd 3.1.4 incident", () => {
   assert.deepEqual(parseRaftLine(`${mn1} is starting a new election at term 151`), {
     kind: "startingElection",
-    wordings: ["3.1", "3.4", "3.5"],
+    wordings: wordingVersions,
     level: "I",
     source: "raft",
     fields: { node: mn1, term: 151 },
@@ -183,7 +187,7 @@ test("parses the fields of lines from the etcd 3.1.4 incident", () => {
     parseRaftLine(`raft.node: ${sn2} changed leader from ${sn2} to ${mn1} at term 152`),
     {
       kind: "changedLeader",
-      wordings: ["3.1", "3.4", "3.5"],
+      wordings: wordingVersions,
       level: "I",
       source: "node",
       fields: { node: sn2, from: sn2, lead: mn1, term: 152 },

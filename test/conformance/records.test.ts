@@ -8,16 +8,13 @@ import {
   fromRecordedMessage,
   toRecordedMessage,
   toRecordedNodeState,
-} from "../../../checker/variants/etcd-library/records.ts";
-import type {
-  RecordedInitialState,
-  RecordedMessage,
-} from "../../../checker/variants/etcd-library/records.ts";
-import { buildModelSetup } from "../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
-import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
-import { createUnreducedStateMachine } from "../../../checker/analysis/concretize.ts";
-import { createSeededRandom } from "../../support/random-walks.ts";
+} from "./records.ts";
+import type { RecordedInitialState, RecordedMessage } from "./records.ts";
+import { buildModelSetup } from "../support/model.ts";
+import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
+import { messageKey, nodeStateKey } from "../../model/cluster/member.ts";
+import { createUnreducedStateMachine } from "../../checker/analysis/concretize.ts";
+import { createSeededRandom } from "../support/random-walks.ts";
 
 test("round-trips the states and messages of random walks", () => {
   let [states, messages] = [0, 0];

@@ -1,14 +1,14 @@
 /**
- * Defines the JSON records that the driver reads and writes (see driver/records.go), and converts
- * between them and the model's types.
+ * Defines the JSON records in the recordings of etcd's Raft library, and converts between them and
+ * the model's types.
  */
 
-import { addToIndex, asNodeId, noIndex } from "../../../model/raft/ids.ts";
-import type { LogIndex, NodeId, Term } from "../../../model/raft/ids.ts";
-import type { ReadIndexResult } from "../../../model/raft/inputs.ts";
-import { expandEntryTerms, mergeEntryRuns } from "../../../model/raft/log.ts";
-import { confChangeTypeNames, membershipOf } from "../../../model/raft/membership.ts";
-import type { Message } from "../../../model/raft/message.ts";
+import { addToIndex, asNodeId, noIndex } from "../../model/raft/ids.ts";
+import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
+import type { ReadIndexResult } from "../../model/raft/inputs.ts";
+import { expandEntryTerms, mergeEntryRuns } from "../../model/raft/log.ts";
+import { confChangeTypeNames, membershipOf } from "../../model/raft/membership.ts";
+import type { Message } from "../../model/raft/message.ts";
 import type {
   ConfChange,
   LogEntryRun,
@@ -18,9 +18,9 @@ import type {
   RaftLog,
   ReadIndexQueue,
   Role,
-} from "../../../model/raft/node.ts";
-import { createNode } from "../../../model/raft/restart.ts";
-import type { ClusterSettings, RaftRules } from "../../../model/raft/rules.ts";
+} from "../../model/raft/node.ts";
+import { createNode } from "../../model/raft/restart.ts";
+import type { ClusterSettings, RaftRules } from "../../model/raft/rules.ts";
 
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | JsonObject;
 export interface JsonObject {
@@ -282,7 +282,6 @@ export function toRecordedNodeState(node: NodeState, settings: ClusterSettings):
     );
   }
   if (node.reads !== undefined) recorded["reads"] = toRecordedReads(node.reads);
-  if (node.own !== undefined) recorded["own"] = node.own;
   return recorded;
 }
 
@@ -307,7 +306,7 @@ function toRecordedEntries(
   });
 }
 
-export const toRecordedConfChange = ({ kind, member }: ConfChange): RecordedConfChange => ({
+const toRecordedConfChange = ({ kind, member }: ConfChange): RecordedConfChange => ({
   type: confChangeTypeNames[kind],
   node: member,
 });

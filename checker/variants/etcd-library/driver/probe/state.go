@@ -1,0 +1,219 @@
+// This file saves and restores the unexported state of a node, in the JSON form of the model's
+// NodeState (model/raft/node.ts).
+
+package raft
+
+import (
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"unsafe"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+type probeNode struct {
+	ID               uint64                     `json:"id"`
+	Term             uint64                     `json:"term"`
+	Vote             uint64                     `json:"vote"`
+	Lead             uint64                     `json:"lead"`
+	Role             string                     `json:"role"`
+	ElectionElapsed  int                        `json:"electionElapsed"`
+	HeartbeatElapsed int                        `json:"heartbeatElapsed"`
+	Timeout          int                        `json:"timeout"`
+	TimeoutOpen      bool                       `json:"timeoutOpen"`
+	Votes            []probeVote                `json:"votes"`
+	LeadTransferee   uint64                     `json:"leadTransferee"`
+	PendingConfIndex uint64                     `json:"pendingConfIndex"`
+	Commit           uint64                     `json:"commit"`
+	Applied          *uint64                    `json:"applied,omitempty"`
+	Log              probeLog                   `json:"log"`
+	Progress         []probeProgress            `json:"progress"`
+	Reads            *probeReads                `json:"reads,omitempty"`
+	Own              map[string]json.RawMessage `json:"own,omitempty"`
+}
+
+type probeVote struct {
+	From    uint64 `json:"from"`
+	Granted bool   `json:"granted"`
+}
+
+type probeLog struct {
+	Base probeRun   `json:"base"`
+	Runs []probeRun `json:"runs"`
+}
+
+type probeProgress struct {
+	ID              uint64   `json:"id"`
+	Match           uint64   `json:"match"`
+	Next            uint64   `json:"next"`
+	State           string   `json:"state"`
+	Paused          bool     `json:"paused"`
+	RecentActive    bool     `json:"recentActive"`
+	Inflights       []uint64 `json:"inflights"`
+	SentCommit      uint64   `json:"sentCommit,omitempty"`
+	PendingSnapshot uint64   `json:"pendingSnapshot,omitempty"`
+}
+
+type probeReads struct {
+	Pending   []probePendingRead `json:"pending"`
+	Postponed []probeRead        `json:"postponed"`
+	Count     uint64             `json:"count"`
+}
+
+type probeRead struct {
+	Context string `json:"context"`
+	From    uint64 `json:"from"`
+}
+
+type probePendingRead struct {
+	probeRead
+	Index  uint64   `json:"index"`
+	Acks   []uint64 `json:"acks"`
+	Number uint64   `json:"number"`
+}
+
+// These lists are indexed by StateType and by tracker.StateType.
+var (
+	probeRoles          = []string{"follower", "candidate", "leader", "preCandidate"}
+	probeProgressStates = []string{"probe", "replicate", "snapshot"}
+)
+
+var probeReleasedFields = strings.Fields(`id Term Vote readStates raftLog maxMsgSize maxUncommittedSize trk
+	state isLearner msgs msgsAfterAppend lead leadTransferee pendingConfIndex disableConfChangeValidation
+	uncommittedSize readOnly electionElapsed heartbeatElapsed checkQuorum preVote heartbeatTimeout electionTimeout
+	randomizedElectionTimeout disableProposalForwarding stepDownOnRemoval tick step logger
+	pendingReadIndexMessages traceLogger`)
+
+// probeAddedFields are the fields that a patch has added to the raft struct. They are saved in Own.
+var probeAddedFields = slices.DeleteFunc(reflect.VisibleFields(reflect.TypeFor[raft]()), func(field reflect.StructField) bool {
+	return slices.Contains(probeReleasedFields, field.Name)
+})
+
+// probeField returns a pointer to a field of r. Reflection alone cannot set unexported fields.
+func probeField(r *raft, field reflect.StructField) any {
+	return reflect.NewAt(field.Type, unsafe.Add(unsafe.Pointer(r), field.Offset)).Interface()
+}
+
+func (s *probeServer) save() probeNode {
+	r := s.raw.raft
+	node := probeNode{
+		ID: r.id, Term: r.Term, Vote: r.Vote, Lead: r.lead, Role: probeRoles[r.state],
+		ElectionElapsed: r.electionElapsed, HeartbeatElapsed: r.heartbeatElapsed, Timeout: r.randomizedElectionTimeout,
+		LeadTransferee: r.leadTransferee, PendingConfIndex: r.pendingConfIndex, Commit: r.raftLog.committed,
+		Log:   probeLog{s.encodeSnapshot(s.snapshot), probeEncodeEntries(r.raftLog.allEntries())},
+		Votes: []probeVote{}, Progress: []probeProgress{}, Reads: probeSaveReads(r), Own: map[string]json.RawMessage{},
+	}
+	if s.tracksMembership {
+		node.Applied = new(r.raftLog.applied)
+	}
+	for _, from := range slices.Sorted(maps.Keys(r.trk.Votes)) {
+		node.Votes = append(node.Votes, probeVote{from, r.trk.Votes[from]})
+	}
+	if r.state == StateLeader {
+		r.trk.Visit(func(id uint64, pr *tracker.Progress) {
+			node.Progress = append(node.Progress, probeSaveProgress(id, pr))
+		})
+	}
+	for _, field := range probeAddedFields {
+		node.Own[field.Name], _ = json.Marshal(probeField(r, field))
+	}
+	return node
+}
+
+func probeSaveProgress(id uint64, pr *tracker.Progress) probeProgress {
+	// Inflights does not export its contents, so free a copy one index at a time.
+	window, inflights := pr.Inflights.Clone(), []uint64{}
+	for last := pr.Match; window.Count() > 0; last++ {
+		for window.FreeLE(last); len(inflights)+window.Count() < pr.Inflights.Count(); {
+			inflights = append(inflights, last)
+		}
+	}
+	sentCommit := reflect.ValueOf(pr).Elem().FieldByName("sentCommit").Uint()
+	return probeProgress{id, pr.Match, pr.Next, probeProgressStates[pr.State], pr.MsgAppFlowPaused, pr.RecentActive, inflights, sentCommit, pr.PendingSnapshot}
+}
+
+// probeSaveReads omits the acknowledgements of confirmed reads, which have no further effect.
+func probeSaveReads(r *raft) *probeReads {
+	reads := &probeReads{[]probePendingRead{}, []probeRead{}, r.readOnly.confirmedReads}
+	encode := func(m *pb.Message) probeRead { return probeRead{string(m.GetEntries()[0].GetData()), m.GetFrom()} }
+	for _, request := range r.readOnly.unconfirmedReads {
+		reads.Count++
+		read := probePendingRead{encode(request.req), request.index, []uint64{}, reads.Count}
+		for _, id := range slices.Sorted(maps.Keys(r.readOnly.acks)) {
+			if r.readOnly.acks[id] >= read.Number {
+				read.Acks = append(read.Acks, id)
+			}
+		}
+		reads.Pending = append(reads.Pending, read)
+	}
+	for _, m := range r.pendingReadIndexMessages {
+		reads.Postponed = append(reads.Postponed, encode(m))
+	}
+	if reads.Count == 0 && len(reads.Postponed) == 0 {
+		return nil
+	}
+	return reads
+}
+
+func probeRestore(node probeNode, rules probeRules) *probeServer {
+	s := &probeServer{MemoryStorage: NewMemoryStorage(), rules: rules, tracksMembership: node.Applied != nil}
+	probeCurrent = s
+	entries := probeDecodeEntries(node.Log.Runs, node.Log.Base.Last)
+	s.store(s.decodeSnapshot(node.Log.Base), &pb.HardState{Term: &node.Term, Vote: &node.Vote, Commit: &node.Commit}, entries)
+	s.start(node.ID, node.Commit)
+	s.apply(entries[:node.Commit-node.Log.Base.Last])
+
+	r := s.raw.raft
+	r.state, r.lead, r.leadTransferee = StateType(slices.Index(probeRoles, node.Role)), node.Lead, node.LeadTransferee
+	r.electionElapsed, r.heartbeatElapsed, r.randomizedElectionTimeout = node.ElectionElapsed, node.HeartbeatElapsed, node.Timeout
+	r.pendingConfIndex = node.PendingConfIndex
+	if r.state == StateLeader {
+		r.step, r.tick = stepLeader, r.tickHeartbeat
+	} else if r.state != StateFollower {
+		r.step = stepCandidate
+	}
+	for _, vote := range node.Votes {
+		r.trk.Votes[vote.From] = vote.Granted
+	}
+	for _, peer := range node.Progress {
+		pr := r.trk.Progress[peer.ID]
+		pr.State, pr.Match, pr.Next = tracker.StateType(slices.Index(probeProgressStates, peer.State)), peer.Match, peer.Next
+		pr.MsgAppFlowPaused, pr.PendingSnapshot = peer.Paused, peer.PendingSnapshot
+		// A leader is always active itself. The model never reads that flag, so proofs may clear it.
+		pr.RecentActive = peer.RecentActive || peer.ID == r.id
+		pr.SentCommit(peer.SentCommit)
+		for _, last := range peer.Inflights {
+			pr.Inflights.Add(last, 0)
+		}
+	}
+	if node.Reads != nil {
+		s.restoreReads(*node.Reads)
+	}
+	for _, field := range probeAddedFields {
+		if text, ok := node.Own[field.Name]; ok {
+			probeCheck(json.Unmarshal(text, probeField(r, field)))
+		}
+	}
+	return s
+}
+
+func (s *probeServer) restoreReads(reads probeReads) {
+	r := s.raw.raft
+	decode := func(read probeRead) *pb.Message {
+		return s.decodeMessage(probeMessage{Type: "MsgReadIndex", From: read.From, Context: read.Context})
+	}
+	r.readOnly.confirmedReads = reads.Count - uint64(len(reads.Pending))
+	for _, read := range reads.Pending {
+		r.readOnly.unconfirmedReads = append(r.readOnly.unconfirmedReads, &readIndexRequest{req: decode(read.probeRead), index: read.Index})
+		for _, id := range read.Acks {
+			r.readOnly.acks[id] = read.Number
+		}
+	}
+	for _, read := range reads.Postponed {
+		r.pendingReadIndexMessages = append(r.pendingReadIndexMessages, decode(read))
+	}
+}
