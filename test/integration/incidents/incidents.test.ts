@@ -35,8 +35,22 @@ async function recordWithRetries(
   }
 }
 
+const recordings: Promise<IncidentRecording>[] = [];
+
+/** Also waits for the concurrent recordings, which the analysis of this one's logs would stall. */
+async function recordWithOthers(
+  schedule: FaultInjectionSchedule,
+  context: TestContext,
+): Promise<IncidentRecording> {
+  const recording = recordWithRetries(schedule, context);
+  recordings.push(recording);
+  await recording;
+  await Promise.allSettled(recordings);
+  return recording;
+}
+
 async function checkSuccessor(context: TestContext): Promise<void> {
-  const { truth, logs } = await recordWithRetries(
+  const { truth, logs } = await recordWithOthers(
     {
       seed: 1,
       version: "3.1.12",
@@ -69,7 +83,7 @@ async function checkLineOrder(version: string, context: TestContext): Promise<vo
     { kind: "restart", target: "leader", signal: "SIGTERM", holdMs: 0 },
     { kind: "kill", target: "leader" },
   ] as const;
-  const { logs } = await recordWithRetries(
+  const { logs } = await recordWithOthers(
     { seed: 1, version, size: 3, logFormat: "json", electionMs: 1000, preVote: true, faults },
     context,
   );
