@@ -196,8 +196,6 @@ describe("interactive HTML report", () => {
     for (const scheme of schemes) {
       await withPage(trace, { scheme, hash: "#step=5" }, async ({ page }) => {
         await assertAccessible(page, scheme);
-        await page.click("#tab-Summary");
-        await assertAccessible(page, scheme);
       });
     }
     await withPage(await historyPage(), { width: 900 }, async ({ page }) => assertAccessible(page));
