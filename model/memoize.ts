@@ -25,3 +25,9 @@ export function memoizeByString<Value>(compute: (text: string) => Value): (text:
     return value;
   };
 }
+
+/** Returns a function that numbers distinct texts from 1, in order of first appearance. */
+export function createNumbering(): (text: string) => number {
+  let count = 0;
+  return memoizeByString(() => (count += 1));
+}

@@ -9,6 +9,7 @@ import type {
   LinearizabilityViolation,
 } from "../../traces/format/linearizability.ts";
 import type { ClientHistory } from "../../traces/jepsen/client-history.ts";
+import { groupToMap } from "../../traces/util/group.ts";
 import type { Budget } from "../explore/budget.ts";
 import { dataTypes } from "./data-types.ts";
 import { Search, compareCompletions, hasResult, indexOperations } from "./search.ts";
@@ -22,13 +23,9 @@ export function checkLinearizability(
   budget: Budget,
 ): LinearizabilityResult {
   const effort: Effort = { budget, states: 0, stopReason: null };
-  const byKey = new Map<string | null, ClientOperation[]>();
+  const byKey = groupToMap(operations, ({ key }) => key);
   const counts = { ok: 0, fail: 0, info: 0 };
-  for (const operation of operations) {
-    counts[operation.outcome === "mismatch" ? "fail" : operation.outcome] += 1;
-    if (!byKey.has(operation.key)) byKey.set(operation.key, []);
-    byKey.get(operation.key)!.push(operation);
-  }
+  for (const { outcome } of operations) counts[outcome === "mismatch" ? "fail" : outcome] += 1;
   const type = dataTypes[dataType];
   const initialState = type.createState(initialValue);
   const outcomes: KeyOutcome[] = [];

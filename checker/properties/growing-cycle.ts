@@ -12,7 +12,7 @@ import { isEqual } from "es-toolkit";
 
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { ModelClusterState } from "../../traces/format/record.ts";
-import { toUserPropertyEnvironmentView, toUserPropertyMemberView } from "./user-property.ts";
+import { toStateView } from "./user-property.ts";
 import type { StateView, UserLivenessProperty } from "./user-property.ts";
 
 const farIterations = { first: 2 ** 40, count: 10_000 };
@@ -31,10 +31,7 @@ export function repeatCycle(
   states: readonly ModelClusterState[],
   members: readonly MemberIdentity[],
 ): "exact" | "sampled" | "unconfirmed" {
-  const views = states.map(({ localStates, shared }): StateView => ({
-    members: localStates.map((member) => toUserPropertyMemberView(member, members)),
-    environment: toUserPropertyEnvironmentView(shared),
-  }));
+  const views = states.map((state) => toStateView(state, members));
   if (views.some(isTrueOf)) return "unconfirmed";
   const reads = { linear: 0, irregular: 0 };
   let iteration = 0;

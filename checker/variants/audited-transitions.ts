@@ -11,6 +11,7 @@ import type {
   VariantModuleTransitions,
   TimeoutDrawOutcome,
 } from "../../model/cluster/variant-modules.ts";
+import { createNumbering } from "../../model/memoize.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
@@ -54,7 +55,7 @@ export function createCheckedVariantTransitions(
   const step: ConcreteTimeoutStepFunction = (node, input, rules) =>
     reconcileEvents(node, input, moduleStep(node, input, rules));
   const cache = new Map<string, ModuleCoverage & { outcomes: readonly TimeoutDrawOutcome[] }>();
-  const contextIds = new Map<string, number>();
+  const numberContext = createNumbering();
   let earlierCalls: StepFunctionCall[] = [];
 
   function assertRepeatable(call: StepFunctionCall): void {
@@ -97,10 +98,9 @@ export function createCheckedVariantTransitions(
 
   const branches: VariantModuleTransitions["branches"] = (node, rawInput, rules, options) => {
     const input = rawInput.kind === "tick" ? { ...rawInput, fires: false } : rawInput;
-    const context = JSON.stringify([rules, options]);
-    if (!contextIds.has(context)) contextIds.set(context, contextIds.size);
+    const context = numberContext(JSON.stringify([rules, options]));
     const transition = `${nodeStateKey(node)} ${JSON.stringify(input)}`;
-    const key = `${contextIds.get(context)} ${transition}`;
+    const key = `${context} ${transition}`;
     const cached = cache.get(key);
     if (cached !== undefined) {
       addCoverage(cached.statements, cached.differs);

@@ -2,7 +2,7 @@
 
 import { range, uniqBy } from "es-toolkit";
 
-import { memoizeByObject } from "../../../model/memoize.ts";
+import { createNumbering, memoizeByObject } from "../../../model/memoize.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { checkFacts } from "./facts.ts";
@@ -118,14 +118,12 @@ const forgetElection = ({ campaigner, others }: Election): AbstractMember[] =>
     isNotAhead: false,
   }));
 
-const numbers = new Map<string, number>();
+const numberOfText = createNumbering();
 
 /** Numbers the few distinct members and messages, which keeps keys short. */
-const numberOf = memoizeByObject((value: AbstractMember | AbstractMessage): number => {
-  const text = JSON.stringify(value);
-  if (!numbers.has(text)) numbers.set(text, numbers.size);
-  return numbers.get(text)!;
-});
+const numberOf = memoizeByObject((value: AbstractMember | AbstractMessage): number =>
+  numberOfText(JSON.stringify(value)),
+);
 
 const toParticipantKey = memoizeByObject(({ member, inbox }: Participant): string =>
   [member, ...inbox].map(numberOf).join(),

@@ -19,7 +19,7 @@ import { createMember } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { CanonicalStateRelabeling } from "../../../model/cluster/system.ts";
-import { memoizeByObject, memoizeByString } from "../../../model/memoize.ts";
+import { createNumbering, memoizeByObject } from "../../../model/memoize.ts";
 import { createCanonicalizer } from "../../../model/reductions/canonical.ts";
 import type { UntimedState } from "./model.ts";
 import { ProofAbandoned } from "./steps.ts";
@@ -41,8 +41,7 @@ export function createRenumberer(
     areCrashesPermanent: false,
     hasClients: false,
   })!;
-  let signatureCount = 0;
-  const identify = memoizeByString(() => (signatureCount += 1));
+  const identify = createNumbering();
   const identifyNode = memoizeByObject((node: UntimedNode) =>
     identify(canonical.signature(0, toMember(node, []))),
   );
