@@ -5,6 +5,7 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import type { ClusterSearchResult } from "../../analysis/search-gaps.ts";
+import { withZeroCounts } from "../../explore/counters.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { canonicalizeState } from "../../explore/successors.ts";
@@ -53,8 +54,8 @@ export function findInitialStateIndex(
   return initial.findIndex((start) => clusterStateKey(canonicalizeState(cluster, start)) === key);
 }
 
-export function toMethodSearch({ setup, explored }: FinishedSearch): MethodSearch {
-  const { states, transitions, depth, frontier, stopReason, boundHits, actions } = explored;
+export function toMethodSearch({ setup, cluster, explored }: FinishedSearch): MethodSearch {
+  const { states, transitions, depth, frontier, stopReason } = explored;
   return {
     states,
     transitions,
@@ -62,7 +63,7 @@ export function toMethodSearch({ setup, explored }: FinishedSearch): MethodSearc
     frontier,
     stopReason,
     reductions: listAppliedReductions(setup),
-    boundHits,
-    actions,
+    boundHits: withZeroCounts(cluster.bounds, explored.boundHits),
+    actions: withZeroCounts(cluster.actionKinds, explored.actions),
   };
 }

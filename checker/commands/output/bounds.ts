@@ -148,6 +148,9 @@ function formatStatistics(search: SearchStatistics): readonly string[] {
       .join(", ");
   const details = {
     "actions taken": listCounts(actions),
+    "actions never taken": Object.keys(actions)
+      .filter((kind) => actions[kind] === 0)
+      .join(", "),
     "steps excluded by each bound": listCounts(boundHits),
   };
   const size = listCounts({ states, transitions, depth });
