@@ -3,7 +3,12 @@
 import { basename } from "node:path";
 
 import type { LinearizabilityResult } from "../../traces/format/linearizability.ts";
-import { serializeQuorateDocument } from "../../traces/format/write.ts";
+import {
+  hashForFileName,
+  sanitizeFileName,
+  serializeQuorateDocument,
+  writeFileAtomic,
+} from "../../traces/format/write.ts";
 import { isSkippedFile, readClientHistory } from "../../traces/jepsen/client-files.ts";
 import type { ClassifiedFile } from "../../traces/jepsen/client-files.ts";
 import type { ClientHistory, HistoryReadingOptions } from "../../traces/jepsen/client-history.ts";
@@ -18,6 +23,7 @@ import {
   maxShownViolations,
 } from "../../traces/render/linearizability.ts";
 import { formatCountWithNoun, formatList, wrapText } from "../../traces/util/format.ts";
+import type { Result } from "../../traces/util/result.ts";
 import { startBudget } from "../check/limits.ts";
 import { checkLinearizability } from "../linearizability/linearizability.ts";
 import { UsageError } from "../usage-error.ts";
@@ -28,14 +34,15 @@ interface HistoryOptions extends HistoryReadingOptions {
   readonly format: "text" | "json";
   readonly maxSeconds: number;
   readonly maxStates?: number;
+  readonly out?: string;
 }
 
 /**
- * Checks each history within its own limits.
+ * Checks each history within its own limits, and with `--out` draws its timeline.
  *
  * @returns The exit code: 1 if a history is not linearizable, or else 3 if one is undecided.
- * @throws UsageError if a history is malformed , but only after the other results have been
- *   printed.
+ * @throws UsageError if a history is malformed or a timeline cannot be saved, but only after the
+ *   other results have been printed.
  */
 export async function validateClientHistories(
   files: readonly ClassifiedFile[],
@@ -53,7 +60,12 @@ export async function validateClientHistories(
       errors.push(history.error);
       continue;
     }
-    const result = checkLinearizability(history.value, startBudget(options));
+    let result = checkLinearizability(history.value, startBudget(options));
+    if (options.out !== undefined) {
+      const saved = await saveTimeline(history.value, result, options.out);
+      if (saved.ok) result = { ...result, html: saved.value };
+      else errors.push(saved.error);
+    }
     histories.push(result);
     if (options.format === "text") out(formatResult(history.value, result));
   }
@@ -79,6 +91,17 @@ export async function validateClientHistories(
   return count("unknown") > 0 ? 3 : 0;
 }
 
+/** Saves the HTML timeline under a name that is unique to the history, and returns its path. */
+async function saveTimeline(
+  history: ClientHistory,
+  result: LinearizabilityResult,
+  directory: string,
+): Promise<Result<string>> {
+  const { renderClientHistoryPage } = await import("../../traces/render/html/page.tsx");
+  const name = `${sanitizeFileName(basename(history.file))}.${hashForFileName(history)}.html`;
+  return writeFileAtomic(directory, name, await renderClientHistoryPage(history, result));
+}
+
 function formatResult({ nemesis }: ClientHistory, result: LinearizabilityResult): string {
   const lines = [`${formatHistoryVerdict(result)}: ${formatHistorySize(result)}.`];
   for (const violation of result.violations.slice(0, maxShownViolations)) {
@@ -93,5 +116,6 @@ function formatResult({ nemesis }: ClientHistory, result: LinearizabilityResult)
   }
   if (result.violations.length > 0) lines.push("");
   lines.push(...listHistoryNotes(result).map(formatReportNote));
+  if (result.html !== undefined) lines.push(`Timeline: ${result.html}`);
   return lines.join("\n");
 }

@@ -57,6 +57,7 @@ export function addValidateLogsCommand(
     .option("--independent", "read a history's values as [key value] (default: inferred)")
     .option("--no-independent", "do not read them as [key value]")
     .option("--initial-value <edn>", 'first value of each key (default: nil, or "" for kv)')
+    .option("--out <dir>", "write the timeline of each history to this directory")
     .option("--max-states <n>", "state limit for each history", createIntegerParser(1))
     .option(
       "--max-seconds <time>",
@@ -73,14 +74,18 @@ export function addValidateLogsCommand(
         const { validateClientHistories } = await import("./validate-histories.ts");
         setExitCode(await validateClientHistories(files, options, out));
       } else {
-        rejectOptions(command, historyOptions, "applies to a client history, not to etcd's logs.");
+        rejectOptions(
+          command,
+          historyOptions,
+          `applies to a client history, not to etcd's logs. "quorate incident" finds their traces.`,
+        );
         setExitCode(await runValidateLogsCommand(files, options, out));
       }
     });
 }
 
 const logOptions = ["--variant", "--member", "--election-tick"];
-const historyOptions = ["--data-type", "--independent", "--initial-value", "--max-states"];
+const historyOptions = ["--data-type", "--independent", "--initial-value", "--out", "--max-states"];
 
 function rejectOptions(command: Command, flags: readonly string[], problem: string): void {
   const given = command.options.find(

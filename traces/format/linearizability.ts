@@ -75,6 +75,8 @@ const historyResultSchema = strictObject({
   stopReason: Type.Union([stringEnum("states", "time", "interrupted", "memory"), Type.Null()]),
   states: countSchema,
   notes: Type.Array(Type.String()),
+  /** The path of the HTML timeline. It is present only with `--out`. */
+  html: Type.Optional(Type.String()),
 });
 export type LinearizabilityResult = InferReadonly<typeof historyResultSchema>;
 

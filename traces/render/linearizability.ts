@@ -1,4 +1,4 @@
-/** Words the results of a linearizability check. */
+/** Words the results of a linearizability check, for both the terminal and the HTML timeline. */
 
 import type {
   ClientOperation,
@@ -22,7 +22,7 @@ export function abbreviate(text: string): string {
 }
 
 /** Formats an operation as "read 1", "cas 1 → 2" or, with the version 7, "cas 1 → [7 2]". */
-function formatClientOperation(operation: ClientOperation, shorten = abbreviate): string {
+export function formatClientOperation(operation: ClientOperation, shorten = abbreviate): string {
   const { f, expected, written, version, outcome } = operation;
   const values = [expected, written].filter((value) => value !== null).map(shorten);
   if (version !== null) values.push(`[${version} ${values.pop()}]`);

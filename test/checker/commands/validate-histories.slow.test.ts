@@ -1,7 +1,7 @@
 /** Tests `validate` on client histories, and the exports to standard formats. */
 
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { gzipSync } from "node:zlib";
@@ -94,10 +94,14 @@ test("checks each key on its own, and escapes a compressed history's text", asyn
   ];
   const file = join(directory, "history");
   writeFileSync(file, gzipSync(rows.join("\n")));
-  const { code, out } = await runQuorate("validate", file);
+  const { code, out } = await runQuorate("validate", file, "--out", directory);
   assert.equal(code, 1);
   assert.match(out, /read nil on key :a .*Last nemesis event \(line 3\)/s);
   assert.ok(!out.includes("\u001b") && !out.includes("\u009b"));
+  const page = readdirSync(directory).find((name) => name.endsWith(".html"))!;
+  const html = readFileSync(join(directory, page), "utf8");
+  assert.match(html, /class="bar operation impossible"[^>]*>read nil</);
+  assert.doesNotMatch(html, /<script|<img/);
 });
 
 test("a stale read in an exported history returns a value that was written", async () => {

@@ -171,7 +171,7 @@ fastTest("incident names the first line that no trace prints, and exits with 3",
 fastTest("validate leaves the search for a trace to incident", async () => {
   const { code, err } = await runQuorate("validate", recording("leader-partitioned"), "--out", "x");
   assert.equal(code, 2);
-  assert.match(err, /unknown option '--out'/);
+  assert.match(err, /--out applies to a client history.*quorate incident/);
 });
 
 fastTest("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
