@@ -2,7 +2,7 @@
 
 import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
 import { asTerm } from "../../../model/raft/ids.ts";
-import { lastIndex } from "../../../model/raft/log.ts";
+import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
@@ -24,10 +24,12 @@ export function checkFacts(protocol: Protocol): void {
   // These checks choose their own gaps between terms.
   for (const node of nodes.filter(({ term }) => term === nodes[0]!.term)) {
     checkFollowing(node, protocol);
-    if (node.log !== nodes[0]!.log) continue;
+    if (node.log !== nodes[0]!.log && lastTerm(node.log) !== node.term) continue;
     checkLease(node, protocol);
     if (node.role !== "leader") checkExpiry(node, protocol);
-    if (node.role === "candidate") checkLeading(node, protocol);
+    if (node.role !== "candidate") continue;
+    checkLeading(node, protocol, "slowest");
+    checkLeading(node, protocol, "fastest");
   }
 }
 
@@ -58,7 +60,7 @@ function checkFollowing(before: NodeState, protocol: Protocol): void {
   }
 }
 
-/** Checks that a member that hears from a leader keeps it for a whole timeout. */
+/** Checks that a member that hears from a leader keeps it for a whole timeout, and can hear it at any time. */
 function checkLease(start: NodeState, protocol: Protocol): void {
   const term = asTerm(start.term + 1);
   const follower = deliver(start, { type: "MsgHeartbeat", term }, protocol).node;
@@ -68,6 +70,9 @@ function checkLease(start: NodeState, protocol: Protocol): void {
     node = result.node;
     const waits = isUnchanged({ ...follower, electionElapsed: ticks }, node);
     demand(waits && result.sent.length === 0, "no timer expires early (F4)");
+    const heard = deliver(node, { type: "MsgHeartbeat", term }, protocol);
+    const isRenewed = isUnchanged(follower, heard.node) && heard.sent.length === 1;
+    demand(isRenewed, "members keep following a leader (F2)");
   }
 }
 
@@ -81,11 +86,16 @@ function checkExpiry(start: NodeState, protocol: Protocol): void {
   demand(false, "every timer expires (F4)");
 }
 
-/** Elects a candidate, which a bare quorum then answers just before each quorum check. */
-function checkLeading(candidate: NodeState, protocol: Protocol): void {
+/**
+ * Elects a candidate, and runs it for three timeouts.
+ *
+ * @param pace - A bare quorum answers just before each quorum check, or all answer before each tick.
+ */
+function checkLeading(candidate: NodeState, protocol: Protocol, pace: "slowest" | "fastest"): void {
   const { members, electionTick } = protocol.rules;
   const { id, term } = candidate;
-  const quorum = members.filter((other) => other !== id).slice(0, quorumSize(members.length) - 1);
+  const peers = members.filter((other) => other !== id);
+  const quorum = pace === "fastest" ? peers : peers.slice(0, quorumSize(members.length) - 1);
   let node = candidate;
   const respond = (type: Message["type"], reject: boolean): void => {
     const index = reject ? lastIndex(candidate.log) : lastIndex(node.log);
@@ -105,7 +115,7 @@ function checkLeading(candidate: NodeState, protocol: Protocol): void {
       ),
     };
     for (let ticks = 1; ticks <= electionTick; ticks += 1) {
-      if (ticks === electionTick) respond("MsgHeartbeatResp", false);
+      if (pace === "fastest" || ticks === electionTick) respond("MsgHeartbeatResp", false);
       const result = runInput(node, { kind: "tick", fires: true }, protocol);
       node = result.node;
       const heartbeats = result.sent.filter(({ type }) => type === "MsgHeartbeat");

@@ -85,6 +85,9 @@ const logsNotAhead = [
 ];
 const logsAhead = [createLog(2, 6), createLog(3, 4)];
 
+/** Returns a log that ends in its owner's current term. It stands for one equal to the campaigner's. */
+const createCurrentLog = (term: Term): RaftLog => createLog(term, lastIndex(campaignerLog));
+
 /** A representative has the first or the last ID, and exchanges messages with the other one. */
 const peerOf = ({ id }: Pick<NodeState, "id">, { members }: RaftRules): NodeId =>
   asNodeId(id === 1 ? members.length : 1);
@@ -98,7 +101,7 @@ export function listRepresentatives(member: AbstractMember, rules: RaftRules): N
   for (const id of [1, rules.members.length].map(asNodeId)) {
     const roles = listRoleStates(member, id, rules);
     for (const term of representativeTerms[member.term]) {
-      for (const log of logs) {
+      for (const log of [...logs, createCurrentLog(term)]) {
         const commit = id === 1 ? noIndex : lastIndex(log);
         const node = createNode(id, { term, vote: noNode, commit, log }, rules, "open");
         nodes.push(...roles.map((fields) => ({ ...node, ...fields })));
@@ -158,7 +161,11 @@ export function deliver(
   fields: Pick<Message, "type" | "term"> & Partial<Message>,
   protocol: Protocol,
 ): RaftStepResult {
-  const { term: logTerm, last: index } = campaignerLog.runs[0]!;
+  const endsInRecentTerm = lastTerm(node.log) >= representativeTerms.lower[0]!;
+  const [logTerm, index] = [
+    lastTerm(endsInRecentTerm ? node.log : campaignerLog),
+    lastIndex(campaignerLog),
+  ];
   const from = peerOf(node, protocol.rules);
   const message = createMessage(node.id, fields.type, node, { from, logTerm, index, ...fields });
   const result = runInput(node, { kind: "deliver", message }, protocol);
@@ -234,7 +241,7 @@ export const listAnswers = (
         member: {
           term: toRelativeTerm(node.term),
           isLeaderless: hasNoLeader,
-          isNotAhead: isGrant && hasNoLeader && logsNotAhead.includes(node.log),
+          isNotAhead: isGrant && hasNoLeader && !logsAhead.includes(node.log),
         },
         sent: response && response.type !== "MsgAppResp" ? toAbstractMessage(response) : null,
         raisesTerm: node.term > before.term,

@@ -13,7 +13,7 @@ import { eventuallyStableLeader } from "../../../checker/properties/progress.ts"
 import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import { noNode } from "../../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
-import { lastIndex } from "../../../model/raft/log.ts";
+import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
@@ -60,6 +60,10 @@ const edits: Readonly<Record<string, Edit>> = {
     message?.type === "MsgPreVote" ? withNode(result, { electionElapsed: 0 }) : result,
   "a heartbeat leaves the timer running": (result, { electionElapsed }, message) =>
     message?.type === "MsgHeartbeat" ? withNode(result, { electionElapsed }) : result,
+  "a late heartbeat is ignored": (result, before, message) =>
+    message?.type === "MsgHeartbeat" && before.electionElapsed === 2
+      ? { ...result, node: before, sent: [] }
+      : result,
   "a follower does not record its leader": (result) =>
     result.node.role === "follower" ? withNode(result, { lead: noNode }) : result,
   "a pre-candidate never times out": (result, before, message) =>
@@ -71,6 +75,21 @@ const edits: Readonly<Record<string, Edit>> = {
   "a peer that has caught up gets no heartbeat": dropMessages(({ to }, { progress, log }) =>
     progress.some(({ id, match }) => id === to && match === lastIndex(log)),
   ),
+  "a peer that has answered gets no heartbeat": dropMessages(
+    ({ type, to }, { progress }) =>
+      type === "MsgHeartbeat" && progress.some(({ id, recentActive }) => id === to && recentActive),
+  ),
+  "an early response deposes the leader": (result, { role, electionElapsed }, message) =>
+    role === "leader" && message?.type === "MsgHeartbeatResp" && electionElapsed === 2
+      ? withNode(result, { role: "follower", lead: noNode, progress: [] })
+      : result,
+  "an entry of the current term prevents a pre-vote": dropMessages(
+    ({ type }, { term, log }) => type === "MsgPreVoteResp" && lastTerm(log) === term,
+  ),
+  "an entry of the current term stops the timer": (result, before, message) =>
+    !message && before.role === "follower" && lastTerm(before.log) === before.term
+      ? { ...result, node: before, sent: [] }
+      : result,
   "a new leader sends no append": dropMessages(({ type }) => type === "MsgApp"),
   "only lower IDs get a vote": dropMessages(
     ({ type, from, to }) => type === "MsgVoteResp" && to > from,
@@ -78,6 +97,7 @@ const edits: Readonly<Record<string, Edit>> = {
 };
 
 fastTest("proves no edit that breaks elections or heartbeats", async () => {
+  const proved: string[] = [];
   for (const [name, edit] of Object.entries(edits)) {
     const failure = await findFailure("etcd-3.6", 3, (node, input, rules) =>
       edit(
@@ -86,8 +106,9 @@ fastTest("proves no edit that breaks elections or heartbeats", async () => {
         "message" in input ? input.message : undefined,
       ),
     );
-    assert.notEqual(failure, null, name);
+    if (failure === null) proved.push(name);
   }
+  assert.deepEqual(proved, []);
 });
 
 type Members = Partial<NonNullable<ScenarioFile["cluster"]>[number]>[];
