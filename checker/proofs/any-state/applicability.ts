@@ -59,6 +59,18 @@ export function isAnyStateProofApplicable({
   );
 }
 
+/** Says why a variant with PreVote and a delay is not covered, if its timing or a module is the reason. */
+export function describeUncoveredDelay({ variant, scenario, searchConfig }: ModelSetup): string[] {
+  const { delay, skew } = searchConfig.network;
+  if (!variant.rules.preVote || typeof delay !== "number" || skew === "async") return [];
+  if (variant.rules.module !== undefined)
+    return ["the proof from any state does not cover modules"];
+  if (delay <= computeMaxCoveredDelay(scenario.electionTick, skew)) return [];
+  return [
+    `for this delay and skew, the proof from any state needs --election-tick ${2 * (delay + skew) + 1} or more`,
+  ];
+}
+
 /** Tests whether a majority remains even if no member restarts and no partition heals. */
 function keepsMajority(members: readonly Member[], scenario: Scenario): boolean {
   const { budgets, targets, pauseTicks } = scenario;

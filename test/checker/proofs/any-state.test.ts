@@ -176,6 +176,12 @@ fastTest("a check with a delay names the properties that it omits", async () => 
   assert.match(out, /Not\s+checked:\s+ElectionRounds,\s+EventuallyCommitted/);
 });
 
+fastTest("an undecided delay names the election timeout that the proof needs", async () => {
+  const options = "--delay 2 --property EventuallyStableLeader --max-states 10";
+  const { out } = await runQuorate("check", "etcd-3.6", ...options.split(" "));
+  assert.match(out, /needs\s+--election-tick\s+7\s/);
+});
+
 slowTest("the exact search agrees on both sides of the timing inequality", async () => {
   for (const [electionTick, delay] of [
     [3, 0],
