@@ -178,7 +178,10 @@ function findWitnessDown({ outage, downtimes, nameOf }: OutageContext): Cause | 
 function findTransfer(leader: string, context: OutageContext): Cause | null {
   const { events, outage, downtimes, analysis, nameOf } = context;
   // A transfer that the leader outlasted did not end its tenure.
-  if (events.some(({ kind, member }) => kind === "lostQuorum" && member === leader)) return null;
+  const stepDown = events.find(
+    ({ kind, member }) => member === leader && (kind === "lostQuorum" || kind === "deposed"),
+  );
+  if (stepDown?.kind === "lostQuorum") return null;
   // Without the target's log, the old leader's lines may be ordered after the result of the election.
   const late = sliceByTime(
     analysis.summaries.get(leader)?.electionEvents ?? [],
@@ -196,7 +199,8 @@ function findTransfer(leader: string, context: OutageContext): Cause | null {
   // Without the target's log, the transfer is known to have worked if its vote request arrived.
   const deposedBy = deposed?.by;
   const target =
-    filterElectionEventsByKind("campaign", transfer)[0]?.member ??
+    filterElectionEventsByKind("campaign", transfer).find(({ member }) => member !== leader)
+      ?.member ??
     filterElectionEventsByKind("transferRequested", transfer).find(
       ({ to }) =>
         outage.next?.leader === to || (deposedBy?.from === to && deposedBy.type === "MsgVote"),
@@ -481,17 +485,9 @@ function describeRejectedVotes({ events, analysis, nameOf }: OutageContext): Sta
   const won = new Set(
     filterElectionEventsByKind("elected", events).map(({ member, term }) => `${member} ${term}`),
   );
-  // A request that arrives after the voter has accepted the candidate as leader decides nothing.
-  const accepted = new Map(
-    filterElectionEventsByKind("follows", events).map(({ member, lead, term, timeMs }) => [
-      `${member} ${lead} ${term}`,
-      timeMs,
-    ]),
-  );
+  // A rejection in a term that the candidate won decided nothing, and may come long afterwards.
   const rejected = filterElectionEventsByKind("rejected", events).filter(
-    ({ member, candidate, term, timeMs }) =>
-      !won.has(`${candidate} ${term}`) ||
-      timeMs < (accepted.get(`${member} ${candidate} ${term}`) ?? Infinity),
+    ({ candidate, event }) => !won.has(`${candidate} ${findRejection(event)?.term}`),
   );
   const groups = groupToMap(
     rejected,
@@ -502,9 +498,7 @@ function describeRejectedVotes({ events, analysis, nameOf }: OutageContext): Sta
     const voters = uniq(votes.map(({ member }) => member));
     const terms = uniq(votes.map(({ term }) => term));
     const lines = linesOf(votes);
-    const isLost =
-      (analysis.hasAllLogs || leavesNoQuorum(voters, analysis)) &&
-      !terms.some((term) => won.has(`${candidate} ${term}`));
+    const isLost = analysis.hasAllLogs || leavesNoQuorum(voters, analysis);
     if (hasStaleLog && !isPreVote && isLost) {
       const elections = terms.length === 1 ? "an election" : `${terms.length} elections`;
       let message = `${nameOf(candidate)} lost ${elections} because of its stale log`;
@@ -514,7 +508,8 @@ function describeRejectedVotes({ events, analysis, nameOf }: OutageContext): Sta
     }
     let reason = "";
     if (hasStaleLog) reason = ", whose log was stale";
-    else if (lines.every(showsEarlierVote)) reason = ", having already voted in that term";
+    else if (!isPreVote && lines.every((line) => (findRejection(line)?.vote ?? "0") !== "0"))
+      reason = ", having already voted in that term";
     return {
       message: `${analysis.formatNames(voters)} rejected ${formatRequests(votes)} from ${nameOf(candidate)}${reason}.`,
       lines,
@@ -532,11 +527,8 @@ function followsNewTerm(vote: HistoryEvent, { order }: LogAnalysis): boolean {
 
 const maxLinesInStep = 6;
 
-const showsEarlierVote = ({ line }: HistoryEvent): boolean =>
-  line.source === "raft" &&
-  line.parsed.kind === "rejectedVote" &&
-  line.parsed.fields.type === "MsgVote" &&
-  line.parsed.fields.vote !== "0";
+const findRejection = ({ line }: HistoryEvent) =>
+  line.source === "raft" && line.parsed.kind === "rejectedVote" ? line.parsed.fields : undefined;
 
 /** Describes the failed campaigns of members whose requests no voter logs as ignored or rejected. */
 function describeUnansweredCampaigns(context: OutageContext): Statement[] {

@@ -42,7 +42,7 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
         message: replaceIdsWithNames(line.message, analysis),
       })),
     })),
-    warnings: quoteWarnings({ startMs: -Infinity, endMs: Infinity }, analysis),
+    warnings: quoteWarnings({ startMs: -Infinity, endMs: Infinity, previous: null }, analysis),
     notes: listNotes(analysis),
   };
 }
@@ -127,7 +127,12 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): LoggedOuta
   const resolutionMs = began.line.timestamp?.resolutionMs;
   // A member that moves straight from one leader to the next does not show how long the change took.
   const isMeasured = resolutionMs !== undefined && (isClusterWide || measured.durationMs > 0);
-  const length = !isMeasured ? null : formatLength(measured, resolutionMs, analysis.electionMs);
+  const course = describeOutageCourse(outage, analysis);
+  // Without a known cause, the outage may have begun before any line shows it.
+  const qualifier = course.cause.clause === null ? "at least " : qualifiers[course.cause.kind];
+  const length = !isMeasured
+    ? null
+    : formatLength(measured, resolutionMs, analysis.electionMs, qualifier);
 
   let message = describeSubject(outage, analysis).replace(/^no /, "No ");
   if (length !== null) message += ` for ${length}`;
@@ -145,7 +150,7 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): LoggedOuta
     ...measured,
     length,
     clusterWide: isClusterWide,
-    ...describeOutageCourse(outage, analysis),
+    ...course,
   };
 }
 
@@ -162,11 +167,21 @@ const hasUnknownStart = (
   electionMs: number,
 ): boolean => maxDurationMs !== null && maxDurationMs - durationMs > 2 * electionMs;
 
+/**
+ * With these causes, no line shows when the leader failed. A follower campaigns after one to two
+ * election timeouts, of which the length includes one. A step-down is taken to need the mean.
+ */
+const qualifiers: Partial<Record<LoggedOutage["cause"]["kind"], string>> = {
+  leaderSilent: "at least ",
+  leaderLostQuorum: "about ",
+};
+
 /** Formats the length of an outage with no more precision than its timestamps have. */
 function formatLength(
   length: OutageLength,
   resolutionMs: number,
   electionMs: number,
+  qualifier = "",
 ): string | null {
   const { durationMs, maxDurationMs } = length;
   const format = (ms: number): string =>
@@ -175,7 +190,7 @@ function formatLength(
     return `between ${format(durationMs)} and ${format(maxDurationMs!)}`;
   if (durationMs < resolutionMs)
     return maxDurationMs === null ? null : `less than ${format(resolutionMs)}`;
-  return `${maxDurationMs === null ? "at least " : ""}${format(durationMs)}`;
+  return `${maxDurationMs === null ? "at least " : qualifier}${format(durationMs)}`;
 }
 
 /** Returns the members whose logs show that they had no leader for the length of the outage. */

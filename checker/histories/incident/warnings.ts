@@ -12,6 +12,7 @@ import { groupToMap } from "../../../traces/util/group.ts";
 import { sanitizeToSingleLine } from "./analysis.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import { replaceIdsWithNames } from "./citations.ts";
+import type { LeaderOutage } from "./leadership.ts";
 
 /** A cause precedes its outage, but a slow operation is reported only once it has ended. */
 const marginTimeouts = 5;
@@ -50,21 +51,38 @@ function placeWarnings({ history, order }: LogAnalysis): PlacedWarning[] {
 }
 
 /**
- * Groups the warnings from around a period by message, the most frequent first. Those about the
+ * Groups the warnings from around a period by message, the most frequent first. An outage makes every
+ * member complain, so what only the previous leader logged precedes the rest. Warnings about the
  * connection to a peer, and those of a member that stops or starts, are routine and come last.
  */
-export function quoteWarnings(period: TimeInterval, analysis: LogAnalysis): LoggedWarning[] {
-  const { electionMs, downtimes, formatNames } = analysis;
+export function quoteWarnings(
+  period: TimeInterval & Pick<LeaderOutage, "previous">,
+  analysis: LogAnalysis,
+): LoggedWarning[] {
+  const { electionMs, downtimes, leaderless, formatNames } = analysis;
   const marginMs = marginTimeouts * electionMs;
+  const leader = period.previous && formatNames([period.previous.leader]);
+  const startups = leaderless
+    .filter(({ isStart }) => isStart)
+    .map(({ member, startMs, endMs, campaigns }) => ({
+      member,
+      startMs: startMs - electionMs,
+      endMs: campaigns[0]?.timeMs ?? endMs,
+    }));
+  const transitions = [...downtimes, ...startups];
   const isRoutine = ({ isAboutPeer, member, timeMs }: PlacedWarning): boolean =>
     isAboutPeer ||
-    downtimes.some(
+    transitions.some(
       (down) =>
         timeMs !== null &&
         down.startMs - 1 <= timeMs &&
         timeMs <= down.endMs + electionMs &&
         formatNames([down.member]) === member,
     );
+  const rank = (group: readonly PlacedWarning[]): number => {
+    if (group.every(isRoutine)) return 2;
+    return group.every(({ member }) => member === leader) ? 0 : 1;
+  };
   const around = placeWarnings(analysis).filter(
     ({ timeMs }) =>
       timeMs === null || (period.startMs - marginMs <= timeMs && timeMs <= period.endMs + marginMs),
@@ -72,7 +90,7 @@ export function quoteWarnings(period: TimeInterval, analysis: LogAnalysis): Logg
   const countLines = (group: readonly PlacedWarning[]) => sumBy(group, ({ count }) => count);
   const groups = sortBy(
     [...groupToMap(around, ({ message }) => message).values()],
-    [(group) => Number(group.every(isRoutine)), (group) => -countLines(group)],
+    [rank, (group) => -countLines(group)],
   );
   return groups.map((group) => {
     const evidence = uniqBy(group, ({ member }) => member).map(({ text, member, location }) => ({

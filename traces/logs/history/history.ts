@@ -186,9 +186,9 @@ export interface FileParseReport {
 
 /** A warning or error of etcd, which stands for `count` lines with its message in the same second. */
 export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "timestamp"> {
-  /** The message without its numbers and IDs. */
+  /** The message without the values in it. */
   readonly message: string;
-  /** The message as it was logged, with its error. */
+  /** The message as it was logged, with its error and its durations. */
   readonly text: string;
   /** The pod, container or host that the line or its file names, or null. */
   readonly origin: string | null;

@@ -28,17 +28,24 @@ export function parseServerWarning(
   if (prefix === undefined || (typeof logger === "string" && logger.includes("client")))
     return null;
   const body = line.slice(prefix.length, prefix.length + maxLength).trim();
-  // capnslog embeds its values in the message.
-  const message = body.replaceAll(/\b[0-9a-f]{8,}\b|\d[\d.]*(?:[nµm]?s\b)?/g, "#");
+  const message = body.replaceAll(embeddedValue, "#");
+  const durations = Object.entries(fields ?? {})
+    .filter(([, value]) => typeof value === "string" && goDuration.test(value))
+    .map(([name, value]) => `, ${name}: ${String(value)}`);
   // The path of zap's caller would be taken for the name of a host.
   return {
     prefix: prefix.replace(/\S+\t$/, ""),
     message,
-    text: appendError(body, fields).slice(0, maxLength),
+    text: (appendError(body, fields) + durations.join("")).slice(0, maxLength),
   };
 }
 
 const maxLength = 300;
+
+/** Matches what capnslog embeds in a message: IDs, numbers, and text in quotes or parentheses. */
+const embeddedValue = /\b[0-9a-f]{8,}\b|\d[\d.]*(?:[nµm]?s\b)?|"(?:[^"\\]|\\.)*"?|\([^)]*\)?/g;
+
+const goDuration = /^\d[\d.hm]{0,20}[nµ]?s$/;
 
 /** The maximum number of entries that are kept of one file. */
 const maxEntries = 20_000;

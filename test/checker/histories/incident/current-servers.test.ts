@@ -80,7 +80,7 @@ for (const name of [
 }
 
 for (const [name, expected] of Object.entries({
-  "all-partitioned-3.5.30": /kv2 had no stable leader for 13\.4 s.* campaigned 12 times/,
+  "all-partitioned-3.5.30": /kv2 had no stable leader for at least 13\.4 s.* campaigned 12 times/,
   "all-stopped-and-back-3.6.6":
     /kv3 had no stable leader for 14\.8 s.* do not show whether the others/,
   "five-split-leader-in-minority-3.6.6": /kv5 had won term 3 by this time, when kv2 heard of it/,
@@ -96,19 +96,49 @@ for (const [name, expected] of Object.entries({
 
 test("quotes the warnings from around an outage, with counts and citations", async () => {
   const slow = (await describeLogs(samples["leader-slow-disk-3.5.30"]!)).findings.warnings;
-  assert.deepEqual(slow[1], {
-    message: '"slow fdatasync" (first of 2 lines of kv2)',
-    evidence: [{ message: "slow fdatasync", member: "kv2", file: "kv2.log", line: 107 }],
+  const message = "slow fdatasync, took: 2.545433629s, expected-duration: 1s";
+  assert.deepEqual(slow[0], {
+    message: `"${message}" (first of 2 lines of kv2)`,
+    evidence: [{ message, member: "kv2", file: "kv2.log", line: 107 }],
     count: 2,
   });
   const [first] = (await describeLogs(samples["cluster-id-mismatch-3.5.16"]!)).findings.warnings;
   assert.equal(first?.message, '"request cluster ID mismatch" (first of 276 lines of kv3)');
 });
 
+test("ranks the warnings of a startup last", async () => {
+  const { warnings } = (await describeLogs(samples["all-stopped-and-back-3.6.6"]!)).findings;
+  assert.match(warnings[0]!.message, /^"(?:lost TCP|setting up|closed TCP)/);
+});
+
+test("does not blame requests that arrive after their election", async () => {
+  const { outages } = (await describeLogs(samples["five-split-leader-in-minority-3.6.6"]!))
+    .findings;
+  assert.doesNotMatch(outages[0]!.events.map(({ message }) => message).join(), /rejected/);
+});
+
+test("a transfer remains the cause if the leader returns and loses its quorum", async () => {
+  const lines = [
+    "00.0 a became leader at term 2",
+    "05.0 a [term 2] starts to transfer leadership to b",
+    "05.1 a [term: 2] received a MsgVote message with higher term from b [term: 3]",
+    "05.1 a became follower at term 3",
+    "05.2 a [term 3] received MsgTimeoutNow from b and starts an election to get leadership.",
+    "05.2 a became candidate at term 4",
+    "05.3 a became leader at term 4",
+    "07.0 a stepped down to follower since quorum is not active",
+    "07.0 a became follower at term 4",
+  ].map((line) => `2026-01-05 10:00:${line.replace(" ", "00000 I | raft: ")}`);
+  const { findings } = await describeLogs([{ name: "a.log", text: lines.join("\n") }]);
+  assert.match(findings.outages[0]!.cause.message, /over to b \(a leadership transfer/);
+});
+
 test("answers logs that hold only warnings, and leaves out those of other programs", async () => {
   const lines = [
     "2026-01-05 10:00:00.100000 W | wal: sync duration of 2.5s, expected less than 1s",
     "2026-01-05 10:00:07.100000 W | wal: sync duration of 950ms, expected less than 1s",
+    '2026-01-05 10:00:07.200000 W | etcdserver: request "key:\\"/a\\"" failed (EOF)',
+    '2026-01-05 10:00:07.300000 W | etcdserver: request "key:\\"/b\\"" failed (timeout)',
     '2026-01-05T10:00:08.000Z\terror\tmvcc/kvstore.go:12\tunheard of\t{"error":"\\u001b[2Jboom"}',
     '{"level":"warn","ts":"2026-01-05T10:00:09Z","logger":"etcd-client","caller":"a/b.go:1","msg":"retrying"}',
     'Jan 05 10:00:10 host proxy[7]: {"level":"warn","caller":"a/b.go:1","msg":"no upstream"}',
@@ -119,6 +149,7 @@ test("answers logs that hold only warnings, and leaves out those of other progra
     findings.warnings.map(({ message }) => message),
     [
       '"sync duration of 2.5s, expected less than 1s" (first of 2 lines of m0)',
+      '"request "key:\\"/a\\"" failed (EOF)" (first of 2 lines of m0)',
       '"unheard of:  [2Jboom" (1 line of m0)',
     ],
   );
