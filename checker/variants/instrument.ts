@@ -78,7 +78,7 @@ const ignoreComment = /\/[/*]\s*(?:c8|v8|istanbul) ignore (next|start|stop)\b(?:
  * Returns the numbers of the lines that comments such as `c8 ignore next` exempt. As in c8, such a
  * comment applies to its own line if it follows code.
  */
-function listIgnoredLines(source: string): Set<number> {
+export function listIgnoredLines(source: string): Set<number> {
   const lines = new Set<number>();
   let lastIgnored = 0;
   for (const [i, text] of source.split("\n").entries()) {

@@ -18,10 +18,12 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { difference, omit } from "es-toolkit";
+import { difference, mapValues, omit } from "es-toolkit";
 
 import { UsageError } from "../../usage-error.ts";
 import { hashSourceTexts } from "../compile.ts";
+import { listIgnoredLines } from "../instrument.ts";
+import type { ModuleStatement } from "../instrument.ts";
 
 const modulePath = "go.etcd.io/raft/v3";
 const driverDirectory = fileURLToPath(new URL("driver", import.meta.url));
@@ -35,6 +37,14 @@ interface BuiltDriver {
   readonly hash: string;
   /** The lines that a patch adds or changes, or null if the sources are those of the release. */
   readonly patchedLines: string | null;
+  /** The statements and blocks that a patch adds or changes. */
+  readonly statements: readonly ModuleStatement[];
+}
+
+/** The changed files with probes, and where each probe is (driver/changes.go). */
+interface InstrumentedPatch {
+  readonly sources: Sources;
+  readonly probes: readonly { file: string; line: number; lastLine: number }[];
 }
 
 /**
@@ -66,7 +76,7 @@ export function downloadEtcdRaft(): string {
  */
 export function buildEtcdDriver(directory?: string): BuiltDriver {
   const released = readSources(downloadEtcdRaft());
-  const release = { ...compile("etcd-library", released), patchedLines: null };
+  const release = { ...compile("etcd-library", released), patchedLines: null, statements: [] };
   if (directory === undefined) return release;
 
   assertSupportedVersion(directory);
@@ -76,11 +86,18 @@ export function buildEtcdDriver(directory?: string): BuiltDriver {
     released: omitManifest(released),
     patched: omitManifest(patched),
   });
-  run(`${directory}: unsupported change to ${modulePath} 3.7`, [release.binary, "limits"], {
-    input,
-  });
+  const failure = `${directory}: unsupported change to ${modulePath} 3.7`;
+  const output = run(failure, [release.binary, "limits"], { input });
+  const { sources, probes } = JSON.parse(output) as InstrumentedPatch;
+  const ignoredLines = mapValues(sources, listIgnoredLines);
+  const ignored = probes.filter(({ file, line }) => ignoredLines[file]!.has(line));
+  const statements = probes.flatMap(({ file, line }, i) =>
+    ignored.some((outer) => outer.file === file && outer.line <= line && line <= outer.lastLine)
+      ? []
+      : { file: join(directory, file), line, bit: 1n << BigInt(i) },
+  );
   const patchedLines = difference(listLines(patched), listLines(released)).join("\n");
-  return { ...compile(directory, patched), patchedLines };
+  return { ...compile(directory, patched, sources), patchedLines, statements };
 }
 
 /** The library does not state its version, but 3.7 is the first that has replaced gogo/protobuf. */
@@ -97,7 +114,11 @@ function assertSupportedVersion(directory: string): void {
 }
 
 /** Compiles the driver with a temporary copy of a library, and runs its self-test. */
-function compile(name: string, library: Sources): Omit<BuiltDriver, "patchedLines"> {
+function compile(
+  name: string,
+  library: Sources,
+  instrumented: Sources = {},
+): Pick<BuiltDriver, "binary" | "hash"> {
   const driver = readSources(driverDirectory);
   const hash = hashSources(library);
   const cache = resolve(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quorate");
@@ -110,7 +131,7 @@ function compile(name: string, library: Sources): Omit<BuiltDriver, "patchedLine
     writeFileSync(join(cwd, path), text);
   };
   try {
-    for (const [path, text] of Object.entries(library))
+    for (const [path, text] of Object.entries({ ...library, ...instrumented }))
       write(join("raft", path), text.replaceAll(/\bglobalRand\s*\.\s*Intn\b/g, "probeDraw"));
     for (const [path, text] of Object.entries(driver))
       write(path.replace("probe/", "raft/quorate_"), text);

@@ -16,6 +16,8 @@ export type EtcdDriverRequest = Omit<StepFunctionCall, "result">;
 /** The result of a step, with the library's log lines. After a panic, `node` is meaningless. */
 export type EtcdDriverResult = Omit<RaftStepResult, "events"> & {
   readonly lines: readonly string[];
+  /** The keys are the numbers of the probes in a patch that the step has passed. */
+  readonly ran?: Readonly<Record<string, true>>;
 };
 
 /** Computes one step, or says why it cannot. */

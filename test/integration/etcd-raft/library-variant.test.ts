@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
@@ -109,6 +109,35 @@ test("a field that a patch adds to the raft struct is kept between steps", async
   const options = `--scenario bootstrap --election-tick 3 --property NoPanic ${noTimeLimit}`;
   const { result } = await runCheckAndParseReport(library, options);
   assert.equal(result("NoPanic").verdict, "violated");
+});
+
+const smallCheck = `--scenario rejoin --election-tick 3 --property NoPanic ${noTimeLimit}`;
+
+const withoutReadGuard: Edit = [
+  /if !r\.committedEntryInCurrentTerm\(\) \{\s+r\.pendingReadIndexMessages = [^}]+\}/,
+  "",
+];
+
+test("a check is vacuous if a patch changes none of its steps", async (context) => {
+  const library = patchLibrary(context, withoutReadGuard);
+  const { code, result } = await runCheckAndParseReport(library, smallCheck);
+  assert.equal(result("NoPanic").verdict, "vacuous");
+  assert.equal(code, 3);
+});
+
+test("a check lists the changes that never ran, unless they are exempt", async (context) => {
+  const library = patchLibrary(
+    context,
+    withoutReadGuard,
+    [/r\.state = StateLeader/, "$&; r.electionElapsed = 1"],
+    [/\) BecomeSnapshot\(.*/, "$& // c8 ignore next\n_ = pr", "tracker/progress.go"],
+  );
+  const { report, result } = await runCheckAndParseReport(library, smallCheck);
+  assert.equal(result("NoPanic").verdict, "holds");
+  const unreached = report.checks[0]!.unreached!.map(
+    ({ file, line }) => `${basename(file)}:${line}`,
+  );
+  assert.deepEqual(unreached, ["raft.go:1354", "raft.go:1367"]);
 });
 
 const atVote = /r\.Vote = m\.GetFrom\(\)/;

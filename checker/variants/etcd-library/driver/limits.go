@@ -40,7 +40,8 @@ type construct struct {
 }
 
 // checkLimits reads the source texts of both libraries by path, and reports the first problem.
-func checkLimits(in io.Reader) error {
+// If there is none, it writes the result of instrument.
+func checkLimits(in io.Reader, out io.Writer) error {
 	var sources struct{ Released, Patched map[string]string }
 	if err := json.NewDecoder(in).Decode(&sources); err != nil {
 		return err
@@ -55,13 +56,23 @@ func checkLimits(in io.Reader) error {
 		owners[c.owner] = true
 	}
 	patched, err := listConstructs(sources.Patched)
+	if err != nil {
+		return err
+	}
 	for _, c := range patched {
 		// A value of a new struct type can persist only in a new field or variable, which is rejected.
 		if counts[c.key]--; counts[c.key] < 0 && owners[c.owner] {
 			return fmt.Errorf("%s:%d: %s", c.position.Filename, c.position.Line, c.problem)
 		}
 	}
-	return err
+	return json.NewEncoder(out).Encode(instrument(sources.Released, sources.Patched))
+}
+
+// formatCode returns the words of a node's code, without comments.
+func formatCode(node ast.Node) []string {
+	var code strings.Builder
+	printer.Fprint(&code, token.NewFileSet(), node)
+	return strings.Fields(code.String())
 }
 
 func listConstructs(sources map[string]string) (constructs []construct, err error) {
@@ -72,9 +83,7 @@ func listConstructs(sources map[string]string) (constructs []construct, err erro
 			return nil, err
 		}
 		add := func(node ast.Node, owner, subject, limit string) {
-			var code strings.Builder
-			printer.Fprint(&code, token.NewFileSet(), node)
-			key := fmt.Sprint(path, subject, strings.Fields(code.String()))
+			key := fmt.Sprint(path, subject, formatCode(node))
 			constructs = append(constructs, construct{key, subject + "; " + limit, files.Position(node.Pos()), owner})
 		}
 		for _, declaration := range file.Decls {

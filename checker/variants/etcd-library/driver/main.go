@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3"
+	ran "go.etcd.io/raft/v3/quorate_ran"
 )
 
 // maxWait is the time limit of one request. Without it, the client would hang if a patched library
@@ -27,7 +28,7 @@ var watchdog = time.AfterFunc(maxWait, func() {
 func main() {
 	switch os.Args[len(os.Args)-1] {
 	case "limits":
-		exitOnError(checkLimits(os.Stdin))
+		exitOnError(checkLimits(os.Stdin, os.Stdout))
 	case "verify":
 		exitOnError(raft.ProbeVerify())
 	default:
@@ -54,7 +55,9 @@ func serve(in io.Reader, out io.Writer) {
 		}
 		exitOnError(err)
 		watchdog.Reset(maxWait)
-		if encoder.Encode(raft.ProbeStep(request)) != nil {
+		result := raft.ProbeStep(request)
+		result.Ran = ran.Probes
+		if encoder.Encode(result) != nil {
 			return
 		}
 	}

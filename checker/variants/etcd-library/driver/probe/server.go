@@ -7,6 +7,7 @@ package raft
 import (
 	"fmt"
 
+	ran "go.etcd.io/raft/v3/quorate_ran"
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
@@ -42,6 +43,7 @@ type probeResult struct {
 	Error      *string          `json:"error"`
 	Panic      *string          `json:"panic"`
 	ReadStates []map[string]any `json:"readStates,omitempty"`
+	Ran        map[int]bool     `json:"ran,omitempty"`
 	// Refused says why the driver could not compute the step. The other fields are then meaningless.
 	Refused string `json:"refused,omitempty"`
 }
@@ -71,6 +73,7 @@ func ProbeStep(request ProbeRequest) (result probeResult) {
 }
 
 func (s *probeServer) run(input probeInput) (result probeResult) {
+	clear(ran.Probes)
 	probeCurrent, s.draws = s, input.Draws
 	s.result = probeResult{Sent: []probeMessage{}, Lines: []string{}}
 	defer func() {
