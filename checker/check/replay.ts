@@ -41,7 +41,7 @@ import {
   listEnabledSteps,
   findFirstViolation,
 } from "../analysis/concretize.ts";
-import { variantsAndMutants } from "../options/setup.ts";
+import { findBuiltInVariant } from "../options/user-files.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import { UsageError } from "../usage-error.ts";
@@ -66,9 +66,9 @@ export function verifyTrace(
   property: ClusterInvariant | UserLivenessProperty | null,
 ): Verification {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
-  const builtIn = variantsAndMutants.find(({ name }) => name === trace.variant);
+  const builtIn = findBuiltInVariant(trace.variant);
   if (
-    builtIn !== undefined &&
+    builtIn !== null &&
     trace.rules.module === undefined &&
     !isJsonEqual(builtIn.rules, trace.rules)
   ) {

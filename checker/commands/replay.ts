@@ -5,7 +5,7 @@ import type { Command } from "commander";
 import type { Trace } from "../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../traces/format/read.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../check/replay.ts";
-import { loadUserProperties, readTextFile } from "../options/user-files.ts";
+import { findBuiltInVariant, loadUserProperties, readTextFile } from "../options/user-files.ts";
 import { findInvariant } from "../properties/properties.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../usage-error.ts";
 import { resolveVariant } from "../options/setup.ts";
@@ -61,6 +61,8 @@ export function runReplayCommand(
   out(
     `${path}: ${steps.length} steps replayed${cycleNote}; every state, message and log line matches.`,
   );
+  if (trace.rules.module === undefined && findBuiltInVariant(trace.variant) === null)
+    out("The rules are those in the file. The variant's name was not checked against them.");
   if (trace.history !== undefined)
     out('The trace was not compared with the original logs. Use "quorate validate" to check them.');
   if (kind === "witness" || kind === "deadlock")

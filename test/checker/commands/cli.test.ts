@@ -215,6 +215,10 @@ fastTest(
     assert.match(rejected.out, /steps\[0\]\.hash/);
     writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
     assert.match((await runQuorate("replay", path)).out, /: 4 election rounds were started\n$/);
+    writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-3.5.9" }));
+    assert.match((await runQuorate("replay", path)).out, /rules do not match the variant/);
+    writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-library" }));
+    assert.match((await runQuorate("replay", path)).out, /name was not checked/);
     const claim = { ...trace.value.claim, step: 0 };
     writeFileSync(path, JSON.stringify({ ...trace.value, claim }));
     const exported = await runQuorate("export", path, "--to", "log");
