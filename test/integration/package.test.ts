@@ -51,43 +51,6 @@ test("installs without the optional Redis clients and prints its version", () =>
 });
 
 const examples = join(repositoryRoot, "checker", "examples");
-const readme = ["README.md", "checker/GUIDE.md", "checker/examples/README.md"]
-  .map((path) => readFileSync(join(repositoryRoot, path), "utf8"))
-  .join("\n");
-
-test("the console examples in the READMEs match the output", () => {
-  const inputs = [
-    "checker/examples",
-    "test/traces/logs/samples",
-    "test/checker/linearizability/clients",
-  ];
-  for (const path of inputs)
-    cpSync(join(repositoryRoot, path), join(directory, path), { recursive: true });
-  const blocks = [...readme.matchAll(/^```console\n([^]*?)\n```$/gm)].map(
-    ([, block = ""]) => block,
-  );
-  for (const part of blocks.flatMap((block) => block.split(/^\$ /m).slice(1))) {
-    const [line = "", ...expected] = part.trimEnd().split("\n");
-    const words = line.replace(/^quorate /, "").match(/"[^"]*"|\S+/g) ?? [];
-    const [, ...printed] = quorate(...words.map((word) => word.replaceAll('"', "")))
-      .trimEnd()
-      .split("\n");
-    assert.ok(matchesOutput(printed, expected), `${line}\n${printed.join("\n")}`);
-  }
-});
-
-/**
- * Matches output against expected lines. On a line of its own, "…" matches any number of lines. At
- * the end of a line, it matches the rest of that line.
- */
-function matchesOutput(printed: readonly string[], [first, ...rest]: readonly string[]): boolean {
-  if (first === undefined) return printed.length === 0;
-  if (first === "…")
-    return rest.length === 0 || printed.some((_, i) => matchesOutput(printed.slice(i), rest));
-  const [line = ""] = printed;
-  const isMatch = first.endsWith("…") ? line.startsWith(first.slice(0, -1)) : line === first;
-  return isMatch && matchesOutput(printed.slice(1), rest);
-}
 
 test("the installed CLI finds its bundled assets and reports missing optional packages", () => {
   assert.match(

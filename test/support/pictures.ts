@@ -1,5 +1,5 @@
 /**
- * Regenerates the README's screenshots in traces/examples. Run `npm run pictures`; it needs
+ * Regenerates the documents' screenshots in traces/examples. Run `npm run pictures`; it needs
  * Chromium.
  */
 

@@ -27,13 +27,13 @@ async function assertVerdict(args: readonly string[], verdict: string): Promise<
   assert.equal(code, 0, `quorate check ${args.join(" ")}\n${out}${err}`);
 }
 
-const rows = readme.split("\n").filter((line) => line.includes("`quorate check "));
+const rows = readme.split("\n").filter((line) => line.includes(" --property "));
 
 for (const row of rows.filter((row) => smallScenarios.test(row) !== isSlowSuite)) {
   const cells = row.split("|").map((cell) => cell.trim().replaceAll("`", ""));
   const [, title, , command, verdict, fixedVariant, fixedVerdict] = cells;
   test(`known bug: ${title}`, async () => {
-    const [, , variant, ...options] = command!.split(" ");
+    const [variant, ...options] = command!.split(" ");
     await assertVerdict([variant!, ...options], verdict!);
     if (fixedVariant !== "none")
       await assertVerdict([...fixedVariant!.split(" "), ...options], fixedVerdict!);

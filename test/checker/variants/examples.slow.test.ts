@@ -1,4 +1,4 @@
-/** Checks the results that checker/examples/variants/README.md states for its example variants. */
+/** Checks the results of the example modules in checker/examples/variants. */
 
 import assert from "node:assert/strict";
 import test from "node:test";

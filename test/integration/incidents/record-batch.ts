@@ -1,4 +1,4 @@
-/** Records a batch of incidents with consecutive seeds. See README.md. */
+/** Records a batch of incidents with consecutive seeds. See test/README.md. */
 
 import { randomInt } from "node:crypto";
 

@@ -1,6 +1,6 @@
 /**
  * Scores `quorate incident` on recorded incidents. Exits with code 1 if it misses
- * the accuracy target in this directory's README.md.
+ * the accuracy target in test/README.md.
  */
 
 import { spawnSync } from "node:child_process";

@@ -1,6 +1,6 @@
 /**
  * Grades the output of `quorate incident` against the ground truth of a recorded incident, that is,
- * the injected faults and the measured outages. README.md defines the grades.
+ * the injected faults and the measured outages. test/README.md defines the grades.
  */
 
 import assert from "node:assert/strict";

@@ -1,6 +1,6 @@
 /**
  * Compares the output of `incident` with the known faults of incidents that were recorded on real
- * servers. See test/integration/incidents/README.md.
+ * servers. See test/README.md.
  */
 
 import assert from "node:assert/strict";

@@ -1,0 +1,116 @@
+/** Checks what the documents refer to. run-transcripts.ts runs their commands. */
+
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import test from "node:test";
+
+import { repositoryRoot } from "../support/repository.ts";
+import { documentPaths, matchesExcerpt, parseTranscript, readDocument } from "./markdown.ts";
+
+const exists = (path: string): boolean => existsSync(join(repositoryRoot, path));
+
+/** Returns the first group of each match. */
+const findAll = (text: string, pattern: RegExp): string[] =>
+  [...text.matchAll(pattern)].map(([, group]) => group!);
+
+/** Returns the inline code in the first column of every table. */
+const listRowNames = (markdown: string): string[] =>
+  findAll(markdown, /^\| (`[^|]*)/gm).flatMap((cell) => findAll(cell, /`([^`]+)`/g));
+
+test("the README is short, and its two set-up commands are the only ones left to .ci/run", () => {
+  assert.ok(readDocument("README.md").trimEnd().split("\n").length <= 150);
+  const setUp = documentPaths
+    .flatMap((path) => parseTranscript(readDocument(path)).blocks.flat())
+    .map(({ line }) => line)
+    .filter((line) => line.startsWith("npm ci"));
+  assert.deepEqual(setUp, ["npm ci && npm run incident", "npm ci && npm test"]);
+  const script = readDocument(".ci/run").split("\n");
+  for (const part of setUp.flatMap((line) => line.split(" && ")))
+    assert.ok(script.includes(part), part);
+});
+
+test("every relative link leads to a file, and to a heading if it names one", () => {
+  for (const path of documentPaths) {
+    for (const link of findAll(readDocument(path), /\]\(([^):]+)\)/g)) {
+      const [file = "", anchor] = link.split("#");
+      const target = file === "" ? path : join(dirname(path), file);
+      assert.ok(exists(target), `${path}: ${link}`);
+      if (anchor === undefined) continue;
+      const anchors = findAll(readDocument(target), /^#+ (.*)$/gm).map((heading) =>
+        heading
+          .toLowerCase()
+          .replaceAll(/[^\w -]/g, "")
+          .replaceAll(" ", "-"),
+      );
+      assert.ok(anchors.includes(anchor), `${path}: ${link}`);
+    }
+  }
+});
+
+test("every file that begins a row of a table exists", () => {
+  for (const path of documentPaths) {
+    const names = listRowNames(readDocument(path));
+    for (const name of names.filter((name) => /\/$|\.(tsx?|mjs|json)$/.test(name)))
+      assert.ok(exists(join(dirname(path), name)), `${path}: ${name}`);
+  }
+});
+
+test("every npm script that a document names exists", () => {
+  const { scripts } = JSON.parse(readDocument("package.json")) as { scripts: object };
+  for (const path of documentPaths) {
+    for (const name of findAll(readDocument(path), /npm run (?:-s )?([\w:]+)/g))
+      assert.ok(name in scripts, `${path}: ${name}`);
+  }
+});
+
+interface Schema {
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly patternProperties?: Readonly<Record<string, Schema>>;
+  readonly items?: Schema;
+  readonly anyOf?: readonly Schema[];
+}
+
+/** Returns the dotted path of every field. Array indexes and the keys of maps are left out. */
+function listFields({ properties = {}, patternProperties = {}, items, anyOf = [] }: Schema) {
+  const fields: string[] = [];
+  for (const [name, schema] of Object.entries(properties))
+    fields.push(name, ...listFields(schema).map((field) => `${name}.${field}`));
+  for (const schema of [...Object.values(patternProperties), ...anyOf, items])
+    if (schema !== undefined) fields.push(...listFields(schema));
+  return fields;
+}
+
+test("the guide has a row for every field of a scenario, and for no other", () => {
+  const schema = JSON.parse(readDocument("traces/schema/scenario-file.json")) as Schema;
+  // The fields of an override are rules, which `quorate list rules` describes.
+  const fields = listFields(schema).filter((field) => !field.startsWith("memberOverrides."));
+  const [section] = findAll(readDocument("checker/GUIDE.md"), /^### Scenario files$([^]*?)^#/gm);
+  assert.deepEqual(listRowNames(section!).sort(), fields.sort());
+});
+
+test("a transcript has the files, commands, exit codes and output of a document", () => {
+  const fence = (info: string, body: string): string => `\`\`\`${info}\n${body}\n\`\`\`\n`;
+  const { files, blocks } = parseTranscript(
+    "Run `quorate list`, not `list`.\n" +
+      fence("json file=a.json", "{}") +
+      fence("console", "$ false # exit code 1\n$ seq 3\n1\n…"),
+  );
+  assert.deepEqual([...files], [["a.json", "{}\n"]]);
+  assert.deepEqual(blocks, [
+    [{ line: "quorate list", exitCode: 0, excerpt: null }],
+    [
+      { line: "false # exit code 1", exitCode: 1, excerpt: null },
+      { line: "seq 3", exitCode: 0, excerpt: "1\n…" },
+    ],
+  ]);
+  assert.throws(() => parseTranscript(fence("bash", "true")), /expected sh/);
+});
+
+test("an excerpt matches only if it marks every omission", () => {
+  const excerpts = ["1\n2\n3", "1\n…", "…\n2\n…\n3", "1\n2", "2\n…", "1\n3", ".\n…"];
+  assert.deepEqual(
+    excerpts.filter((excerpt) => matchesExcerpt("1\n2\n3\n", excerpt)),
+    excerpts.slice(0, 3),
+  );
+});

@@ -1,0 +1,94 @@
+/** Runs the commands of each document as its reader would, in a scratch copy of the checkout. */
+
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import test from "node:test";
+import type { TestContext } from "node:test";
+
+import { repositoryRoot } from "../support/repository.ts";
+import { createTempDirectory } from "../support/temp-directory.ts";
+import { documentPaths, matchesExcerpt, parseTranscript, readDocument } from "./markdown.ts";
+import type { ShownCommand } from "./markdown.ts";
+
+/**
+ * Returns the suite that runs a code block. The set-up commands belong to none: they would run the
+ * tests from within a test, and `.ci/run` runs them itself.
+ */
+function selectSuite(block: readonly ShownCommand[]): "slow" | "integration" | null {
+  if (block.every(({ line }) => line.startsWith("npm ci && "))) return null;
+  const needsMoreThanBundle = /\bjq |etcd-library|--worker|npm run (-s )?build/;
+  return block.some(({ line }) => needsMoreThanBundle.test(line)) ? "integration" : "slow";
+}
+
+/** Ends a command that would never return, such as a sweep whose worker has failed. */
+const hangTimeoutMs = 20 * 60_000;
+
+/** The `quorate` program. It lifts the time limit, so that no verdict depends on the machine. */
+const launcher = `#!/bin/sh
+case $1 in check | incident | validate)
+  subcommand=$1 && shift && set -- "$subcommand" --max-seconds 1h "$@"
+esac
+exec node .ci/launch.js "$@"
+`;
+
+/** Creates a directory that links to the checkout, so that commands leave no files in it. */
+function createScratchCheckout(context: TestContext): string {
+  const directory = createTempDirectory(context);
+  for (const name of ["model", "checker", "traces", "test", ".ci", "node_modules", "dist"])
+    symlinkSync(join(repositoryRoot, name), join(directory, name));
+  const manifest = readDocument("package.json").replaceAll("node .ci/launch.js", "bin/quorate");
+  writeFileSync(join(directory, "package.json"), manifest);
+  mkdirSync(join(directory, "bin"));
+  writeFileSync(join(directory, "bin", "quorate"), launcher, { mode: 0o755 });
+  return directory;
+}
+
+/**
+ * Declares a test for each document that has commands for `suite`. A command that ends in `&` runs
+ * until the end of its document.
+ *
+ * @param variables - Further environment variables for the commands.
+ */
+export function testTranscripts(
+  suite: "slow" | "integration",
+  variables: Readonly<Record<string, string>> = {},
+): void {
+  for (const path of documentPaths) {
+    const { files, blocks } = parseTranscript(readDocument(path));
+    const commands = blocks.filter((block) => selectSuite(block) === suite).flat();
+    if (commands.length === 0) continue;
+    test(`the commands in ${path} do what it shows`, (context) => {
+      const cwd = createScratchCheckout(context);
+      for (const [name, text] of files) writeFileSync(join(cwd, name), text);
+      const env = {
+        ...process.env,
+        PATH: [join(cwd, "bin"), process.env["PATH"]].join(delimiter),
+        XDG_CACHE_HOME: cwd,
+        NO_COLOR: "1",
+        QUORATE_QUEUE: undefined,
+        ...variables,
+      };
+      const failures = [];
+      for (const { line, exitCode, excerpt } of commands) {
+        if (line.endsWith("&")) {
+          const child = spawn(`exec ${line.slice(0, -1)}`, { cwd, env, shell: true });
+          context.after(() => child.kill("SIGKILL"));
+          continue;
+        }
+        const options = {
+          cwd,
+          env,
+          shell: true,
+          encoding: "utf8",
+          timeout: hangTimeoutMs,
+        } as const;
+        const { status, stdout, stderr } = spawnSync(line, options);
+        if (status !== exitCode || (excerpt !== null && !matchesExcerpt(stdout, excerpt)))
+          failures.push(`$ ${line}\n${stdout}${stderr}(exit code ${status})`);
+      }
+      assert.ok(failures.length === 0, failures.join("\n\n"));
+    });
+  }
+}

@@ -1,0 +1,26 @@
+/** Runs the documents' commands that need jq, Go, Redis or the built package. */
+
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after } from "node:test";
+
+import { startRedisServer } from "../checker/sweep/processes.ts";
+import { testTranscripts } from "../documents/run-transcripts.ts";
+import { requireProgram } from "../support/programs.ts";
+
+requireProgram("jq", "jq");
+requireProgram("redis-server", "redis-server");
+
+// The commands get an empty cache directory, in which Go would compile its standard library again.
+const goCache = execFileSync("go", ["env", "GOCACHE"], { encoding: "utf8" }).trim();
+
+const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+const redis = await startRedisServer(directory);
+after(async () => {
+  await redis.kill();
+  rmSync(directory, { recursive: true });
+});
+
+testTranscripts("integration", { QUORATE_QUEUE: redis.url, GOCACHE: goCache });
