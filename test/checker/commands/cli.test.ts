@@ -154,7 +154,11 @@ slowTest(
     assert.equal(await second.ended, 0);
     const report = parseQuorateDocument("quorate-report", first.out);
     assert.ok(report.ok, report.ok ? "" : report.error);
-    const withoutRun = (text: string): unknown => ({ ...(JSON.parse(text) as object), run: null });
+    const withoutRun = (text: string): unknown => ({
+      ...(JSON.parse(text) as object),
+      run: null,
+      $schema: null,
+    });
     assert.deepEqual(withoutRun(first.out), withoutRun(second.out()));
     assert.ok(report.value.results.every(({ verdict }) => verdict === "holds"));
     assert.deepEqual(

@@ -118,10 +118,8 @@ slowTest("quorate check reports the memory limit and exits with 3 when the heap 
   const { status, stdout } = spawnSync(
     process.execPath,
     [
-      "--max-old-space-size=60",
-      "--import",
-      "tsx",
-      "checker/cli.ts",
+      "--max-old-space-size=36",
+      ".ci/launch.js",
       ...args,
       "--scenario",
       "rejoin",
