@@ -8,10 +8,10 @@ import type { SourceMapPayload } from "node:module";
 import { dirname, join } from "node:path";
 
 import { parse } from "acorn";
-import type { Statement } from "acorn";
+import type { Node } from "acorn";
 import { ancestor } from "acorn-walk";
 
-/** A statement in the user's source. */
+/** A statement in the user's source, or an operand of `?:`, `&&` or `||` that may be skipped. */
 export interface ModuleStatement {
   /** The path of the module or of a file that it imports. */
   readonly file: string;
@@ -24,8 +24,8 @@ export interface ModuleStatement {
 export const probeName = "__quorateRan";
 
 /**
- * Inserts a probe before each statement, except those of esbuild's helpers and npm packages, and
- * those that an ignore comment exempts. Every line keeps its number.
+ * Inserts a probe before each `ModuleStatement`, except those of esbuild's helpers and npm packages,
+ * and those that an ignore comment exempts. Every line keeps its number.
  *
  * @param payload - The source map of `code`, with the sources, which are relative to `file`.
  */
@@ -38,38 +38,45 @@ export function instrumentStatements(
   const ignoredLines = new Map(
     payload.sources.map((source, i) => [source, listIgnoredLines(payload.sourcesContent[i] ?? "")]),
   );
-  const found: { node: Statement; source: string; line: number }[] = [];
-  const ignored: Statement[] = [];
+  const found: { node: Node; source: string; line: number }[] = [];
+  const ignored: Node[] = [];
+  function add(node: Node, needsProbe = true): void {
+    const entry = sourceMap.findEntry(node.loc!.start.line - 1, node.loc!.start.column);
+    if (!("originalSource" in entry) || entry.originalSource.includes("node_modules/")) return;
+    const [source, line] = [entry.originalSource, entry.originalLine + 1];
+    if (ignoredLines.get(source)?.has(line) === true) ignored.push(node);
+    if (needsProbe) found.push({ node, source, line });
+  }
   ancestor(parse(code, { ecmaVersion: "latest", locations: true }), {
     Statement(node, _state, ancestors) {
-      const entry = sourceMap.findEntry(node.loc!.start.line - 1, node.loc!.start.column);
-      if (!("originalSource" in entry) || entry.originalSource.includes("node_modules/")) return;
-      const [source, line] = [entry.originalSource, entry.originalLine + 1];
-      if (ignoredLines.get(source)?.has(line) === true) ignored.push(node);
       // A probe must not come between a label and its loop, or before the block of a function.
       const isLabeled = ancestors.at(-2)?.type === "LabeledStatement";
-      if (!isLabeled && !/^(Block|Empty|Function)/.test(node.type))
-        found.push({ node, source, line });
+      add(node, !isLabeled && !/^(Block|Empty|Function)/.test(node.type));
     },
+    ConditionalExpression: (node) => [node.consequent, node.alternate].forEach((arm) => add(arm)),
+    // The operand of `??` is a default value, such as the base of an empty log. esbuild lists the
+    // exports after `0 &&`.
+    LogicalExpression: ({ left, operator, right }) =>
+      add(right, operator !== "??" && left.type !== "Literal"),
   });
 
   const statements: ModuleStatement[] = [];
-  let instrumented = "";
-  let copied = 0;
+  const insertions: [position: number, text: string][] = [];
   for (const { node, source, line } of found.sort((a, b) => a.node.start - b.node.start)) {
     if (ignored.some(({ start, end }) => start <= node.start && node.end <= end)) continue;
     const bit = 1n << BigInt(statements.length);
     statements.push({ file: join(dirname(file), source), line, bit });
-    // Any other statement may be the whole body of an `if` or a loop, so it must remain one statement.
-    const isLexical =
-      node.type === "ClassDeclaration" ||
-      (node.type === "VariableDeclaration" && node.kind !== "var");
     const probe = `${probeName}(${bit}n)`;
-    instrumented +=
-      code.slice(copied, node.start) + (isLexical ? `${probe};` : `if(${probe});else `);
-    copied = node.start;
+    // Any other statement may be the whole body of an `if` or a loop, so it must remain one statement.
+    const isLexical = /^(class|const|let)\b/.test(code.slice(node.start, node.end));
+    if (/(Statement|Declaration)$/.test(node.type))
+      insertions.push([node.start, isLexical ? `${probe};` : `if(${probe});else `]);
+    else insertions.push([node.start, `(${probe},`], [node.end, ")"]);
   }
-  return { code: instrumented + code.slice(copied), statements };
+  const instrumented = insertions
+    .sort(([a], [b]) => b - a)
+    .reduce((text, [at, inserted]) => text.slice(0, at) + inserted + text.slice(at), code);
+  return { code: instrumented, statements };
 }
 
 const ignoreComment = /\/[/*]\s*(?:c8|v8|istanbul) ignore (next|start|stop)\b(?: (\d+))?/;

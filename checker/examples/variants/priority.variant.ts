@@ -17,6 +17,7 @@ export const variant: VariantModule = {
     // in the log lines.
     const result = base(node, { ...input, message: { ...input.message, index: index - 1 } }, rules);
     const events = result.events.map((event) =>
+      /* c8 ignore next -- In tie-break.variant.ts, every event has an index. */
       "messageIndex" in event ? { ...event, messageIndex: index } : event,
     );
     return { ...result, events };

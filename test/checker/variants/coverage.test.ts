@@ -66,6 +66,21 @@ fastTest("a check is vacuous if the module changed only its own state and its lo
   assert.equal(computeCheckExitCode(results), 3);
 });
 
+fastTest("an operand that was always skipped counts as a statement that never ran", async () => {
+  const file = writeModule(
+    "const sent = input.kind === 'readIndex' ? [] : r.sent;",
+    "const isLate = input.kind === 'transferLeader' && node.term > 0;",
+    "const isEarly = input.kind !== 'transferLeader' || (node.lead ?? 0);",
+    "const lead = node.lead ?? 0, role = node.role === 'leader' ? 1 : node.lead ? 2 : 3;",
+    "const isOdd = sent === null && isLate; // c8 ignore next",
+  );
+  const { checks } = await checkSmall(file);
+  assert.deepEqual(
+    checks[0]!.unreached!.map(({ line }) => line),
+    [2, 3, 4],
+  );
+});
+
 fastTest("neither a probe nor a concurrent check adds to the coverage of a check", async () => {
   // Only the probes of the normalization audit have such terms.
   const file = writeModule(
