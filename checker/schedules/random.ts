@@ -22,7 +22,9 @@ import type { Scenario } from "../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { noNode } from "../../model/raft/ids.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
+import { membershipOf } from "../../model/raft/membership.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
+import type { NodeState } from "../../model/raft/node.ts";
 import { listTermConstants } from "../variants/load.ts";
 import type { Execution, ScheduleAction, ScheduleRunner, ScheduleStart } from "./runner.ts";
 import { createClusterArbitrary } from "./wide.ts";
@@ -75,6 +77,8 @@ interface FaultRates {
   readonly release: number;
   /** The isolation of a member just before it would receive one of the `rareTypes`. */
   readonly ambush: number;
+  /** A round that replaces the only leader, without its knowledge. */
+  readonly failover: number;
 }
 
 /** The random values that determine one execution. */
@@ -183,6 +187,7 @@ export async function generatePlans({
       atFollower: onlyIfWide(30),
       staleLeader: onlyIfWide(50, 100),
       ambush: onlyIfWide(0, 40, 40),
+      failover: onlyIfWide(0, 0, 25),
       release: onlyIfWide(0, 50, 100, 100),
     }),
     choices: fc.array(fc.nat(), { minLength: length, maxLength: length }),
@@ -275,6 +280,8 @@ class Nemesis {
   #startRound(): void {
     const { rates } = this.plan;
     const { members, electionTick } = this.runner.rules;
+    const leaders = this.#execution.nodes.filter(({ role }) => role === "leader");
+    if (leaders.length === 1 && this.#happens(rates.failover)) return this.#failOver(leaders[0]!);
     if (this.#happens(rates.partition)) {
       const size = this.#choose(4) === 0 ? 0 : members.length >> 1;
       this.#isolated = Array.from({ length: size }, () => this.#pick(members));
@@ -286,7 +293,6 @@ class Nemesis {
     if (this.#happens(rates.restart)) this.#act("restart", this.#pick(members));
 
     const { nodes } = this.#execution;
-    const leaders = nodes.filter(({ role }) => role === "leader");
     const isAtLeader = leaders.length > 0 && this.#happens(rates.atLeader);
     const {
       id: member,
@@ -294,7 +300,7 @@ class Nemesis {
       lead,
       leadTransferee,
       progress,
-    } = this.#pick(isAtLeader ? leaders : nodes);
+    } = nodes[this.#pick(isAtLeader ? leaders : nodes).id - 1]!;
     for (const { id: to, state } of progress) {
       if (state === "snapshot" && this.#happens(50))
         this.#apply({ kind: "reportSnapshot", member, to, hasFailed: this.#happens(50), draw: 0 });
@@ -315,6 +321,17 @@ class Nemesis {
     this.#act("timeout", member);
     if (this.#happens(rates.collision))
       this.#act("timeout", this.#pick(members.filter((id) => id !== member)));
+  }
+
+  /** Cuts a leader and all non-voters off. It gets a write while the others start an election. */
+  #failOver(leader: NodeState): void {
+    const { rules } = this.runner;
+    const others = membershipOf(leader, rules).voters.filter((id) => id !== leader.id);
+    this.#isolated = rules.members.filter((id) => !others.includes(id));
+    this.#blockedType = null;
+    this.#act("propose", leader.id);
+    for (const id of others) this.#act("tick", id, rules.electionTick);
+    if (others.length > 0) this.#act("timeout", this.#pick(others));
   }
 
   #interrupt(): void {

@@ -43,8 +43,8 @@ export function createClusterArbitrary(
     }),
     last: fc.oneof(fc.constant(0), fc.nat(maxInitialEntries), notableIndex),
     lag: fc.oneof(fc.constant(0), fc.nat(3), fc.nat(2 * maxInitialEntries)),
-    nonVoters: fc.nat(2),
-    learners: fc.nat(2),
+    nonVoters: fc.constantFrom(0, 1, 2, 2),
+    learners: fc.constantFrom(0, 1, 2, 2),
   });
   return draws.map(({ members, budgets, last, lag, nonVoters, learners }) => (narrow) => {
     const identities = defaultMemberIdentities(members);

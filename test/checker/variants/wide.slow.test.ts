@@ -19,6 +19,8 @@ const listWideQuestions = (name: string) =>
 
 for (const [name, property] of [
   ["safe/duplicate-vote", "ElectionSafety"],
+  ["wide/learners-count", "LeaderCompleteness"],
+  ["wide/read-if-active", "LinearizableReads"],
   ["wide/long-log", "LeaderCompleteness"],
   ["wide/quorum-two", "LeaderCompleteness"],
   ["wide/read-local", "LinearizableReads"],
