@@ -1,5 +1,6 @@
 /** Decides which membership changes an operator may request of a leader. */
 
+import { noNode } from "../raft/ids.ts";
 import { canProposeConfChange } from "../raft/leader.ts";
 import { lastIndex } from "../raft/log.ts";
 import { isConfChangeInEffect, membershipOf } from "../raft/membership.ts";
@@ -19,7 +20,9 @@ export function findAcceptableChanges(
   changes: readonly ConfChange[],
   rules: RaftRules,
 ): number[] {
-  if (!canProposeConfChange(node)) return [];
+  // A request that the leader drops could be repeated forever, with no time passing.
+  const isRemoved = !node.progress.some(({ id }) => id === node.id);
+  if (isRemoved || node.leadTransferee !== noNode || !canProposeConfChange(node)) return [];
   const membership = membershipOf(node, rules);
   return changes.flatMap((change, i) => {
     const isNext = i === 0 || isConfChangeInEffect(membership, changes[i - 1]!);

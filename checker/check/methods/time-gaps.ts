@@ -22,6 +22,8 @@ export const listTimeGaps = memoizeByObject(({ setup, explored }: FinishedSearch
   }
   // No timeout expires on such a cycle, so any leader would appear to be stable.
   if (hasCycle(explored.graph!, edgeLabelFlags.time | edgeLabelFlags.flap))
-    return ["time can stop forever, for example because members exchange messages indefinitely"];
+    return [
+      "time can stop forever, for example because members exchange messages indefinitely, or a module refuses a membership change",
+    ];
   return [];
 });

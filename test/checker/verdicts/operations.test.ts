@@ -39,6 +39,24 @@ test("a removed leader that keeps running drops every write (etcd-io/raft#83)", 
   }
 });
 
+test("a change that the leader would drop does not stop time", async () => {
+  const remove = (member: string) => ({ kind: "remove", member }) as const;
+  for (const [members, transfers] of [
+    [["a", "b"], 0],
+    [["c"], 1],
+  ] as const) {
+    const scenario = createScenario({
+      changes: members.map(remove),
+      removedMembers: "keep-running",
+    });
+    const { results } = await check(
+      { variant: "etcd-3.6", scenario, transfers },
+      { properties: ["EventuallyStableLeader"] },
+    );
+    assert.notEqual(results[0]!.verdict, "unknown", results[0]!.reason ?? "");
+  }
+});
+
 test("a sequence that returns to an earlier membership runs exactly once", async () => {
   const changes = [
     { kind: "remove", member: "c" },
