@@ -21,7 +21,14 @@ import type { CheckArguments } from "./narrower-command.ts";
 const candidates: readonly (ModelOptions & { readonly property?: string })[] = [
   { scenario: "rejoin-far-behind" },
   { scenario: "rejoin", transfers: 1 },
-  { scenario: "reads", network: "sync", reads: 1, readRetries: 0, property: "LinearizableReads" },
+  {
+    scenario: "reads",
+    network: "sync",
+    crashes: 1,
+    reads: 1,
+    readRetries: 0,
+    property: "LinearizableReads",
+  },
   { scenario: "replace-member" },
   { scenario: "leader-crash", proposals: 1 },
   { scenario: "bootstrap", electionTick: 3, loss: 1, dup: 1 },
