@@ -38,7 +38,10 @@ function createScratchCheckout(context: TestContext): string {
   const directory = createTempDirectory(context);
   for (const name of ["model", "checker", "traces", "test", ".ci", "node_modules", "dist"])
     symlinkSync(join(repositoryRoot, name), join(directory, name));
-  const manifest = readDocument("package.json").replaceAll("node .ci/launch.js", "bin/quorate");
+  // The build must run in the checkout itself, where it finds tsconfig.json.
+  const manifest = readDocument("package.json")
+    .replaceAll("node .ci/launch.js", "bin/quorate")
+    .replace("tsx .ci/build.ts", "cd -P .ci/.. && $&");
   writeFileSync(join(directory, "package.json"), manifest);
   mkdirSync(join(directory, "bin"));
   writeFileSync(join(directory, "bin", "quorate"), launcher, { mode: 0o755 });
