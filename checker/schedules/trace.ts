@@ -96,7 +96,8 @@ function allowFaults(
     transfers: count("transfer"),
     // A snapshot can be reported only in a scenario with compactions.
     compactions: Math.max(count("compact"), Math.sign(count("reportSnapshot"))),
-    reconfigurations: count("change"),
+    // This budget also makes the members track their membership, as they did in the schedule.
+    reconfigurations: Math.max(count("change"), scenario.budgets.reconfigurations ?? 0),
     reads: count("read"),
     readRetries: count("retryRead"),
   };

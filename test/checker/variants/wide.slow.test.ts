@@ -7,9 +7,11 @@ import { fileURLToPath } from "node:url";
 import { replay } from "../../../checker/api.ts";
 import { check } from "../../../checker/check/check.ts";
 import { isWideQuestion } from "../../../checker/check/methods/method.ts";
+import { shortRandomSearch } from "../../../checker/check/methods/random-schedules.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { resolveProperties } from "../../../checker/options/user-files.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
 
 const findCase = (name: string): string =>
   fileURLToPath(new URL(`cases/${name}.variant.mjs`, import.meta.url));
@@ -47,6 +49,28 @@ test("a module is not blamed for a bug of its base variant", async () => {
     properties: resolveProperties(["VoteOncePerTerm"]),
   };
   assert.deepEqual((await check([inherited], new Budget())).results, []);
+});
+
+test("a trace is recorded if membership changes were allowed, but it needs none", async () => {
+  const [question] = resolveQuestions(
+    "mutant:minority-quorum",
+    {},
+    resolveProperties(["ElectionSafety"]),
+  );
+  const { setup } = question!;
+  const scenario = {
+    ...setup.scenario,
+    budgets: { ...setup.scenario.budgets, reconfigurations: 1 },
+  };
+  const { findings } = await shortRandomSearch.run(
+    {
+      ...question!,
+      setup: { ...setup, scenario },
+      properties: safetyProperties.filter(({ name }) => name === "ElectionSafety"),
+    },
+    new Budget(),
+  );
+  assert.ok(replay(findings[0]!.trace!).ok);
 });
 
 test("a sample that a limit cuts short is unknown", async () => {
