@@ -65,7 +65,7 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
     )
     .option(
       "--property <names>",
-      'comma-separated property names (see "quorate list properties") or a .ts or .js file; default: safety, EventuallyStableLeader, ElectionRounds, EventuallyCommitted',
+      'comma-separated property names (see "quorate list properties") or a .ts or .mjs file; default: safety, EventuallyStableLeader, ElectionRounds, EventuallyCommitted',
       collectRepeatedOption,
       [],
     )

@@ -439,7 +439,7 @@ export function resolveProperties(given: readonly string[]): Property[] {
       );
     const known = [...propertyGroups.keys(), ...propertyCatalog.map((entry) => entry.name)];
     throw new UsageError(
-      `${formatUnknownNameError("property", name, known)} Run "quorate list properties" to see the built-in properties. To use a custom property, specify a .ts or .js file.`,
+      `${formatUnknownNameError("property", name, known)} Run "quorate list properties" to see the built-in properties. To use a custom property, specify a .ts or .mjs file.`,
     );
   });
 }

@@ -264,7 +264,10 @@ function readArguments(
     throw new ClientHistoryError(line, problem);
   }
   if (event.value === undefined && !(isRead(f) && type === "invoke"))
-    throw new ClientHistoryError(line, 'missing field "value"');
+    throw new ClientHistoryError(
+      line,
+      'missing field "value"; only the invocation of a read may omit it',
+    );
   const split = (pair: EdnValue, shape: string): [EdnValue, EdnValue] => {
     if (!isPair(pair)) throw new ClientHistoryError(line, `value: expected ${shape}`);
     return pair;
