@@ -116,7 +116,11 @@ function formatVerdictCell(result: PropertyResult): string {
   // "holds" beside RecoveryTime:3s would read as a guarantee of recovery within 3 s.
   if (recovery !== undefined && verdict === "holds")
     return summarizeRecoveryTime(recovery) + describeExpectation(result);
-  const isTime = findProgressProperty(property)?.expectation === "boundedTime";
+  const { expectation, max = Infinity } = findProgressProperty(property) ?? {};
+  const isTime = expectation === "boundedTime";
+  // A number within the limit is not the violation, which is the lack of a stable leader.
+  if (verdict === "violated" && typeof worst === "number" && worst <= max)
+    return `violated, no stable leader${describeExpectation(result)}`;
   const format = (count: number): string =>
     isTime ? formatCountWithNoun(count, "tick") : String(count);
   const parts: string[] = [verdict];
