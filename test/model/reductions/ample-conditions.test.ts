@@ -90,6 +90,9 @@ function findNonCommutingStep(
       ({ processIndex, action }) =>
         processIndex === ample.processIndex && JSON.stringify(action) === ampleAction,
     );
+    // A member that removes itself stops and drops the message. Both orders must still agree.
+    const hasStopped = !other.after.localStates[ample.processIndex]!.up;
+    if (hasStopped && afterAmpleFirst.has(clusterStateKey(other.after))) continue;
     if (ampleSecond.length === 0)
       return `${ampleAction} cannot be taken after ${JSON.stringify(other.action)}`;
     if (!ampleSecond.some(({ after }) => afterAmpleFirst.has(clusterStateKey(after)))) {

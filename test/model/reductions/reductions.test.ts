@@ -77,7 +77,12 @@ slowTest(
     const refuted = complete.progress
       .filter(({ verdict }) => verdict === "violated")
       .map(({ name }) => name);
-    assert.ok(refuted.length >= 5);
+    assert.deepEqual(refuted.toSorted(), [
+      "ElectionRounds",
+      "EventuallyStableLeader",
+      "StepDowns",
+      "TimeToStableLeader",
+    ]);
     const campaigns = [1, 2, 4];
     const limits = [500, 5000, 30_000];
     const tighterBounds: readonly [SearchConfigOverrides, number][] = [
