@@ -82,10 +82,10 @@ test("does not reuse a timed-out result in the next sweep", async (context) => {
   context.after(redis.kill);
   const plan = join(directory, "plan.json");
   const matrix = {
-    variant: ["etcd-3.4"],
+    variant: ["etcd-3.4+prevote"],
     members: [5],
     delay: [1],
-    property: ["ElectionRounds:50"],
+    property: ["TimeToStableLeader"],
   };
   writeFileSync(
     plan,
@@ -123,10 +123,10 @@ test("reassigns the job of a worker that is killed", async (context) => {
   const plan = join(directory, "plan.json");
   // This search is too large to finish, so the job runs until its time limit.
   const matrix = {
-    variant: ["etcd-3.4"],
+    variant: ["etcd-3.4+prevote"],
     members: [5],
     delay: [1],
-    property: ["ElectionRounds:50"],
+    property: ["TimeToStableLeader"],
   };
   const limits = { maxSeconds: 3 };
   writeFileSync(
@@ -150,5 +150,5 @@ test("reassigns the job of a worker that is killed", async (context) => {
   first.child.kill("SIGKILL");
   start("--worker", "--jobs", "1");
   assert.equal(await sweep.ended, 3, sweep.err());
-  assert.match(sweep.out(), /^ElectionRounds:50,states\nunknown,\d+ \(incomplete\)\n$/);
+  assert.match(sweep.out(), /^TimeToStableLeader,states\nunknown,\d+ \(incomplete\)\n$/);
 });
