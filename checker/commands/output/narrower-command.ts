@@ -8,6 +8,7 @@ import type { ModelOptions, SearchLimitOptions } from "../../../traces/format/op
 import { quoteForShell } from "../../../traces/util/format.ts";
 import { isSafetyResult } from "../../check/expectations.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
+import { isWideQuestion } from "../../check/methods/method.ts";
 import type { Question } from "../../check/methods/method.ts";
 import { narrowOptions } from "../../check/narrowing.ts";
 import { formatCommandHint } from "../../command-hint.ts";
@@ -40,8 +41,12 @@ export function formatNarrowerCommand(report: CheckReport, given: CheckArguments
   const properties = uniq(given.checks[position]!.flatMap(({ properties }) => properties)).filter(
     ({ name }) => results.some(({ property }) => property === name),
   );
-  // A property from a file can be named only by that file.
-  const names = properties.some(({ name }) => findProperty(name) === null)
+  // A property from a file can be named only by that file, and only a plain check is wide.
+  const wide = given.checks[position]!.find(isWideQuestion);
+  const keepsProperties =
+    properties.some(({ name }) => findProperty(name) === null) ||
+    results.some(({ scope }) => scope === wide?.scope);
+  const names = keepsProperties
     ? given.property
     : uniq(results.map((result) => (isSafetyResult(result) ? "safety" : result.property)));
   const options = narrowOptions(variant, given.modelOptions, properties) ?? given.modelOptions;
@@ -49,7 +54,10 @@ export function formatNarrowerCommand(report: CheckReport, given: CheckArguments
   const { maxSeconds = defaultMaxSeconds, maxStates } = given;
   const isSameLimit = maxSeconds >= defaultMaxSeconds && maxStates === undefined;
   const longer = !isNarrower && isSameLimit ? { maxSeconds: 10 * maxSeconds } : {};
-  const args = [variant, ...toCliArguments({ ...options, property: names, ...longer })];
+  const args = [
+    variant,
+    ...toCliArguments({ ...options, ...(names.length > 0 && { property: names }), ...longer }),
+  ];
   return [
     "",
     isNarrower ? "This smaller check is likely to finish:" : "To continue with higher limits:",
