@@ -102,7 +102,10 @@ export function readIncidentRecording(directory: string): IncidentRecording {
   };
 }
 
-const corpusFile = new URL("../../checker/histories/incident/samples/incidents.json.br", import.meta.url);
+const corpusFile = new URL(
+  "../../checker/histories/incident/samples/incidents.json.br",
+  import.meta.url,
+);
 
 /** Returns the recordings that are committed as regression tests. */
 export function readIncidentCorpus(): IncidentRecording[] {
