@@ -136,15 +136,17 @@ async function runCheckCommand(
     json: () => serializeQuorateDocument(report).trimEnd(),
     junit: () => formatJunitReport(report),
     github: () => formatGithubAnnotations(report),
-    text: async () =>
+    text: () =>
       [
         ...formatCheckReport(report, traces, options.verbose),
         ...formatNarrowerCommand(report, given),
-        ...(exitCode === 3 ? await formatReachingCommand(report, given) : []),
       ].join("\n"),
   };
   // Print what was computed before reporting that a variant or a file failed.
-  if (finished.length > 0) out(await formatters[options.format]());
+  if (finished.length > 0) out(formatters[options.format]());
+  // This suggestion needs further searches, so the verdicts do not wait for it.
+  if (exitCode === 3 && options.format === "text")
+    for (const line of await formatReachingCommand(report, given)) out(line);
   for (const outcome of outcomes) if ("reason" in outcome) throw outcome.reason;
   files.throwIfFailed();
   return exitCode;
