@@ -17,7 +17,7 @@ const maxInitialEntries = 200;
 const maxSlowLag = 10;
 
 /** Tests whether the built-in rules serve no stale read, however the clocks drift. */
-const hasSafeReads = ({ readOnly, earlyRead, repeatedRead }: VersionRules): boolean =>
+export const hasSafeReads = ({ readOnly, earlyRead, repeatedRead }: VersionRules): boolean =>
   readOnly !== "leaseBased" && earlyRead !== "answered" && repeatedRead !== "sameId";
 
 /**

@@ -5,11 +5,13 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { replay } from "../../../checker/api.ts";
+import { describeAssumptions } from "../../../checker/check/assumptions.ts";
 import { check } from "../../../checker/check/check.ts";
 import { isWideQuestion } from "../../../checker/check/methods/method.ts";
 import { shortRandomSearch } from "../../../checker/check/methods/random-schedules.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
+import { resolveVariant } from "../../../checker/options/setup.ts";
 import { resolveProperties } from "../../../checker/options/user-files.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 
@@ -86,4 +88,13 @@ test("only a plain check of a module runs wide schedules", () => {
     resolveQuestions(variant, {}, resolveProperties(["safety"])),
   ])
     assert.ok(!questions.some(isWideQuestion));
+});
+
+test("the scope names reads only if the schedules contain them", () => {
+  const [question] = listWideQuestions("wide/read-local");
+  const namesReads = (base: string): boolean => {
+    const setup = { ...question!.setup, variant: resolveVariant(base) };
+    return describeAssumptions({ ...question!, setup }).summary.includes("reads");
+  };
+  assert.deepEqual(["etcd-3.6", "etcd-3.1.1"].map(namesReads), [true, false]);
 });
