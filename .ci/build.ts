@@ -10,9 +10,9 @@ import { fileURLToPath } from "node:url";
 
 import type { Metafile } from "esbuild";
 
-import { hashSourceFiles } from "../checker/sweep/store.ts";
+import { hashSourceFiles } from "../checker/cli/sweep/store.ts";
 import { writeViewerBundles } from "../traces/render/html/page.tsx";
-import { bundleSources } from "./bundle.js";
+import { bundleSources } from "../checker/cli/bundle.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = join(root, "dist");

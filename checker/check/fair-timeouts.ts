@@ -14,7 +14,7 @@ import { createMessage } from "../../model/raft/message.ts";
 import type { MessageType } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
-import { withoutStateSpaceReductions } from "./methods/reductions.ts";
+import { withoutStateSpaceReductions } from "../methods/exhaustive/reductions.ts";
 
 /** A member that does not campaign within this many base election timeouts is taken never to. */
 const maxBaseTimeouts = 8;

@@ -9,7 +9,7 @@ import { searchLimitOptionSchemas, toFlagName } from "../../traces/format/option
 import type { SearchLimitOptions } from "../../traces/format/options.ts";
 import { Budget } from "../explore/budget.ts";
 import type { BudgetLimits, MemoryLimit } from "../explore/budget.ts";
-import { createOptionsValidator } from "../options/options-validator.ts";
+import { createOptionsValidator } from "./options/options-validator.ts";
 
 /** Returns its argument, or throws `UsageError` if a limit is malformed. */
 export const validateSearchLimits = createOptionsValidator(

@@ -10,7 +10,7 @@ import type { CheckConfigurationSummary } from "../../traces/format/documents.ts
 import { deriveVerdict } from "../properties/evidence.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
 import { listModuleStatements } from "../variants/load.ts";
-import type { Finding, MethodOutcome, Question } from "./methods/method.ts";
+import type { Finding, MethodOutcome, Question } from "../methods/method.ts";
 
 export const unchangedVacuity = "no checked step of the module differed from the built-in one";
 

@@ -7,8 +7,8 @@ import type { ModelOptions } from "../../traces/format/options.ts";
 import { findProperty } from "../properties/properties.ts";
 import type { Property } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
-import type { Question } from "./methods/method.ts";
-import { estimateExactSearch } from "./methods/reductions.ts";
+import type { Question } from "../methods/method.ts";
+import { estimateExactSearch } from "../methods/exhaustive/reductions.ts";
 import { resolveQuestions } from "./questions.ts";
 
 /**

@@ -5,23 +5,23 @@
 
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { Property } from "../properties/properties.ts";
-import { absentMemberProof } from "./methods/absent-member.ts";
-import { anyStateProof } from "./methods/any-state.ts";
-import { faultFreeLassoSearch, faultyLassoSearch } from "./methods/fixed-timeouts.ts";
-import { invariantSearch } from "./methods/invariants.ts";
-import { selectScenarioProperties } from "./methods/method.ts";
-import type { Method, Question } from "./methods/method.ts";
-import { progressSearch, stricterNetworkSearch } from "./methods/progress.ts";
+import { absentMemberProof } from "../methods/proofs/absent-member/method.ts";
+import { anyStateProof } from "../methods/proofs/any-state/method.ts";
+import { faultFreeLassoSearch, faultyLassoSearch } from "../methods/exhaustive/lasso-search.ts";
+import { invariantSearch } from "../methods/exhaustive/invariant-search.ts";
+import { selectScenarioProperties } from "../methods/method.ts";
+import type { Method, Question } from "../methods/method.ts";
+import { progressSearch, stricterNetworkSearch } from "../methods/exhaustive/progress-search.ts";
 import {
   longRandomSearch,
   shortRandomSearch,
   wideRandomSearch,
-} from "./methods/random-schedules.ts";
-import { markovChainAnalysis } from "./methods/recovery-time.ts";
-import { countFaults, estimateExactSearch } from "./methods/reductions.ts";
-import { termByTermProof } from "./methods/term-by-term.ts";
-import { untimedProof } from "./methods/untimed.ts";
-import { userLivenessSearch } from "./methods/user-liveness.ts";
+} from "../methods/sampling/method.ts";
+import { markovChainAnalysis } from "../methods/probability/method.ts";
+import { countFaults, estimateExactSearch } from "../methods/exhaustive/reductions.ts";
+import { termByTermProof } from "../methods/proofs/any-network/method.ts";
+import { untimedProof } from "../methods/proofs/untimed/method.ts";
+import { userLivenessSearch } from "../methods/exhaustive/user-liveness.ts";
 
 /** The methods, cheapest first. A method without `isWanted` is tried wherever it applies. */
 export const methodOrder: readonly {

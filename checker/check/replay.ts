@@ -20,11 +20,14 @@ import { recordsAction } from "../../traces/format/record.ts";
 import { describeDifference, replayTraceSteps } from "../../traces/format/replay.ts";
 import type { ModelClusterState } from "../../traces/format/record.ts";
 import type { TraceReplayResult } from "../../traces/format/replay.ts";
-import { countExtraTickIfMidRound, timeDeadlockViolationText } from "../analysis/progress.ts";
+import {
+  countExtraTickIfMidRound,
+  timeDeadlockViolationText,
+} from "../methods/exhaustive/progress-analysis.ts";
 import { canonicalizeState } from "../explore/successors.ts";
 import { hasLeaderWithQuorum, listMembersLinkedToLeader } from "../properties/invariants.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
-import type { ProgressProperty } from "../properties/progress.ts";
+import type { ProgressProperty } from "../properties/progress-properties.ts";
 import {
   dependsOnFairTimeouts,
   findProgressProperty,
@@ -40,8 +43,8 @@ import {
   createUnreducedStateMachine,
   listEnabledSteps,
   findFirstViolation,
-} from "../analysis/concretize.ts";
-import { findBuiltInVariant } from "../options/user-files.ts";
+} from "../methods/exhaustive/concretize.ts";
+import { findBuiltInVariant } from "./options/user-files.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import { UsageError } from "../usage-error.ts";

@@ -27,7 +27,7 @@ import {
   isReplicationPaused,
   isInflightWindowFull,
   becomeProbe,
-} from "../../model/raft/progress.ts";
+} from "../../model/raft/peer-progress.ts";
 import { createNode } from "../../model/raft/restart.ts";
 import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
 import { stepNode } from "../../model/raft/step.ts";

@@ -13,7 +13,7 @@ import type { RecordedInitialState, RecordedMessage } from "./records.ts";
 import { buildModelSetup } from "../support/model.ts";
 import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import { messageKey, nodeStateKey } from "../../model/cluster/member.ts";
-import { createUnreducedStateMachine } from "../../checker/analysis/concretize.ts";
+import { createUnreducedStateMachine } from "../../checker/methods/exhaustive/concretize.ts";
 import { createSeededRandom } from "../support/random-walks.ts";
 
 test("round-trips the states and messages of random walks", () => {

@@ -30,7 +30,7 @@ const launcher = `#!/bin/sh
 case $1 in check | incident | validate)
   subcommand=$1 && shift && set -- "$subcommand" --max-seconds 1h "$@"
 esac
-exec node .ci/launch.js "$@"
+exec node checker/cli/launch.js "$@"
 `;
 
 /** Creates a directory that links to the checkout, so that commands leave no files in it. */
@@ -40,7 +40,7 @@ function createScratchCheckout(context: TestContext): string {
     symlinkSync(join(repositoryRoot, name), join(directory, name));
   // The build must run in the checkout itself, where it finds tsconfig.json.
   const manifest = readDocument("package.json")
-    .replaceAll("node .ci/launch.js", "bin/quorate")
+    .replaceAll("node checker/cli/launch.js", "bin/quorate")
     .replace("tsx .ci/build.ts", "cd -P .ci/.. && $&");
   writeFileSync(join(directory, "package.json"), manifest);
   mkdirSync(join(directory, "bin"));

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 
-import { startRedisServer } from "../checker/sweep/processes.ts";
+import { startRedisServer } from "../checker/cli/sweep/processes.ts";
 import { testTranscripts } from "../documents/run-transcripts.ts";
 import { requireProgram } from "../support/programs.ts";
 

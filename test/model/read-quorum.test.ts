@@ -5,16 +5,19 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { describeStepViolation, listEnabledSteps } from "../../checker/analysis/concretize.ts";
+import {
+  describeStepViolation,
+  listEnabledSteps,
+} from "../../checker/methods/exhaustive/concretize.ts";
 import { buildModelSetup } from "../support/model.ts";
 import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import { addReadRequest, receiveReadAck } from "../../model/raft/read-only.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-import { withInvariantReductions } from "../../checker/check/methods/reductions.ts";
+import { withInvariantReductions } from "../../checker/methods/exhaustive/reductions.ts";
 import { linearizableReadsInvariant } from "../../checker/properties/invariants.ts";
-import { buildModel } from "../../checker/options/setup.ts";
+import { buildModel } from "../../checker/check/options/setup.ts";
 
 const [voter, learner, leader] = [1, 2, 3] as [NodeId, NodeId, NodeId];
 

@@ -8,7 +8,7 @@ import type { TestContext } from "node:test";
 import fc from "fast-check";
 
 import type { ModelConfig, ScenarioFile, VariantFile } from "../../checker/api.ts";
-import { resolveModelOptions } from "../../checker/options/setup.ts";
+import { resolveModelOptions } from "../../checker/check/options/setup.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";

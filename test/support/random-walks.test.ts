@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { createUnreducedStateMachine } from "../../checker/analysis/concretize.ts";
+import { createUnreducedStateMachine } from "../../checker/methods/exhaustive/concretize.ts";
 import { buildModelSetup } from "./model.ts";
 import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";

@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe } from "node:test";
 
-import { tuneCompiler } from "../../checker/jobs/tune-compiler.ts";
+import { tuneCompiler } from "../../checker/check/threads/tune-compiler.ts";
 
 /**
  * Sequentially runs each of `files` that no other process has claimed. Each file becomes a

@@ -13,7 +13,7 @@ import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
 import {
   findInvariantViolationsInLogs,
   serverLogInvariantDescriptions,
-} from "../conformance/invariants.ts";
+} from "../conformance/log-invariants.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { listEventsLoggedBy } from "../../../traces/logs/history/observations.ts";
 import { quoteWarnings } from "./warnings.ts";

@@ -15,12 +15,12 @@ import type {
 } from "../../../traces/format/incident.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { formatDuration, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
-import type { Question } from "../../check/methods/method.ts";
+import type { Question } from "../../methods/method.ts";
 import { resolveQuestions } from "../../check/questions.ts";
 import type { CheckResult } from "../../check/results.ts";
-import { buildModel, resolveVariant } from "../../options/setup.ts";
-import { resolveProperties } from "../../options/user-files.ts";
-import { computeMaxCoveredDelay } from "../../proofs/any-state/applicability.ts";
+import { buildModel, resolveVariant } from "../../check/options/setup.ts";
+import { resolveProperties } from "../../check/options/user-files.ts";
+import { computeMaxCoveredDelay } from "../../methods/proofs/any-state/applicability.ts";
 import { safetyProperties } from "../../properties/properties.ts";
 import type { Budget } from "../../explore/budget.ts";
 

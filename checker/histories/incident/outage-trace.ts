@@ -15,7 +15,7 @@ import type { SourceLocation } from "../../../traces/logs/history/history.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { formatCountWithNoun, formatList } from "../../../traces/util/format.ts";
-import { resolveVariant } from "../../options/setup.ts";
+import { resolveVariant } from "../../check/options/setup.ts";
 import {
   listEpisodeLines,
   minTraceMembers,
@@ -27,7 +27,7 @@ import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../reproduction/re
 import type { EpisodeReproduction, TimerSettings } from "../reproduction/reproduce.ts";
 import { validateLogsAgainstVariants } from "../conformance/select-variant.ts";
 import { rankLikelyVariants } from "../conformance/validate.ts";
-import { stopDescriptions } from "../../analysis/search-gaps.ts";
+import { stopDescriptions } from "../../methods/exhaustive/search-gaps.ts";
 import type { Budget } from "../../explore/budget.ts";
 
 /** The result of the search for an outage's trace. */

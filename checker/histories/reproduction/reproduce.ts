@@ -21,7 +21,7 @@ import {
   createUnreducedStateMachine,
   findFirstViolation,
   listStates,
-} from "../../analysis/concretize.ts";
+} from "../../methods/exhaustive/concretize.ts";
 import { createReferenceSystem } from "../../variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { applyTransition } from "../../explore/successors.ts";

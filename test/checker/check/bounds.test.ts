@@ -12,7 +12,7 @@ import { findInvariant } from "../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../model/cluster/variants.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
-import { searchInvariants } from "../../../checker/check/methods/invariants.ts";
+import { searchInvariants } from "../../../checker/methods/exhaustive/invariant-search.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 
 const tightBounds: readonly SearchConfigOverrides[] = [

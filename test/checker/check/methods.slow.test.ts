@@ -8,7 +8,7 @@ import test from "node:test";
 import { methodOrder } from "../../../checker/check/order.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { repositoryRoot } from "../../support/repository.ts";
-import { runQuorate } from "../commands/in-process.ts";
+import { runQuorate } from "../cli/in-process.ts";
 
 const readme = readFileSync(join(repositoryRoot, "checker/README.md"), "utf8");
 const rows = [...readme.matchAll(/^\| `(\S+)` \|.*\| `(.+)` \| (holds|violated) \|$/gm)];

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { narrowOptions } from "../../../checker/check/narrowing.ts";
-import { resolveProperties } from "../../../checker/options/user-files.ts";
+import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import { toCliArguments } from "../../../traces/format/options.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
-import { runQuorate } from "../commands/in-process.ts";
+import { runQuorate } from "../cli/in-process.ts";
 
 function narrow(options: ModelOptions, variant = "etcd-3.5"): string | null {
   const narrowed = narrowOptions(variant, options, resolveProperties(["ElectionRounds"]));

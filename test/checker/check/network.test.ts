@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { nameScope } from "../../../checker/check/assumptions.ts";
-import { buildModel } from "../../../checker/options/setup.ts";
+import { buildModel } from "../../../checker/check/options/setup.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 

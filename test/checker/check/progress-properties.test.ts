@@ -6,7 +6,7 @@ import { replay } from "../../../checker/api.ts";
 import type { ModelConfig, UserProperty, VariantModule } from "../../../checker/api.ts";
 import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { explainUnfairTimeouts } from "../../../checker/check/fair-timeouts.ts";
-import { buildModel, resolveVariant } from "../../../checker/options/setup.ts";
+import { buildModel, resolveVariant } from "../../../checker/check/options/setup.ts";
 import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import type { ScenarioFile } from "../../../traces/format/documents.ts";

@@ -7,14 +7,14 @@ import assert from "node:assert/strict";
 
 import { replay } from "../../../checker/api.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
-import { silentProgressReporter } from "../../../checker/explore/progress.ts";
+import { silentProgressReporter } from "../../../checker/explore/progress-reporter.ts";
 import { check } from "../../support/api.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
-import { exploreStateGraph } from "../../../checker/check/methods/finished-search.ts";
-import { continueWithFixedTimeouts } from "../../../checker/check/methods/progress-continuation.ts";
+import { exploreStateGraph } from "../../../checker/methods/exhaustive/finished-search.ts";
+import { continueWithFixedTimeouts } from "../../../checker/methods/exhaustive/progress-continuation.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
-import { searchProgress } from "../../../checker/check/methods/progress.ts";
+import { searchProgress } from "../../../checker/methods/exhaustive/progress-search.ts";
 import { findProgressProperty } from "../../../checker/properties/properties.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 

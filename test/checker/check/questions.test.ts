@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { resolveQuestions } from "../../../checker/check/questions.ts";
-import { resolveProperties } from "../../../checker/options/user-files.ts";
+import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 
 const listSafetyScopes = (options: ModelOptions, names: readonly string[] = []): string[] =>

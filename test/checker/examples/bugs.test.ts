@@ -6,7 +6,7 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { isSlowSuite } from "../../support/suite.ts";
-import { runQuorate } from "../commands/in-process.ts";
+import { runQuorate } from "../cli/in-process.ts";
 
 const repositoryRoot = new URL("../../../", import.meta.url);
 const directory = new URL("checker/examples/bugs/", repositoryRoot);

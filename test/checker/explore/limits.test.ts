@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { silentProgressReporter } from "../../../checker/explore/progress.ts";
+import { silentProgressReporter } from "../../../checker/explore/progress-reporter.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { createCountersSystem } from "./toys/closed-form-systems.ts";
 

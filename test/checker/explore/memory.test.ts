@@ -119,7 +119,7 @@ slowTest("quorate check reports the memory limit and exits with 3 when the heap 
     process.execPath,
     [
       "--max-old-space-size=36",
-      ".ci/launch.js",
+      "checker/cli/launch.js",
       ...args,
       "--scenario",
       "rejoin",

@@ -9,10 +9,10 @@ import type { StateObserver, TransitionSystem } from "../../../checker/explore/s
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { RecordableClusterModel } from "../../../traces/format/record.ts";
-import { analyzeProgressProperties } from "../../../checker/analysis/progress.ts";
+import { analyzeProgressProperties } from "../../../checker/methods/exhaustive/progress-analysis.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
-import { progressProperties } from "../../../checker/properties/progress.ts";
-import type { ClusterSearchResult } from "../../../checker/analysis/search-gaps.ts";
+import { progressProperties } from "../../../checker/properties/progress-properties.ts";
+import type { ClusterSearchResult } from "../../../checker/methods/exhaustive/search-gaps.ts";
 
 /**
  * Explores a system. By default, the search is exhaustive, has no limits, uses a clock that never

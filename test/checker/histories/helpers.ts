@@ -1,7 +1,7 @@
 /** Test helpers that load logs and validate them without going through the CLI. */
 
 import { Budget } from "../../../checker/explore/budget.ts";
-import { variantsAndMutants } from "../../../checker/options/setup.ts";
+import { variantsAndMutants } from "../../../checker/check/options/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import type { VariantValidation } from "../../../checker/histories/conformance/validate.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";

@@ -10,7 +10,7 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { describeStepViolation } from "../../../checker/analysis/concretize.ts";
+import { describeStepViolation } from "../../../checker/methods/exhaustive/concretize.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";

@@ -9,7 +9,7 @@ import { after } from "node:test";
 import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { check } from "../../support/api.ts";
 import { fastTest, slowTest } from "../../support/suite.ts";
-import { runQuorate } from "../commands/in-process.ts";
+import { runQuorate } from "../cli/in-process.ts";
 import { resolveExampleVariantPath, runCheckAndParseReport } from "./support.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));

@@ -8,15 +8,15 @@ import { fileURLToPath } from "node:url";
 import { once } from "es-toolkit";
 
 import { replay } from "../../../checker/api.ts";
-import type { Method } from "../../../checker/check/methods/method.ts";
-import { longRandomSearch } from "../../../checker/check/methods/random-schedules.ts";
-import { termByTermProof } from "../../../checker/check/methods/term-by-term.ts";
+import type { Method } from "../../../checker/methods/method.ts";
+import { longRandomSearch } from "../../../checker/methods/sampling/method.ts";
+import { termByTermProof } from "../../../checker/methods/proofs/any-network/method.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
-import { resolveProperties } from "../../../checker/options/user-files.ts";
+import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
-import { runQuorate } from "../commands/in-process.ts";
+import { runQuorate } from "../cli/in-process.ts";
 import { resolveExampleVariantPath } from "./support.ts";
 
 const resolveCase = (path: string): string =>

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 
 import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
-import { runQuorate } from "../commands/in-process.ts";
+import { runQuorate } from "../cli/in-process.ts";
 
 /** Returns the absolute path of a file in checker/examples/variants. */
 export function resolveExampleVariantPath(name: string): string {

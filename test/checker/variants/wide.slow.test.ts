@@ -7,12 +7,12 @@ import { fileURLToPath } from "node:url";
 import { replay } from "../../../checker/api.ts";
 import { describeAssumptions } from "../../../checker/check/assumptions.ts";
 import { check } from "../../../checker/check/check.ts";
-import { isWideQuestion } from "../../../checker/check/methods/method.ts";
-import { shortRandomSearch } from "../../../checker/check/methods/random-schedules.ts";
+import { isWideQuestion } from "../../../checker/methods/method.ts";
+import { shortRandomSearch } from "../../../checker/methods/sampling/method.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
-import { resolveVariant } from "../../../checker/options/setup.ts";
-import { resolveProperties } from "../../../checker/options/user-files.ts";
+import { resolveVariant } from "../../../checker/check/options/setup.ts";
+import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 
 const findCase = (name: string): string =>

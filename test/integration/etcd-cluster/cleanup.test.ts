@@ -14,7 +14,7 @@ import { createTempDirectory } from "../../support/temp-directory.ts";
 
 requireProgram("etcd", "etcd-server");
 
-const drillScript = fileURLToPath(new URL("../../drill/drill.ts", import.meta.url));
+const drillScript = fileURLToPath(new URL("../../tools/drill/drill.ts", import.meta.url));
 
 /** Counts the processes whose command line names a drill directory inside `directory`. */
 function countProcesses(directory: string): number {

@@ -9,8 +9,8 @@ import { spawn, spawnSync } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 
-import { createNamespaceNetwork } from "../../drill/netns.ts";
-import type { NamespaceNetwork } from "../../drill/netns.ts";
+import { createNamespaceNetwork } from "../../tools/drill/netns.ts";
+import type { NamespaceNetwork } from "../../tools/drill/netns.ts";
 
 const port = 2380;
 

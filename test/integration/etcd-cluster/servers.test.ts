@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { inspectEtcdBinary } from "../../drill/cluster.ts";
-import type { EtcdServerSettings } from "../../drill/cluster.ts";
-import { compareRejoinsWithModel } from "../../drill/compare.ts";
-import { measureRejoins } from "../../drill/rejoin.ts";
-import { attemptStaleRead } from "../../drill/stale-read.ts";
+import { inspectEtcdBinary } from "../../tools/drill/cluster.ts";
+import type { EtcdServerSettings } from "../../tools/drill/cluster.ts";
+import { compareRejoinsWithModel } from "../../tools/drill/compare.ts";
+import { measureRejoins } from "../../tools/drill/rejoin.ts";
+import { attemptStaleRead } from "../../tools/drill/stale-read.ts";
 import { findInstalledEtcd, requireProgram } from "../../support/programs.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 

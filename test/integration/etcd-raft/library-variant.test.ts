@@ -11,11 +11,11 @@ import test from "node:test";
 import type { TestContext } from "node:test";
 
 import { check } from "../../../checker/check/check.ts";
-import { isWideQuestion } from "../../../checker/check/methods/method.ts";
+import { isWideQuestion } from "../../../checker/methods/method.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
-import { runQuorate } from "../../checker/commands/in-process.ts";
+import { runQuorate } from "../../checker/cli/in-process.ts";
 import { runCheckAndParseReport } from "../../checker/variants/support.ts";
 
 type Edit = readonly [pattern: RegExp, replacement: string, file?: string];

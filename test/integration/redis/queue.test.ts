@@ -9,13 +9,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { Redis } from "ioredis";
 
-import { runQuorate } from "../../checker/commands/in-process.ts";
+import { runQuorate } from "../../checker/cli/in-process.ts";
 import {
   findFreePort,
   spawnQuorate,
   startRedisServer,
   pollUntil,
-} from "../../checker/sweep/processes.ts";
+} from "../../checker/cli/sweep/processes.ts";
 import { requireProgram } from "../../support/programs.ts";
 
 requireProgram("redis-server", "redis-server");

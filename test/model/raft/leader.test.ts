@@ -11,7 +11,7 @@ import {
   becomeProbe,
   canBumpCommit,
   stillNeedsPendingSnapshot,
-} from "../../../model/raft/progress.ts";
+} from "../../../model/raft/peer-progress.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { createSnapshotStatusMessage } from "../../../model/raft/step.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";

@@ -8,7 +8,7 @@ import test from "node:test";
 
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { validateLogsAgainstVariants } from "../../../../checker/histories/conformance/select-variant.ts";
-import { findInvariantViolationsInLogs } from "../../../../checker/histories/conformance/invariants.ts";
+import { findInvariantViolationsInLogs } from "../../../../checker/histories/conformance/log-invariants.ts";
 import type {
   LogHistory,
   MemberHistory,

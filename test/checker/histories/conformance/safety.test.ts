@@ -12,9 +12,9 @@ import { fileURLToPath } from "node:url";
 
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { validateLogsAgainstVariants } from "../../../../checker/histories/conformance/select-variant.ts";
-import { findInvariantViolationsInLogs } from "../../../../checker/histories/conformance/invariants.ts";
+import { findInvariantViolationsInLogs } from "../../../../checker/histories/conformance/log-invariants.ts";
 import { isSlowSuite } from "../../../support/suite.ts";
-import { runQuorate } from "../../commands/in-process.ts";
+import { runQuorate } from "../../cli/in-process.ts";
 import { readLogHistoryOrThrow } from "../helpers.ts";
 
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));

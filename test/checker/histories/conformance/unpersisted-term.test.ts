@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { findInvariantViolationsInLogs } from "../../../../checker/histories/conformance/invariants.ts";
+import { findInvariantViolationsInLogs } from "../../../../checker/histories/conformance/log-invariants.ts";
 import { readHistoryFromTexts, sampleMemberId } from "../../../traces/logs/fixtures.ts";
 
 const peerId = "b1b2c3d4e5f60718";

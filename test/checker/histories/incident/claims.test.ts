@@ -8,7 +8,7 @@ import test from "node:test";
 import type { TestContext } from "node:test";
 
 import type { Trace } from "../../../../traces/format/documents.ts";
-import { runQuorate } from "../../commands/in-process.ts";
+import { runQuorate } from "../../cli/in-process.ts";
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
 const incidentLines = read("../../../../traces/examples/incident.txt").split("\n");

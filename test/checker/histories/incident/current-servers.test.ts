@@ -14,7 +14,7 @@ import {
 } from "../../../../checker/histories/incident/incident.ts";
 import { checkImprovement } from "../../../../checker/histories/incident/improvement.ts";
 import type { ImprovementRequest } from "../../../../checker/histories/incident/improvement.ts";
-import type { RecordedLogFile } from "../../../integration/incidents/recording.ts";
+import type { RecordedLogFile } from "../../../tools/incidents/recording.ts";
 import { readLogHistoryOrThrow } from "../helpers.ts";
 
 const samples = JSON.parse(

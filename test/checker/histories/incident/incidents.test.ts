@@ -16,20 +16,13 @@ import type { LogFindings } from "../../../../traces/format/incident.ts";
 import {
   findFalseAnswerToExcerpt,
   generateLogExcerpts,
-} from "../../../integration/incidents/excerpts.ts";
-import {
-  formatIncidentName,
-  readIncidentCorpus,
-} from "../../../integration/incidents/recording.ts";
-import { generateFaultInjectionSchedule } from "../../../integration/incidents/schedule.ts";
-import {
-  explainLogs,
-  scoreExplanation,
-  pickWorstGrade,
-} from "../../../integration/incidents/score.ts";
-import { generateRearrangedLogs } from "../../../integration/incidents/collections.ts";
-import type { IncidentRecording } from "../../../integration/incidents/recording.ts";
-import { shiftLogClock } from "../../../integration/incidents/timed-lines.ts";
+} from "../../../tools/incidents/excerpts.ts";
+import { formatIncidentName, readIncidentCorpus } from "../../../tools/incidents/recording.ts";
+import { generateFaultInjectionSchedule } from "../../../tools/incidents/schedule.ts";
+import { explainLogs, scoreExplanation, pickWorstGrade } from "../../../tools/incidents/score.ts";
+import { generateRearrangedLogs } from "../../../tools/incidents/collections.ts";
+import type { IncidentRecording } from "../../../tools/incidents/recording.ts";
+import { shiftLogClock } from "../../../tools/incidents/timed-lines.ts";
 import { fastTest, slowTest } from "../../../support/suite.ts";
 import { readLogHistoryOrThrow } from "../helpers.ts";
 

@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import test from "node:test";
 import { brotliDecompressSync } from "node:zlib";
 
-import { explainLogs } from "../../../integration/incidents/score.ts";
+import { explainLogs } from "../../../tools/incidents/score.ts";
 
 interface LabeledIncident {
   readonly name: string;

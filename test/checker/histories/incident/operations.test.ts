@@ -1,6 +1,6 @@
 /**
  * Tests the analysis on operator actions such as forced recoveries and upgrades, which the
- * generated incidents in test/integration/incidents do not cover. The logs were recorded on real
+ * generated incidents in test/tools/incidents do not cover. The logs were recorded on real
  * servers. They are stored in samples/operations.json.br, keyed by scenario and file name.
  */
 

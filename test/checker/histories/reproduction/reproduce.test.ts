@@ -12,9 +12,9 @@ import { reproduceEpisode } from "../../../../checker/histories/reproduction/rep
 import type { EpisodeReproduction } from "../../../../checker/histories/reproduction/reproduce.ts";
 import type { LogHistory, RaftLogLine } from "../../../../traces/logs/history/history.ts";
 import { rankLikelyVariants } from "../../../../checker/histories/conformance/validate.ts";
-import { readIncidentCorpus } from "../../../integration/incidents/recording.ts";
+import { readIncidentCorpus } from "../../../tools/incidents/recording.ts";
 import { fastTest, slowTest } from "../../../support/suite.ts";
-import { runQuorate } from "../../commands/in-process.ts";
+import { runQuorate } from "../../cli/in-process.ts";
 import { readLogHistoryOrThrow, getVariantByName } from "../helpers.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";

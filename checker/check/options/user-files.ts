@@ -1,0 +1,499 @@
+/** Loads variants and scenarios from JSON files, and properties from modules. */
+
+import { readFileSync } from "node:fs";
+
+import {
+  mutantVariants,
+  etcdVariants,
+  findReleaseVariant,
+  latestKnownPatchVersions,
+  leaseReadsSuffix,
+  withLeaseReads,
+} from "../../../model/cluster/variants.ts";
+import {
+  defaultMemberIdentities,
+  builtInScenarios,
+  listScenarioMembers,
+  initialStatesByScenario,
+} from "../../../model/cluster/scenarios.ts";
+import type {
+  FaultyLinkWithBothEnds,
+  Scenario,
+  InitialMemberSpec,
+} from "../../../model/cluster/scenarios.ts";
+import type { RaftVariant } from "../../../model/cluster/variants.ts";
+import { asNodeId } from "../../../model/raft/ids.ts";
+import type { MemberRuleOverrides } from "../../../model/raft/rules.ts";
+import type {
+  ScenarioFileMember,
+  ScenarioFile,
+  VariantFile,
+} from "../../../traces/format/documents.ts";
+import {
+  findInitialClusterStateError,
+  parseQuorateDocument,
+  formatValueForError,
+} from "../../../traces/format/read.ts";
+import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
+import { describeSystemError } from "../../../traces/format/write.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
+import {
+  propertyCatalog,
+  livenessGroupPropertyNames,
+  findProperty,
+  safetyProperties,
+} from "../../properties/properties.ts";
+import { adaptUserProperty } from "../../properties/user-property.ts";
+import type { UserProperty } from "../../properties/user-property.ts";
+import type { Property } from "../../properties/properties.ts";
+import { compileModule, evaluateModule, isModulePath } from "../../variants/compile.ts";
+
+export const isJsonFile = (name: string): boolean => name.endsWith(".json");
+
+export const readVariantFile = (path: string): RaftVariant =>
+  buildVariant(readTextFile(path), path);
+export const readScenarioFile = (path: string): Scenario => buildScenario(readTextFile(path), path);
+
+/**
+ * Validates a variant object as if it were a file. `where` identifies the object in error messages.
+ */
+export const parseVariantDocument = (file: VariantFile, where: string): RaftVariant =>
+  buildVariant(JSON.stringify(file), where);
+export const parseScenarioDocument = (file: ScenarioFile, where: string): Scenario =>
+  buildScenario(JSON.stringify(file), where);
+
+/**
+ * Reads a UTF-8 file.
+ *
+ * @throws UsageError if it cannot be read.
+ */
+export function readTextFile(path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch (error) {
+    const cause = describeSystemError(error);
+    throw new UsageError(`${path}: cannot be read (${cause}). Check the path and its permissions.`);
+  }
+}
+
+/**
+ * Looks up a built-in variant, a mutant or an etcd release. Returns null for any other name.
+ *
+ * @throws UsageError for a release that is newer than those whose rules are known.
+ */
+export function findBuiltInVariant(name: string): RaftVariant | null {
+  if (name.endsWith(leaseReadsSuffix)) {
+    const base = findBuiltInVariant(name.slice(0, -leaseReadsSuffix.length));
+    return base && withLeaseReads(base);
+  }
+  const fullName = name.replace(/^v?(?=3\.\d)/, "etcd-");
+  const listed = [...etcdVariants, ...mutantVariants].find((variant) => variant.name === fullName);
+  if (listed !== undefined) return listed;
+  const [, minor = "", patch] = /^etcd-(3\.\d+)(?:\.(\d+))?(?:\+[\w+-]+)?$/.exec(fullName) ?? [];
+  const latest = latestKnownPatchVersions[minor];
+  if (latest === undefined) return null;
+  if (Number(patch) > latest) {
+    throw new UsageError(
+      `${name}: the latest known release of etcd ${minor} is ${minor}.${latest}. Specify etcd-${minor} to use the rules of that release.`,
+    );
+  }
+  return findReleaseVariant(
+    patch === undefined ? fullName.replace(minor, `${minor}.${latest}`) : fullName,
+  );
+}
+
+function buildVariant(text: string, where: string): RaftVariant {
+  const {
+    name,
+    description,
+    extends: extended,
+    rules,
+  } = unwrapOrThrowUsageError(parseQuorateDocument("quorate-variant", text), where);
+  const known = findBuiltInVariant(extended) ?? findBase(extended, etcdVariants, "variant", where);
+  rejectBuiltInName(name, findBuiltInVariant(name) === null ? [] : [{ name }], "variant", where);
+  return {
+    name,
+    description: description ?? `${extended}, changed by ${where}.`,
+    rules: { ...known.rules, ...rules },
+    caughtBy: null,
+  };
+}
+
+function buildScenario(text: string, where: string): Scenario {
+  const file = unwrapOrThrowUsageError(parseQuorateDocument("quorate-scenario", text), where);
+  const base = findBase(file.extends, builtInScenarios, "scenario", where);
+  rejectBuiltInName(file.name, builtInScenarios, "scenario", where);
+  const size = file.members ?? file.cluster?.length ?? base.members;
+  const names = listMemberNames(file.cluster, size, where);
+  const cluster =
+    file.cluster === undefined ? null : parseInitialMembers(file.cluster, names, where);
+  const { minMembers, minTerm } = initialStatesByScenario[base.start];
+  if (cluster === null && size < minMembers) {
+    throw new UsageError(
+      `${where}: members: expected at least ${minMembers} for the initial state of ${base.name}. Describe a smaller cluster in "cluster".`,
+    );
+  }
+  if (cluster !== null && file.term !== undefined) {
+    throw new UsageError(
+      `${where}: remove the top-level "term" field, because each member in "cluster" has its own term.`,
+    );
+  }
+  if (minTerm === null && (file.term ?? base.term) !== base.term) {
+    throw new UsageError(
+      `${where}: remove the "term" field, because the initial term of scenario ${base.name} cannot be changed.`,
+    );
+  }
+  if (minTerm !== null && (file.term ?? base.term) < minTerm)
+    throw new UsageError(`${where}: term: expected at least ${minTerm}.`);
+  if (cluster === null && file.voters !== undefined)
+    throw new UsageError(`${where}: the "voters" field can only be used together with "cluster".`);
+  if (file.changes?.some((step) => typeof step === "string") && cluster === null && !base.steps)
+    throw new UsageError(
+      `${where}: changes: ${base.name} replaces no member; expected changes with a "kind" and a "member".`,
+    );
+  if (file.learners && !file.voters?.every((name) => !file.learners!.includes(name)))
+    throw new UsageError(`${where}: learners: expected only members that are not in "voters".`);
+  for (const field of ["voters", "learners", "targets", "broken", "flappingLinks"] as const)
+    rejectDuplicate(file[field] ?? [], `${where}: ${field}:`);
+  const { description, term, electionTick, tickMs, budgets, targets, oneEntryPerAppend } = file;
+  const ids = cluster && listScenarioMembers({ members: size, cluster }).map(({ id }) => id);
+  rejectDuplicate(ids ?? [], `${where}: cluster: the ID`);
+  const highest = cluster === null ? base.term : Math.max(...cluster.map((member) => member.term));
+  const unknown = file.properties?.find((name) => !propertyGroups.has(name) && !findProperty(name));
+  if (unknown !== undefined)
+    throw new UsageError(`${where}: properties: "${unknown}" is not a built-in property or group.`);
+  const { properties, ...inherited } = base;
+  return {
+    ...inherited,
+    ...(file.properties && { properties: file.properties }),
+    name: file.name,
+    description: description ?? `${base.name}, changed by ${where}.`,
+    members: size,
+    term: term ?? highest,
+    electionTick: electionTick ?? base.electionTick,
+    tickMs: tickMs ?? base.tickMs,
+    budgets: { ...base.budgets, ...budgets },
+    targets:
+      targets?.map((name, i) => findMemberNumber(name, names, `${where}: targets[${i}]`)) ??
+      selectDefaultTargets(base, cluster),
+    oneEntryPerAppend: oneEntryPerAppend ?? base.oneEntryPerAppend,
+    ...parseFaultFields(file, names, where),
+    ...(cluster === null ? {} : { cluster }),
+    ...parseMembershipFields(file, names, where),
+  };
+}
+
+function parseMembershipFields(
+  { voters, learners, changes, removedMembers }: ScenarioFile,
+  names: readonly string[],
+  where: string,
+): Partial<Scenario> {
+  const findId = (name: string, field: string) =>
+    asNodeId(findMemberNumber(name, names, `${where}: ${field}`));
+  const steps = changes?.map((step) =>
+    typeof step === "string" ? step : { ...step, member: findId(step.member, "changes") },
+  );
+  return {
+    ...(voters && { voters: voters.map((name) => findId(name, "voters")) }),
+    ...(learners && { learners: learners.map((name) => findId(name, "learners")) }),
+    ...(steps && { steps }),
+    ...(removedMembers && { removedMembers }),
+  };
+}
+
+function rejectDuplicate(values: readonly string[], prefix: string): void {
+  const duplicate = values.find((value, i) => values.indexOf(value) !== i);
+  if (duplicate !== undefined) throw new UsageError(`${prefix} "${duplicate}" is listed twice.`);
+}
+
+/**
+ * Returns the names in the order of the member numbers, which is the order of the file. If the file
+ * uses exactly the default names, they keep their usual numbers.
+ */
+function listMemberNames(
+  cluster: ScenarioFile["cluster"],
+  size: number,
+  where: string,
+): readonly string[] {
+  const defaults = defaultMemberIdentities(size).map(({ name }) => name);
+  const names = cluster?.map(({ name }) => name) ?? defaults;
+  if (names.length !== size)
+    throw new UsageError(
+      `${where}: members: expected ${names.length} (the length of "cluster"), got ${size}.`,
+    );
+  rejectDuplicate(names, `${where}: cluster: the name`);
+  // Traces use the names as keys of objects.
+  const reserved = names.find((name) => name in Object.prototype);
+  if (reserved !== undefined)
+    throw new UsageError(`${where}: cluster: the name "${reserved}" is reserved. Choose another.`);
+  return names.every((name) => defaults.includes(name)) ? defaults : names;
+}
+
+/** Returns the members that may fail if a file does not say. In leader-crash, that is the leader. */
+function selectDefaultTargets(
+  { start, targets }: Scenario,
+  cluster: readonly InitialMemberSpec[] | null,
+): readonly number[] {
+  if (cluster === null || start !== "leader-crash") return targets;
+  const numbers = cluster.map((_, i) => i + 1);
+  const leaders = numbers.filter((number) => cluster[number - 1]!.role === "leader");
+  return leaders.length > 0 ? leaders : numbers;
+}
+
+function parseFaultFields(
+  { broken, flappingLinks, pauseTicks, unlimitedFaults, memberOverrides }: ScenarioFile,
+  names: readonly string[],
+  where: string,
+): Partial<Scenario> {
+  const overrides = Object.entries(memberOverrides ?? {}).map(
+    ([name, rules]): readonly [number, MemberRuleOverrides] => [
+      findMemberNumber(name, names, `${where}: memberOverrides`),
+      rules,
+    ],
+  );
+  return {
+    ...(broken && {
+      broken: broken.map((text) => parseNetworkLink(text, names, `${where}: broken`)),
+    }),
+    ...(flappingLinks && {
+      flappingLinks: flappingLinks.map((text) =>
+        parseNetworkLink(text, names, `${where}: flappingLinks`),
+      ),
+    }),
+    ...(pauseTicks !== undefined && { pauseTicks }),
+    ...(unlimitedFaults && { unlimitedFaults }),
+    ...(memberOverrides && { memberOverrides: Object.fromEntries(overrides) }),
+  };
+}
+
+/** Parses a member's name or its 1-based member number, and returns the member number. */
+export function parseMemberNameOrNumber(
+  text: string,
+  names: readonly string[],
+  where: string,
+): number {
+  return !names.includes(text) && /^[1-9]$/.test(text) && Number(text) <= names.length
+    ? Number(text)
+    : findMemberNumber(text, names, where);
+}
+
+/** Parses a two-way link `a--b` or a one-way link `a->b`, with member names or numbers. */
+export function parseNetworkLink(
+  text: string,
+  names: readonly string[],
+  where: string,
+): FaultyLinkWithBothEnds {
+  // A name may itself contain an arrow, so prefer the split that leaves a name on each side.
+  const splits = [...text.matchAll(/(?<=.)(?=(--|->).)/g)].map(({ index, 1: arrow = "" }) => ({
+    from: text.slice(0, index),
+    arrow,
+    to: text.slice(index + 2),
+  }));
+  const split = splits.find(({ from, to }) => names.includes(from) && names.includes(to));
+  const { from = "", arrow = "", to = "" } = split ?? splits[0] ?? {};
+  const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
+  if (arrow === "") {
+    throw new UsageError(
+      `${where}: "${text}" is not a link; expected a form such as ${example}, or ${names[0] ?? "1"}->${names[1] ?? "2"} for a one-way link.`,
+    );
+  }
+  const [fromNumber, toNumber] = [from, to].map((name) =>
+    parseMemberNameOrNumber(name, names, where),
+  );
+  if (fromNumber === toNumber)
+    throw new UsageError(
+      `${where}: "${text}" links a member to itself; expected a form such as ${example}.`,
+    );
+  return { from: asNodeId(fromNumber ?? 0), to: asNodeId(toNumber ?? 0), oneWay: arrow === "->" };
+}
+
+/** Sorts the members by member number and fills in their defaults. */
+function parseInitialMembers(
+  given: readonly ScenarioFileMember[],
+  names: readonly string[],
+  where: string,
+): readonly InitialMemberSpec[] {
+  const cluster = names.map((name): InitialMemberSpec => {
+    const { vote, lead, log, progress, ...member } = given.find((other) => other.name === name)!;
+    const { condition = "up", role = "follower", term, commit = 0 } = member;
+    const toNumber = (other: string | null | undefined, field: string): number =>
+      other == null ? 0 : findMemberNumber(other, names, `${where}: cluster (${name}).${field}`);
+    const ownName = role === "leader" ? name : undefined;
+    const mayKnowLeader = condition === "up" || condition === "isolated";
+    const leader = given.find((other) => other.role === "leader" && other.term === term);
+    const defaultLead = ownName ?? (mayKnowLeader ? leader?.name : null);
+    const runs = log.map(({ change, ...run }, i) => {
+      if (change === undefined) return run;
+      const { kind, member: changed } = change;
+      const number =
+        typeof changed === "number" ? changed : toNumber(changed, `log[${i}].change.member`);
+      return { ...run, change: { kind, member: asNodeId(number) } };
+    });
+    const peers = Object.entries(progress ?? {}).map(([peer, fields]) => {
+      const { match, next = match + 1, state = "replicate", recentActive = true } = fields;
+      return { member: toNumber(peer, "progress"), match, next, state, recentActive };
+    });
+    return {
+      ...member,
+      condition,
+      role,
+      commit,
+      log: runs,
+      vote: toNumber(vote === undefined ? ownName : vote, "vote"),
+      lead: toNumber(lead === undefined ? defaultLead : lead, "lead"),
+      ...(progress && { progress: peers }),
+    };
+  });
+  const invalid = findInitialClusterStateError(
+    cluster,
+    names.map((name) => ({ name })),
+    "cluster",
+  );
+  if (invalid !== null) throw new UsageError(`${where}: ${invalid}`);
+  return cluster;
+}
+
+function findMemberNumber(name: string, names: readonly string[], where: string): number {
+  const index = names.indexOf(name);
+  if (index !== -1) return index + 1;
+  throw new UsageError(`${where}: unknown member "${name}"; expected one of ${names.join(", ")}.`);
+}
+
+type DocumentKind = "variant" | "scenario";
+
+function findBase<Item extends { readonly name: string }>(
+  name: string,
+  items: readonly Item[],
+  noun: DocumentKind,
+  where: string,
+): Item {
+  const found = items.find((item) => item.name === name);
+  if (found !== undefined) return found;
+  throw new UsageError(
+    `${where}: extends: ${formatUnknownNameError(
+      noun,
+      name,
+      items.map((item) => item.name),
+    )}`,
+  );
+}
+
+/** Rejects a built-in name, which would be ambiguous in traces and reports. */
+function rejectBuiltInName(
+  name: string,
+  known: readonly { readonly name: string }[],
+  noun: DocumentKind,
+  where: string,
+): void {
+  if (!known.some((item) => item.name === name)) return;
+  throw new UsageError(`${where}: name: "${name}" is a built-in ${noun}. Choose another name.`);
+}
+
+/* Properties. */
+
+/**
+ * Loads the properties to check. Each element of `given` is the name of a built-in property or
+ * group, the path of a module, or a property object.
+ */
+export function loadProperties(given: readonly (string | UserProperty)[]): Property[] {
+  const names: string[] = [];
+  const userProperties: ReturnType<typeof adaptUserProperty>[] = [];
+  for (const [i, entry] of given.entries()) {
+    if (typeof entry !== "string") {
+      userProperties.push(
+        adaptUserProperty(validateUserProperty(entry, `properties[${i}]`), entry.name),
+      );
+    } else if (isModulePath(entry)) {
+      userProperties.push(...loadUserProperties(entry));
+    } else names.push(entry);
+  }
+  const duplicate = userProperties.find(
+    ({ name }, i) => userProperties.findIndex((user) => user.name === name) !== i,
+  );
+  if (duplicate !== undefined) {
+    throw new UsageError(
+      `${duplicate.origin}: name: "${duplicate.name}" is defined twice; property names must be unique.`,
+    );
+  }
+  return [...resolveProperties(names), ...userProperties];
+}
+
+const propertyGroups = new Map([
+  ["safety", safetyProperties.map(({ name }) => name)],
+  ["liveness", livenessGroupPropertyNames],
+]);
+
+/**
+ * Looks up built-in properties and groups by name, and omits duplicates.
+ *
+ * @throws UsageError if a name is unknown.
+ */
+export function resolveProperties(given: readonly string[]): Property[] {
+  const names = new Set(given.flatMap((name) => propertyGroups.get(name) ?? [name]));
+  return [...names].map((name) => {
+    const property = findProperty(name);
+    if (property !== null) return property;
+    if (name.startsWith("RecoveryTime:"))
+      throw new UsageError(
+        `${name}: expected a positive duration with a unit, as in RecoveryTime:3s.`,
+      );
+    const known = [...propertyGroups.keys(), ...propertyCatalog.map((entry) => entry.name)];
+    throw new UsageError(
+      `${formatUnknownNameError("property", name, known)} Run "quorate list properties" to see the built-in properties. To use a custom property, specify a .ts or .mjs file.`,
+    );
+  });
+}
+
+/** Loads a module's `property` or `properties` export. TypeScript types are not checked. */
+export function loadUserProperties(path: string): ReturnType<typeof adaptUserProperty>[] {
+  const { exports, locateError } = evaluateModule(path, compileModule(path).script);
+  const { property, properties } = exports;
+  const found = [property, properties].flat().filter((value) => value !== undefined);
+  if (found.length > 0)
+    return found.map((value) =>
+      adaptUserProperty(validateUserProperty(value, path), path, locateError),
+    );
+  throw new UsageError(
+    `${path}: the module does not export a property. Add "export const property = { name, description, checkState }".`,
+  );
+}
+
+/**
+ * Checks that `value` is a valid user-defined property, and returns it.
+ *
+ * @throws UsageError, prefixed with `where`, if it is invalid.
+ */
+export function validateUserProperty(value: unknown, where: string): UserProperty {
+  const problem =
+    typeof value === "object" && value !== null
+      ? findShapeError(value)
+      : "expected an object with name, description and checkState";
+  if (problem === null) return value as UserProperty;
+  throw new UsageError(`${where}: ${problem}.`);
+}
+
+function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknown }):
+  string | null {
+  const { name, description, checkState, checkTransition, relevant, eventually, ...others } = given;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    return `unknown field "${unknown}"; expected one of name, description, checkState, checkTransition, relevant, eventually`;
+  if (typeof name !== "string" || !/^[\w][\w .:+-]{0,99}$/.test(name)) {
+    return `name: expected 1 to 100 letters, digits, underscores, spaces or characters from ".:+-", starting with a letter, digit or underscore, got ${formatValueForError(name)}`;
+  }
+  if (typeof description !== "string") return `${name}: description: expected a string`;
+  const functions = [checkState, checkTransition, relevant].filter((field) => field !== undefined);
+  if (functions.some((field) => typeof field !== "function")) {
+    return `${name}: checkState, checkTransition and relevant must be functions`;
+  }
+  if (eventually !== undefined) {
+    if (typeof eventually !== "function") return `${name}: eventually must be a function`;
+    if (functions.length > 0)
+      return `${name}: eventually cannot be combined with checkState, checkTransition or relevant; export separate properties`;
+  } else if (checkState === undefined && checkTransition === undefined)
+    return `${name}: expected checkState, checkTransition or eventually`;
+  const isTaken = propertyGroups.has(name) || findProperty(name) !== null;
+  return isTaken || propertyCatalog.some((property) => property.name === name)
+    ? `name: "${name}" is a built-in property. Choose another name`
+    : null;
+}

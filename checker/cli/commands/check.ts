@@ -1,0 +1,220 @@
+/** `quorate check`: checks properties on each variant and prints the report. */
+
+import { availableParallelism } from "node:os";
+
+import type { Command } from "commander";
+
+import type { CheckReport } from "../../../traces/format/documents.ts";
+import { serializeQuorateDocument } from "../../../traces/format/write.ts";
+import { modelOptionSchemas, pickDefined } from "../../../traces/format/options.ts";
+import type { ModelOptions, SearchLimitOptions } from "../../../traces/format/options.ts";
+import { check } from "../../check/check.ts";
+import {
+  attachExpectedVerdicts,
+  computeCheckExitCode,
+  parseExpectedVerdicts,
+} from "../../check/expectations.ts";
+import { validateSearchLimits } from "../../check/limits.ts";
+import { isWideQuestion } from "../../methods/method.ts";
+import type { Question } from "../../methods/method.ts";
+import { estimateExactSearch } from "../../methods/exhaustive/reductions.ts";
+import { resolveQuestions } from "../../check/questions.ts";
+import { buildCheckReport } from "../../check/results.ts";
+import type { CheckResult } from "../../check/results.ts";
+import { loadProperties } from "../../check/options/user-files.ts";
+import { createCheckJob } from "../../check/threads/job.ts";
+import { WorkerPool } from "../../check/threads/worker-pool.ts";
+import { UsageError } from "../../usage-error.ts";
+import { assertDistinctVariantNames } from "../../variants/load.ts";
+import {
+  addCheckOptions,
+  addQuietOption,
+  collectRepeatedOption,
+  createFormatOption,
+  createIntegerParser,
+} from "./options.ts";
+import type { CommandContext } from "./options.ts";
+import { formatCheckReport } from "../output/check-report.ts";
+import { formatGithubAnnotations } from "../output/github.ts";
+import { formatJunitReport } from "../output/junit.ts";
+import { formatNarrowerCommand } from "../output/narrower-command.ts";
+import { runInterruptibleSearch } from "../output/status-line.ts";
+import { formatReachingCommand } from "../output/reaching-command.ts";
+import { TraceFileSaver } from "../output/trace-files.ts";
+
+interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
+  readonly property: readonly string[];
+  readonly jobs?: number;
+  readonly expect: readonly string[];
+  /** The directory in which to save traces, or false to disable saving them. */
+  readonly out?: string | false;
+  readonly format: "text" | "json" | "junit" | "github";
+  /** Whether to print every invariant, every counterexample and the statistics of each search. */
+  readonly verbose: boolean;
+  readonly quiet: boolean;
+}
+
+export function addCheckCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  const command = program
+    .command("check")
+    .description("check safety, liveness and election rounds")
+    .argument(
+      "[variant...]",
+      'variant names (see "quorate list variants"), .json files or .ts/.mjs modules; each is a column of the report',
+      ["etcd-3.1.4"],
+    )
+    .option(
+      "--property <names>",
+      'comma-separated property names (see "quorate list properties") or a .ts or .mjs file; default: safety, EventuallyStableLeader, ElectionRounds, EventuallyCommitted',
+      collectRepeatedOption,
+      [],
+    )
+    .option(
+      "--expect <name=verdict>",
+      "a property's expected verdict, such as ElectionSafety=violated; may be repeated",
+      collectRepeatedOption,
+      [],
+    )
+    .option(
+      "--jobs <n>",
+      "number of variants to check in parallel; default: one per core",
+      createIntegerParser(1),
+    );
+  addQuietOption(addCheckOptions(command).optionsGroup("Output:"))
+    .option(
+      "--out <dir>",
+      "directory for counterexamples and worst-case traces; by default, only counterexamples are saved, in traces-out",
+    )
+    .option("--no-out", "do not save traces")
+    .addOption(createFormatOption("text", "json", "junit", "github"))
+    .option("--verbose", "print every invariant, counterexample, assumption and search", false)
+    .action(async (variants: string[], options: CheckCommandOptions) => {
+      setExitCode(await runCheckCommand(variants, options, out));
+    });
+}
+
+/** Checks the variants, saves their traces, prints the report, and returns the exit code. */
+async function runCheckCommand(
+  variants: readonly string[],
+  options: CheckCommandOptions,
+  out: (text: string) => void,
+): Promise<number> {
+  if (options.verbose && options.format !== "text") {
+    throw new UsageError(
+      `--verbose has no effect with --format ${options.format}. It applies only to the text report.`,
+    );
+  }
+  const properties = loadProperties(options.property);
+  const modelOptions = pickDefined(
+    options,
+    Object.keys(modelOptionSchemas) as (keyof ModelOptions)[],
+  );
+  const checks = variants.map((variant) => resolveQuestions(variant, modelOptions, properties));
+  assertDistinctVariantNames(checks.map(([question]) => question!.setup.variant));
+  const names = checks
+    .flat()
+    .filter((question) => !isWideQuestion(question))
+    .flatMap((question) => question.properties.map(({ name }) => name));
+  const expectations = parseExpectedVerdicts(options.expect, names);
+
+  const startMs = performance.now();
+  const files = new TraceFileSaver(options.out);
+  const outcomes = await checkVariants(checks, options, files);
+  const finished = outcomes.flatMap((outcome) => ("value" in outcome ? [outcome.value] : []));
+
+  const combined = buildCheckReport(finished);
+  const report: CheckReport = {
+    ...combined,
+    results: attachExpectedVerdicts(combined.results, expectations),
+    ...(files.directory !== null && { traceDirectory: files.directory }),
+    run: { elapsedMs: Math.round(performance.now() - startMs) },
+  };
+  const traces = finished.flatMap((result) => Object.values(result.traces));
+  const exitCode = computeCheckExitCode(report.results);
+  const given = { variants, checks, modelOptions, ...options };
+  const formatters = {
+    json: () => serializeQuorateDocument(report).trimEnd(),
+    junit: () => formatJunitReport(report),
+    github: () => formatGithubAnnotations(report),
+    text: () =>
+      [
+        ...formatCheckReport(report, traces, options.verbose),
+        ...formatNarrowerCommand(report, given),
+      ].join("\n"),
+  };
+  // Print what was computed before reporting that a variant or a file failed.
+  if (finished.length > 0) out(formatters[options.format]());
+  // This suggestion needs further searches, so the verdicts do not wait for it.
+  if (exitCode === 3 && options.format === "text")
+    for (const line of await formatReachingCommand(report, given)) out(line);
+  for (const outcome of outcomes) if ("reason" in outcome) throw outcome.reason;
+  files.throwIfFailed();
+  return exitCode;
+}
+
+/**
+ * Runs `check` once for each variant, either on this thread or on worker threads. A variant's
+ * traces are saved as soon as its check ends.
+ */
+function checkVariants(
+  checks: readonly (readonly Question[])[],
+  options: CheckCommandOptions,
+  files: TraceFileSaver,
+): Promise<PromiseSettledResult<CheckResult>[]> {
+  const limits = validateSearchLimits(pickDefined(options, ["maxStates", "maxSeconds"]));
+  const saveTraces = (result: CheckResult) => files.saveTraces(result);
+  const hasWorkers = needsWorkers(checks, options);
+  const size = hasWorkers ? Math.min(checks.length, options.jobs ?? availableParallelism()) : 1;
+  return runInterruptibleSearch({ ...limits, quiet: options.quiet }, async (budget, signal) => {
+    // The variants run in batches of `size`, and each batch has an equal part of the time limit.
+    const batches = Math.ceil(checks.length / size);
+    const shares = checks.map((_, i) => budget.share(Math.ceil((i + 1) / size) / batches));
+    if (!hasWorkers) {
+      const outcomes: PromiseSettledResult<CheckResult>[] = [];
+      for (const [i, questions] of checks.entries()) {
+        outcomes.push(
+          ...(await Promise.allSettled([check(questions, shares[i]!.share(1)).then(saveTraces)])),
+        );
+      }
+      return outcomes;
+    }
+    const pool = new WorkerPool(size, signal, budget.progress);
+    const running = checks.map((questions, i) =>
+      pool.run(createCheckJob(questions, shares[i]!.limits)).then(saveTraces),
+    );
+    return await Promise.allSettled(running).finally(() => pool.close());
+  });
+}
+
+/** A time limit, in seconds, of which the start of a worker thread would take too much. */
+const briefCheckSeconds = 5;
+
+/**
+ * Tests whether worker threads are worth the second or two that they take to start. Besides using
+ * several cores, a worker has a larger heap than the main thread, and can be interrupted even
+ * during a synchronous analysis.
+ */
+function needsWorkers(
+  checks: readonly (readonly Question[])[],
+  { jobs, maxStates = Infinity, maxSeconds = Infinity }: CheckCommandOptions,
+): boolean {
+  const questions = checks.flat();
+  // A user-defined property is a function, which cannot be sent to a worker.
+  if (
+    questions.some(({ properties }) =>
+      properties.some(({ kind }) => kind === "user" || kind === "eventually"),
+    )
+  ) {
+    if (jobs === undefined || jobs === 1) return false;
+    throw new UsageError(`--jobs ${jobs} has no effect: a property file runs on the main thread.`);
+  }
+  if (jobs !== undefined) return jobs > 1;
+  if (maxStates <= 10_000 || maxSeconds <= briefCheckSeconds) return false;
+  return checks.length > 1 || !questions.every(isSmall);
+}
+
+/** Tests whether a question is expected to be answered within a second or two. */
+const isSmall = ({ setup, anyNetwork, isFromAnyState }: Question): boolean =>
+  anyNetwork === null && !isFromAnyState
+    ? estimateExactSearch(setup) === "instant"
+    : setup.scenario.members <= 3;

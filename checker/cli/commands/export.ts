@@ -1,0 +1,49 @@
+/** `quorate export`: converts a trace to another format. */
+
+import { writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+
+import type { Command } from "commander";
+import { Option } from "commander";
+
+import { describeSystemError, ensureDirectory } from "../../../traces/format/write.ts";
+import { traceExporters, verifyAndExportTrace } from "../../histories/export-trace.ts";
+import { UsageError } from "../../usage-error.ts";
+import type { CommandContext } from "./options.ts";
+import { readTraceFile, variantHelp } from "./replay.ts";
+
+export function addExportCommand(program: Command, { out }: CommandContext): void {
+  const to = new Option(
+    "--to, --format <format>",
+    traceExporters.map(({ name, description }) => `${name}: ${description}`).join("; "),
+  );
+  program
+    .command("export")
+    .description("convert a trace to HTML, logs, ITF, EDN or JSON")
+    .argument("<trace>", "the trace file (JSON)")
+    .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
+    .option("--variant <file>", variantHelp)
+    .option("--out <file>", "the file to write (default: standard output)")
+    .action(async (path: string, options: { format: string; variant?: string; out?: string }) => {
+      const { format, variant, out: file } = options;
+      const directory = file && dirname(file);
+      const text = await verifyAndExportTrace(
+        readTraceFile(path, variant),
+        format,
+        path,
+        directory,
+      );
+      if (file === undefined) out(text.replace(/\n$/, ""));
+      else saveExport(file, text);
+    });
+}
+
+/** Writes in place, because the user may name a device or a link, which a rename would replace. */
+function saveExport(file: string, text: string): void {
+  try {
+    ensureDirectory(dirname(file));
+    writeFileSync(file, text);
+  } catch (error) {
+    throw new UsageError(`--out ${file}: cannot be written (${describeSystemError(error)}).`);
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * `quorate incident`: reports why a cluster had no stable leader, reproduces the outage in the
+ * model, and checks whether PreVote would have helped.
+ */
+
+import { readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { join } from "node:path";
+
+import type { Command } from "commander";
+
+import { serializeQuorateDocument, writeQuorateDocument } from "../../../traces/format/write.ts";
+import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
+import { check } from "../../check/check.ts";
+import { defaultMaxSeconds } from "../../check/limits.ts";
+import { isRunningFromSource } from "../../command-hint.ts";
+import type { Budget } from "../../explore/budget.ts";
+import type { CheckRunner } from "../../histories/incident/improvement.ts";
+import type { IncidentAnalysis, IncidentOptions } from "../../histories/incident/incident.ts";
+import {
+  buildIncidentReport,
+  listIncidentTraces,
+  scenarioFileName,
+} from "../../histories/incident/report.ts";
+import { createCheckJob } from "../../check/threads/job.ts";
+import { WorkerPool } from "../../check/threads/worker-pool.ts";
+import { unwrapOrThrowUsageError } from "../../usage-error.ts";
+import {
+  addQuietOption,
+  collectRepeatedOption,
+  createFormatOption,
+  createIntegerParser,
+  createMillisecondsParser,
+  parseDurationSeconds,
+} from "./options.ts";
+import type { CommandContext } from "./options.ts";
+import { formatLogFindings, formatModelResults } from "../output/incident-screen.ts";
+import { runInterruptibleSearch } from "../output/status-line.ts";
+
+export interface IncidentCommandOptions extends IncidentOptions {
+  /** The time limit of all searches together. */
+  readonly maxSeconds?: number;
+  readonly member: readonly string[];
+  /** The directory for the HTML report, the traces and the scenario, or false to write no file. */
+  readonly out: string | false;
+  readonly format: "text" | "json";
+  readonly quiet: boolean;
+}
+
+export function addIncidentCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  addQuietOption(program.command("incident"))
+    .description("find out why a cluster had no leader, and whether PreVote would have helped")
+    .argument(
+      "[log...]",
+      'log files or directories, or "-" for standard input (default: etcd#9464)',
+    )
+    .option("--outage <n>", "the outage to analyze (default: the longest)", createIntegerParser(1))
+    .option(
+      "--member <name=id>",
+      "name of a member that the logs identify only by ID; may be repeated",
+      collectRepeatedOption,
+      [],
+    )
+    .option(
+      "--heartbeat-interval <time>",
+      "the heartbeat interval, such as 100ms, if the logs do not state it",
+      createMillisecondsParser(1),
+    )
+    .option(
+      "--election-tick <ticks>",
+      "election timeout in ticks, if the logs do not state it",
+      createIntegerParser(2),
+    )
+    .option(
+      "--max-seconds <time>",
+      `time limit of all searches together (default: ${defaultMaxSeconds})`,
+      parseDurationSeconds,
+    )
+    .option("--out <dir>", "directory for the report and traces", join("traces-out", "incident"))
+    .option("--no-out", "do not write any file")
+    .addOption(createFormatOption("text", "json"))
+    .action(async (paths: string[], options: IncidentCommandOptions) => {
+      setExitCode(await runIncidentCommand(paths, options, out));
+    });
+}
+
+/**
+ * Reads the log of etcd#9464. The build copies it next to the bundle.
+ */
+function readDefaultLog(): LogSource {
+  const name = "incident.txt";
+  const path = isRunningFromSource ? `../../../traces/examples/${name}` : name;
+  return { name, text: readFileSync(new URL(path, import.meta.url), "utf8") };
+}
+
+/**
+ * Prints the analysis of an incident, and writes its HTML report, traces and scenario.
+ *
+ * @returns The exit code: 1 if the logs violate an invariant, 3 if the analyzed outage has no trace
+ *   or the effect of PreVote is unknown, and otherwise 0.
+ * @throws UsageError if the logs are unreadable, or a file cannot be written.
+ */
+export async function runIncidentCommand(
+  paths: readonly string[],
+  options: IncidentCommandOptions,
+  out: (text: string) => void,
+): Promise<number> {
+  // Other commands need no log parser, so these modules are loaded on demand.
+  const { parseMemberAlias } = await import("../../../traces/logs/ingest/members.ts");
+  const { readHistoryFromFiles } = await import("../../../traces/logs/ingest/read-files.ts");
+  const { checkIncident, describeIncident } = await import("../../histories/incident/incident.ts");
+  const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
+  const sources = paths.length > 0 ? paths : [readDefaultLog()];
+  const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
+
+  const described = describeIncident(history, options);
+  if (options.format === "text") out(formatLogFindings(buildIncidentReport(described, null)));
+  const analysis = await runOnTwoThreads(options, (runners, budget) =>
+    checkIncident(described, options, runners, budget),
+  );
+  let directory: string | null = null;
+  try {
+    if (options.out !== false) directory = await writeReportFiles(analysis, options.out);
+  } finally {
+    // The analysis is printed even if a file cannot be written.
+    const report = buildIncidentReport(analysis, directory);
+    const text =
+      options.format === "json"
+        ? serializeQuorateDocument(report).trimEnd()
+        : formatModelResults(report);
+    if (text !== "") out(text);
+  }
+  const { findings, analyzed, model } = analysis;
+  if (findings.violations.length > 0) return 1;
+  return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
+}
+
+/** Gives `analyze` this thread to run checks on and, if there is a second core, a worker thread. */
+function runOnTwoThreads(
+  options: IncidentCommandOptions,
+  analyze: (runners: readonly CheckRunner[], budget: Budget) => Promise<IncidentAnalysis>,
+): Promise<IncidentAnalysis> {
+  return runInterruptibleSearch(options, async (budget, signal) => {
+    // The table shows the counterexamples, so they are not announced.
+    const progress = { ...budget.progress, print: () => undefined };
+    const pool = new WorkerPool(1, signal, progress);
+    const runners: CheckRunner[] = [
+      (questions, share) => check(questions, share.with({ progress })),
+    ];
+    if (availableParallelism() > 1)
+      runners.push((questions, share) => pool.run(createCheckJob(questions, share.limits)));
+    try {
+      return await analyze(runners, budget);
+    } finally {
+      await pool.close();
+    }
+  });
+}
+
+/** Writes the scenario, the traces and the HTML pages, and returns `directory`. */
+async function writeReportFiles(analysis: IncidentAnalysis, directory: string): Promise<string> {
+  const { writeIncidentPages } = await import("../../../traces/render/html/page.tsx");
+  const { buildLogPageData } = await import("../../histories/incident/log-page.ts");
+  const { logs, analyzed, model } = analysis;
+  if (model !== null)
+    unwrapOrThrowUsageError(writeQuorateDocument(directory, scenarioFileName, model.scenario));
+  const report = buildIncidentReport(analysis, directory);
+  const page = buildLogPageData(logs, report, analyzed);
+  unwrapOrThrowUsageError(
+    await writeIncidentPages(directory, report, page, listIncidentTraces(analysis)),
+  );
+  return directory;
+}

@@ -1,0 +1,87 @@
+/** `quorate list`: prints the names that other commands accept. */
+
+import type { Command } from "commander";
+
+import { mutantVariants, etcdVariants } from "../../../model/cluster/variants.ts";
+import { builtInScenarios } from "../../../model/cluster/scenarios.ts";
+import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
+import type { RaftRuleDefinition } from "../../../model/raft/rules.ts";
+import { reductionRegistry } from "../../../model/reductions/registry.ts";
+import { propertyCatalog, livenessGroupPropertyNames } from "../../properties/properties.ts";
+import { wrapText } from "../../../traces/util/format.ts";
+import { UsageError } from "../../usage-error.ts";
+import { traceExporters } from "../../histories/export-trace.ts";
+import type { CommandContext } from "./options.ts";
+
+export function addListCommand(program: Command, { out }: CommandContext): void {
+  program
+    .command("list")
+    .description("list variants, scenarios and properties")
+    .argument("[topic]")
+    .action((topic: string | undefined) => runListCommand(topic, out));
+}
+
+/** Variants that modify an etcd release with an option or a patch, such as etcd-3.1.4+prevote. */
+const combinations = etcdVariants.filter(({ name }) => name.includes("+"));
+
+const topics = {
+  variants: [
+    ...etcdVariants.filter((variant) => !combinations.includes(variant)),
+    {
+      name: "etcd-library",
+      description:
+        "etcd's real raft library, version 3.7 (requires Go). Use etcd-library:DIR to run a checkout or fork.",
+    },
+  ],
+  combinations,
+  mutants: mutantVariants.map(({ name, description, caughtBy, scenario }) => ({
+    name,
+    description: `${description} Violates ${caughtBy}, for example with --scenario ${scenario} --delay 0.`,
+  })),
+  rules: Object.entries<RaftRuleDefinition>({
+    ...requiredRuleDefinitions,
+    ...optionalRuleDefinitions,
+  }).map(([name, { description, values }]) => ({
+    name,
+    description: `${description} Values: ${values.join(", ")}.`,
+  })),
+  scenarios: builtInScenarios,
+  properties: [
+    { name: "safety", description: "All safety invariants, from ElectionSafety to NoPanic." },
+    { name: "liveness", description: `${livenessGroupPropertyNames.join(", ")}.` },
+    ...propertyCatalog,
+  ],
+  reductions: Object.entries(reductionRegistry).map(([name, { description, option }]) => ({
+    name,
+    description: `${description} Disable it with --no-reduction ${option}.`,
+  })),
+  exports: traceExporters,
+} as const;
+
+const combinationsHint =
+  'Variant names accept suffixes, as in etcd-3.4+prevote.\nRun "quorate list combinations" to see the combinations.';
+
+/**
+ * Describes the entries of one topic, or lists the names of the variants, scenarios and properties
+ * if no topic is given.
+ */
+function runListCommand(topic: string | undefined, out: (line: string) => void): void {
+  const printRow = (label: string, width: number, text: string): void => {
+    for (const line of wrapText(text, label.padEnd(width), " ".repeat(width), 80)) out(line);
+  };
+  const known = Object.keys(topics).join(", ");
+  if (topic === undefined) {
+    for (const title of ["variants", "scenarios", "properties"] as const) {
+      printRow(title, 12, topics[title].map(({ name }) => name).join(", "));
+    }
+    out(`\n${combinationsHint}`);
+    printRow("", 0, `For descriptions, run "quorate list TOPIC", where TOPIC is one of ${known}.`);
+    return;
+  }
+  if (!Object.hasOwn(topics, topic))
+    throw new UsageError(`unknown topic "${topic}"; expected one of ${known}.`);
+  const entries = topics[topic as keyof typeof topics];
+  const width = 4 + Math.max(...entries.map(({ name }) => name.length));
+  for (const { name, description } of entries) printRow(`  ${name}`, width, description);
+  if (topic === "variants") out(`\n${combinationsHint}`);
+}

@@ -1,0 +1,107 @@
+/** Declares and parses the options that several commands share. */
+
+import { InvalidArgumentError, Option } from "commander";
+import type { Command } from "commander";
+
+import { optionGroups, toFlagName } from "../../../traces/format/options.ts";
+import type { OptionDefinition } from "../../../traces/format/options.ts";
+import { parseDurationMs } from "../../../traces/util/duration.ts";
+
+/** The callbacks through which a command prints its output and reports its exit code. */
+export interface CommandContext {
+  readonly out: (text: string) => void;
+  readonly setExitCode: (code: number) => void;
+}
+
+/** Creates a parser for integers of at least `minimum`. */
+export const createIntegerParser =
+  (minimum: number) =>
+  (text: string): number => {
+    const value = Number(text);
+    if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < minimum) {
+      throw new InvalidArgumentError(`Expected an integer of at least ${minimum}.`);
+    }
+    return value;
+  };
+
+/** Parses a duration such as 90s or 2m into seconds. A bare number is in seconds. */
+export function parseDurationSeconds(text: string): number {
+  const ms = parseDurationMs(text, "s");
+  if (ms !== null) return ms / 1000;
+  throw new InvalidArgumentError("Expected a positive duration, such as 90s, 2m or 500ms.");
+}
+
+/**
+ * Creates a parser for durations such as 300ms or 1.5s. As in etcd, a bare number is in
+ * milliseconds.
+ */
+export const createMillisecondsParser =
+  (minimum: number) =>
+  (text: string): number => {
+    const ms = parseDurationMs(text, "ms");
+    if (ms !== null && Number.isInteger(ms) && ms >= minimum) return ms;
+    throw new InvalidArgumentError(
+      `Expected a duration of at least ${minimum}ms, such as 300ms or 1.5s.`,
+    );
+  };
+
+/** Accumulates the comma-separated values of a repeatable option. */
+export const collectRepeatedOption = (
+  value: string,
+  previous: readonly string[] = [],
+): readonly string[] => {
+  const values = value.split(",");
+  if (values.includes(""))
+    throw new InvalidArgumentError("Expected a comma-separated list without empty items.");
+  return [...previous, ...values];
+};
+
+/** Creates the `--format` option. The first of `names` is its default. */
+export const createFormatOption = (...names: readonly [string, ...string[]]): Option =>
+  new Option("--format <format>", "output format").choices(names).default(names[0]);
+
+export const addQuietOption = (command: Command): Command =>
+  command.option("--quiet", "do not report progress on standard error", false);
+
+/**
+ * Adds a flag for each entry of the option table. Values are only converted here. They are
+ * validated against the table's schemas, like the options of the API and of a sweep.
+ */
+export function addCheckOptions(command: Command): Command {
+  for (const [heading, definitions] of Object.entries(optionGroups)) {
+    command.optionsGroup(heading);
+    for (const [name, definition] of Object.entries(definitions))
+      addFlags(command, toFlagName(name), definition);
+  }
+  return command;
+}
+
+function addFlags(command: Command, flag: string, { syntax, help }: OptionDefinition): Command {
+  switch (syntax) {
+    case "n":
+      return command.option(`--${flag} <n>`, help, (text) =>
+        /^\d+$/.test(text) ? Number(text) : text,
+      );
+    case "name":
+      return command.option(`--${flag} <name>`, help);
+    case "list": {
+      const option = new Option(`--${flag} <list>`, help).argParser(collectRepeatedOption);
+      // Commander would take --no-reduction for the negation of a switch.
+      option.negate = false;
+      return command.addOption(option);
+    }
+    case "milliseconds":
+      return command.option(`--${flag} <time>`, help, createMillisecondsParser(1));
+    case "seconds":
+      return command.option(`--${flag} <time>`, help, parseDurationSeconds);
+    case "switch":
+      return command
+        .option(`--${flag}`, `enable ${help}`)
+        .option(`--no-${flag}`, `disable ${help}`);
+    case "negation":
+      // Commander would set the option to true, which is indistinguishable from a given value.
+      return command
+        .option(`--no-${flag}`, help)
+        .setOptionValue(new Option(`--no-${flag}`).attributeName(), undefined);
+  }
+}

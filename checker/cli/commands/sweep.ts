@@ -1,0 +1,291 @@
+/**
+ * `quorate sweep`: runs the uncached jobs of a plan and prints all results. With `--worker`, it
+ * runs the jobs that other sweeps have queued.
+ */
+
+import { availableParallelism } from "node:os";
+
+import { Option } from "commander";
+import type { Command } from "commander";
+import { partition, sumBy, uniq, without } from "es-toolkit";
+
+import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
+import { serializeQuorateDocument } from "../../../traces/format/write.ts";
+import type { SweepReport, SweepCell } from "../../../traces/format/sweep.ts";
+import { formatCountWithNoun, formatProbability } from "../../../traces/util/format.ts";
+import { combineVerdicts, computeCheckExitCode, isSafetyResult } from "../../check/expectations.ts";
+import { resolveVariant } from "../../check/options/setup.ts";
+import { createThreadPoolExecutor } from "../sweep/executor.ts";
+import type { JobOutcome } from "../sweep/executor.ts";
+import { readSweepPlan } from "../sweep/plan.ts";
+import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
+import { getQuorateSourceHash, openResultCache } from "../sweep/store.ts";
+import { UsageError } from "../../usage-error.ts";
+import { addQuietOption, createFormatOption, createIntegerParser } from "./options.ts";
+import type { CommandContext } from "./options.ts";
+import { formatFields, listAssumptions } from "../output/bounds.ts";
+import { createProgressReporter } from "../output/status-line.ts";
+import { formatCsvTable, formatTerminalTable } from "../output/table.ts";
+import type { TextTable } from "../output/table.ts";
+
+interface SweepCommandOptions {
+  readonly jobs?: number;
+  /** The Redis URL. If it is absent, jobs run on local threads. */
+  readonly queue?: string;
+  readonly store?: string;
+  readonly format: "text" | "json" | "csv";
+  readonly quiet: boolean;
+  readonly worker?: true;
+  /** The variant modules that a worker loads. A job that needs any other module fails. */
+  readonly variant?: readonly string[];
+}
+
+export function addSweepCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  addQuietOption(program.command("sweep"))
+    .description("run a matrix of checks, on one machine or several")
+    .argument("[plan]", "JSON file that lists the checks to run")
+    .option(
+      "--jobs <n>",
+      "number of checks to run in parallel on this machine; default: one per core",
+      createIntegerParser(1),
+    )
+    .addOption(
+      new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env("QUORATE_QUEUE"),
+    )
+    .option("--store <dir>", "directory of cached results; defaults to the user's cache directory")
+    .addOption(createFormatOption("text", "json", "csv"))
+    .addOption(
+      new Option("--worker", "run jobs from the queue until stopped, instead of a plan").conflicts([
+        "store",
+        "format",
+      ]),
+    )
+    .option(
+      "--variant <file...>",
+      "with --worker, variant modules that jobs may use (code is never loaded from the queue)",
+    )
+    .action(async (path: string | undefined, options: SweepCommandOptions) => {
+      if (options.worker === undefined && path !== undefined)
+        setExitCode(await runSweepCommand(path, options, out));
+      else if (options.worker && path === undefined) await runWorkerCommand(options);
+      else throw new UsageError("sweep: expected either a plan file or --worker.");
+    });
+}
+
+const createLogger =
+  (isQuiet: boolean) =>
+  (text: string): void => {
+    if (!isQuiet) process.stderr.write(`quorate: ${text}\n`);
+  };
+
+/** Runs the jobs of other sweeps until the process is stopped. */
+async function runWorkerCommand(options: SweepCommandOptions): Promise<void> {
+  const { queue: url, jobs = availableParallelism(), variant = [], quiet } = options;
+  if (url === undefined) throw new UsageError("--worker requires --queue or QUORATE_QUEUE.");
+  for (const name of variant) {
+    if (resolveVariant(name).rules.module === undefined) {
+      throw new UsageError(
+        `--variant ${name}: expected a variant module. Other variants do not need this option.`,
+      );
+    }
+  }
+  await runRedisQueueWorker(
+    { url, sourceVersion: getQuorateSourceHash(), log: createLogger(quiet) },
+    jobs,
+    createShutdownSignal(),
+  );
+}
+
+/**
+ * Returns a signal that is aborted on the first SIGINT or SIGTERM. Sending the same signal again
+ * terminates the process.
+ */
+function createShutdownSignal(): AbortSignal {
+  const abort = new AbortController();
+  for (const name of ["SIGINT", "SIGTERM"] as const) process.once(name, () => abort.abort());
+  return abort.signal;
+}
+
+/**
+ * Runs `quorate sweep` and returns the exit code. In order of precedence, it is 2 if a job failed
+ * with a usage error, 1 if a property is violated, 3 if a result is missing or unknown, and 0
+ * otherwise.
+ */
+async function runSweepCommand(
+  path: string,
+  options: SweepCommandOptions,
+  out: (text: string) => void,
+): Promise<number> {
+  if (options.variant !== undefined)
+    throw new UsageError("--variant has no effect without --worker. List variants in the plan.");
+  if (options.jobs !== undefined && options.queue !== undefined)
+    throw new UsageError("--jobs has no effect with a queue. Give it to each worker instead.");
+  const { found: report, hasUsageError } = await runSweepJobs(path, options);
+  const table = buildSweepTable(report);
+  const formatters = {
+    json: () => serializeQuorateDocument(report).trimEnd(),
+    csv: () => formatCsvTable(table),
+    text: () =>
+      [
+        ...formatTerminalTable(table),
+        "",
+        ...formatSweepBounds(report),
+        "",
+        ...formatFooter(report),
+      ].join("\n"),
+  };
+  out(formatters[options.format]());
+  if (hasUsageError) return 2;
+  const codes = report.cells.map(({ result }) =>
+    result === null ? 3 : computeCheckExitCode(result.results),
+  );
+  return [1, 3].find((code) => codes.some((found) => found === code)) ?? 0;
+}
+
+async function runSweepJobs(
+  path: string,
+  { jobs = availableParallelism(), queue, store: directory, quiet }: SweepCommandOptions,
+): Promise<{ found: SweepReport; hasUsageError: boolean }> {
+  const { plan, cells } = readSweepPlan(path);
+  const sourceVersion = getQuorateSourceHash();
+  const store = openResultCache(directory, sourceVersion);
+  const startMs = performance.now();
+  const outcomes = new Map<string, JobOutcome>();
+  for (const { id } of cells) {
+    const result = store.get(id);
+    if (result !== null) outcomes.set(id, { result });
+  }
+  const missing = cells.filter(({ id }) => !outcomes.has(id));
+  const progress = createProgressReporter(quiet);
+  const execute =
+    queue === undefined
+      ? createThreadPoolExecutor(jobs)
+      : createRedisQueueExecutor({
+          url: queue,
+          sourceVersion,
+          log: createLogger(quiet),
+        });
+  let hasUsageError = false;
+  const onOutcome: Parameters<typeof execute>[1] = (
+    { id },
+    { isUsageError = false, ...outcome },
+  ) => {
+    hasUsageError ||= isUsageError;
+    outcomes.set(id, outcome);
+    if (outcome.result !== null) store.put(id, outcome.result);
+    progress.note(`${outcomes.size} of ${cells.length} jobs done`);
+  };
+  if (missing.length > 0) await execute(missing, onOutcome, createShutdownSignal());
+  progress.done();
+  const report: SweepReport = {
+    format: "quorate-sweep",
+    version: 2,
+    name: plan.name,
+    ...(plan.description === undefined ? {} : { description: plan.description }),
+    sourceVersion,
+    cells: cells.map(({ id, parameters, command }) => ({
+      id,
+      parameters,
+      command,
+      result: null,
+      ...outcomes.get(id),
+    })),
+    run: { uncachedJobs: missing.length, elapsedMs: Math.round(performance.now() - startMs) },
+  };
+  return { found: report, hasUsageError };
+}
+
+function formatFooter({ cells, run = {} }: SweepReport): readonly string[] {
+  const failures = new Set(cells.flatMap(({ error = [] }) => error));
+  const seconds = (Number(run["elapsedMs"]) / 1000).toFixed(1);
+  return [
+    ...[...failures].map((message) => `A job failed: ${message}`),
+    `The sweep of ${formatCountWithNoun(cells.length, "job")} (${run["uncachedJobs"]} not cached) took ${seconds} s.`,
+  ];
+}
+
+/**
+ * Lists the parameters whose values differ between the cells of a sweep. A cell is one combination
+ * of parameter values.
+ */
+function listVariedParameters({ cells }: SweepReport): (keyof SweepCell["parameters"])[] {
+  const names = uniq(
+    cells.flatMap(({ parameters }) => Object.keys(parameters)),
+  ) as (keyof SweepCell["parameters"])[];
+  return names.filter((name) => new Set(cells.map(({ parameters }) => parameters[name])).size > 1);
+}
+
+/**
+ * Formats the networks, bounds and faults of the cells. Each cell is labeled with the values of the
+ * parameters that vary.
+ */
+function formatSweepBounds(report: SweepReport): string[] {
+  const varied = listVariedParameters(report);
+  const entries = report.cells.flatMap(({ parameters, result }) => {
+    const label = varied.flatMap((name) => parameters[name] ?? []).join("/");
+    return (result?.checks ?? []).map((summary) => ({
+      label,
+      isAnyNetwork: summary.maxEntries !== undefined,
+      fields: listAssumptions(summary),
+    }));
+  });
+  const [anyNetwork, scenarios] = partition(entries, ({ isAnyNetwork }) => isAnyNetwork);
+  return Object.entries({ "Safety on any network": anyNetwork, Scenarios: scenarios }).flatMap(
+    ([title, group]) => (group.length === 0 ? [] : [title, ...formatFields(group)]),
+  );
+}
+
+type Measurements = Readonly<Record<string, string>>;
+
+/** Builds a table with the parameters and the result of each job. */
+function buildSweepTable(report: SweepReport): TextTable {
+  const { cells } = report;
+  const measurements = cells.map(({ result, error }): Measurements =>
+    result === null
+      ? { states: error === undefined ? "not run" : "failed" }
+      : listMeasurements(result),
+  );
+  const varied = listVariedParameters(report);
+  const measures = [...without(uniq(measurements.flatMap(Object.keys)), "states"), "states"];
+  return {
+    head: [...varied, ...measures],
+    rows: cells.map(({ parameters }, i) => [
+      ...varied.map((name) => String(parameters[name] ?? "")),
+      ...measures.map((name) => measurements[i]?.[name] ?? ""),
+    ]),
+  };
+}
+
+function listMeasurements({ results, checks, explorations }: CheckReport): Measurements {
+  const [safety, others] = partition(results, isSafetyResult);
+  const states = sumBy(explorations, (search) => search.states);
+  const isStopped =
+    checks.some(({ complete }) => !complete) &&
+    explorations.some(({ stopReason }) => stopReason !== null);
+  return {
+    ...(safety.length > 0 && { safety: combineVerdicts(safety) }),
+    ...Object.fromEntries(others.flatMap(listResultCells)),
+    states: isStopped ? `${states} (incomplete)` : String(states),
+  };
+}
+
+/** Returns the title and text of each column of a result. An exact value replaces "holds". */
+function listResultCells({
+  property,
+  verdict,
+  worst,
+  recovery,
+}: PropertyResult): [string, string][] {
+  if (typeof worst === "number" && verdict === "violated")
+    return [[property, `violated, up to ${worst}`]];
+  if (recovery === undefined) return [[property, String(worst ?? verdict)]];
+  const format = (value: number | null, toText: (value: number) => string): string =>
+    verdict === "holds" && value !== null ? toText(value) : verdict;
+  const toSeconds = (ticks: number): string => ((ticks * recovery.tickMs) / 1000).toFixed(2);
+  const [tail] = recovery.atLeast;
+  if (tail !== undefined) return [[property, format(tail.probability, formatProbability)]];
+  return [
+    ["mean s", format(recovery.meanTicks, toSeconds)],
+    ["p99 s", format(recovery.p99Ticks, toSeconds)],
+  ];
+}

@@ -1,0 +1,124 @@
+/** `quorate validate` on client histories: checks their linearizability and reports on each. */
+
+import { basename } from "node:path";
+
+import type { LinearizabilityResult } from "../../../traces/format/linearizability.ts";
+import {
+  hashForFileName,
+  sanitizeFileName,
+  serializeQuorateDocument,
+  writeFileAtomic,
+} from "../../../traces/format/write.ts";
+import { isSkippedFile, readClientHistory } from "../../../traces/jepsen/client-files.ts";
+import type { ClassifiedFile } from "../../../traces/jepsen/client-files.ts";
+import type {
+  ClientHistory,
+  HistoryReadingOptions,
+} from "../../../traces/jepsen/client-history.ts";
+import {
+  abbreviate,
+  describeViolation,
+  formatHistorySize,
+  formatHistoryVerdict,
+  formatInvolvedRow,
+  involvedColumns,
+  listHistoryNotes,
+  maxShownViolations,
+} from "../../../traces/render/linearizability.ts";
+import { formatCountWithNoun, formatList, wrapText } from "../../../traces/util/format.ts";
+import type { Result } from "../../../traces/util/result.ts";
+import { startBudget } from "../../check/limits.ts";
+import { checkLinearizability } from "../../histories/linearizability/linearizability.ts";
+import { UsageError } from "../../usage-error.ts";
+import { formatTerminalTable } from "../output/table.ts";
+import { formatReportNote } from "../output/validation-report.ts";
+
+interface HistoryOptions extends HistoryReadingOptions {
+  readonly format: "text" | "json";
+  readonly maxSeconds: number;
+  readonly maxStates?: number;
+  readonly out?: string;
+}
+
+/**
+ * Checks each history within its own limits, and with `--out` draws its timeline.
+ *
+ * @returns The exit code: 1 if a history is not linearizable, or else 3 if one is undecided.
+ * @throws UsageError if a history is malformed or a timeline cannot be saved, but only after the
+ *   other results have been printed.
+ */
+export async function validateClientHistories(
+  files: readonly ClassifiedFile[],
+  options: HistoryOptions,
+  out: (text: string) => void,
+): Promise<number> {
+  const skipped = files.filter(isSkippedFile).map(({ name }) => name);
+  const startMs = Date.now();
+  const histories: LinearizabilityResult[] = [];
+  const errors: string[] = [];
+  for (const file of files) {
+    if (isSkippedFile(file)) continue;
+    const history = await readClientHistory(file, options);
+    if (!history.ok) {
+      errors.push(history.error);
+      continue;
+    }
+    let result = checkLinearizability(history.value, startBudget(options));
+    if (options.out !== undefined) {
+      const saved = await saveTimeline(history.value, result, options.out);
+      if (saved.ok) result = { ...result, html: saved.value };
+      else errors.push(saved.error);
+    }
+    histories.push(result);
+    if (options.format === "text") out(formatResult(history.value, result));
+  }
+  const count = (verdict: LinearizabilityResult["verdict"]): number =>
+    histories.filter((result) => result.verdict === verdict).length;
+  if (options.format === "json" && histories.length > 0) {
+    const run = { seconds: (Date.now() - startMs) / 1000 };
+    const format = "quorate-linearizability";
+    out(serializeQuorateDocument({ format, version: 2, histories, skipped, run }).trimEnd());
+  }
+  if (options.format === "text" && histories.length > 1) {
+    const counts = `${count("linearizable")} linearizable, ${count("not-linearizable")} not linearizable, ${count("unknown")} unknown`;
+    out(`${histories.length} histories: ${counts}.`);
+  }
+  if (options.format === "text" && skipped.length > 0) {
+    const names = formatList(skipped.map((path) => abbreviate(basename(path))));
+    const note = `skipped ${formatCountWithNoun(skipped.length, "file")} without a client history`;
+    out(formatReportNote(`${note}: ${names}`));
+  }
+  const more = errors.length > 1 ? ` There were errors in ${errors.length} files.` : "";
+  if (errors.length > 0) throw new UsageError(errors[0]! + more);
+  if (count("not-linearizable") > 0) return 1;
+  return count("unknown") > 0 ? 3 : 0;
+}
+
+/** Saves the HTML timeline under a name that is unique to the history, and returns its path. */
+async function saveTimeline(
+  history: ClientHistory,
+  result: LinearizabilityResult,
+  directory: string,
+): Promise<Result<string>> {
+  const { renderClientHistoryPage } = await import("../../../traces/render/html/page.tsx");
+  const name = `${sanitizeFileName(basename(history.file))}.${hashForFileName(history)}.html`;
+  return writeFileAtomic(directory, name, await renderClientHistoryPage(history, result));
+}
+
+function formatResult({ nemesis }: ClientHistory, result: LinearizabilityResult): string {
+  const lines = [`${formatHistoryVerdict(result)}: ${formatHistorySize(result)}.`];
+  for (const violation of result.violations.slice(0, maxShownViolations)) {
+    const { involved, operation } = violation;
+    const rows = involved.map((other) => formatInvolvedRow(other, violation));
+    const table = formatTerminalTable({ head: involvedColumns, rows });
+    lines.push("", ...wrapText(describeViolation(violation), "", "", 79));
+    lines.push(...table.map((row) => `  ${row}`));
+    const fault = nemesis.findLast(({ at }) => at < operation.completedAt!);
+    if (fault !== undefined)
+      lines.push(`  Last nemesis event (line ${fault.line}): ${abbreviate(fault.text)}`);
+  }
+  if (result.violations.length > 0) lines.push("");
+  lines.push(...listHistoryNotes(result).map(formatReportNote));
+  if (result.html !== undefined) lines.push(`Timeline: ${result.html}`);
+  return lines.join("\n");
+}

@@ -1,0 +1,84 @@
+/**
+ * Runs the command line of a checkout from a bundle, which starts in a fraction of the time that
+ * tsx needs. A bundle is named after the hash of its sources, so a stale one is never run.
+ */
+
+import { createHash } from "node:crypto";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from "node:fs";
+import { extname, join } from "node:path";
+import process from "node:process";
+import { fileURLToPath, pathToFileURL } from "node:url";
+
+const root = fileURLToPath(new URL("../..", import.meta.url));
+/** Bundles are kept inside node_modules, where they can resolve the packages that they omit. */
+const cache = join(root, "node_modules", ".cache", "quorate");
+
+/** A command may still be loading chunks of an outdated bundle, so it is kept for this long. */
+const retentionMs = 24 * 3_600_000;
+
+/** Hashes everything that determines the bundle. npm records what is installed in the last file. */
+function hashSources() {
+  const sources = ["model", "checker", "traces"].flatMap((directory) =>
+    readdirSync(join(root, directory), { recursive: true, encoding: "utf8" })
+      .filter((name) => /\.(tsx?|m?js|json)$/.test(name))
+      .map((name) => join(directory, name)),
+  );
+  const settings = ["package.json", "tsconfig.json", "node_modules/.package-lock.json"];
+  const hash = createHash("sha256");
+  for (const path of [...sources.sort(), ...settings].map((name) => join(root, name)))
+    if (existsSync(path)) hash.update(`\0${path}\0`).update(readFileSync(path));
+  return hash.digest("hex").slice(0, 16);
+}
+
+/**
+ * Lets each source file see its own location in `import.meta.url`, so that it finds the files of
+ * the checkout as it does under tsx. The two exceptions ask where the running code is.
+ *
+ * @type {import("esbuild").Plugin}
+ */
+const keepSourceLocations = {
+  name: "keep-source-locations",
+  setup(build) {
+    build.onLoad({ filter: /\.tsx?$/ }, ({ path }) => {
+      if (/[\\/](cli[\\/]main|worker-entry)\.ts$/.test(path)) return undefined;
+      const url = JSON.stringify(pathToFileURL(path).href);
+      const contents = readFileSync(path, "utf8").replaceAll(/(?<!")import\.meta\.url/g, () => url);
+      return { contents, loader: extname(path) === ".tsx" ? "tsx" : "ts" };
+    });
+  },
+};
+
+/** Builds the bundle. It appears atomically, because several commands may start at once. */
+async function writeBundle(directory) {
+  const { bundleSources } = await import("./bundle.js");
+  mkdirSync(cache, { recursive: true });
+  for (const old of readdirSync(cache).map((name) => join(cache, name))) {
+    if (statSync(old, { throwIfNoEntry: false })?.mtimeMs < Date.now() - retentionMs)
+      rmSync(old, { recursive: true, force: true });
+  }
+  const outdir = mkdtempSync(`${directory}-`);
+  try {
+    await bundleSources({ outdir, plugins: [keepSourceLocations] });
+    renameSync(outdir, directory);
+  } catch (error) {
+    rmSync(outdir, { recursive: true, force: true });
+    // esbuild has printed the location of each error. Exit code 1 would read as a violation.
+    if ("errors" in error) process.exit(2);
+    if (!existsSync(directory)) throw error;
+  }
+}
+
+const bundle = join(cache, hashSources());
+if (!existsSync(bundle)) await writeBundle(bundle);
+process.argv[1] = realpathSync(join(bundle, "cli.js"));
+await import(pathToFileURL(process.argv[1]).href);

@@ -1,0 +1,194 @@
+#!/usr/bin/env node
+/** The command-line entry point. Each command is declared and run by its file in commands/. */
+
+import { existsSync, readFileSync, realpathSync, writeSync } from "node:fs";
+import { SourceMap } from "node:module";
+import type { SourceMapPayload } from "node:module";
+import { Socket } from "node:net";
+import type { Writable } from "node:stream";
+import { fileURLToPath } from "node:url";
+
+import { Command, CommanderError, Help, Option } from "commander";
+import type { Argument } from "commander";
+
+import manifest from "../../package.json" with { type: "json" };
+import { addCheckCommand } from "./commands/check.ts";
+import { addExportCommand } from "./commands/export.ts";
+import { addReplayCommand } from "./commands/replay.ts";
+import { addIncidentCommand } from "./commands/incident.ts";
+import { addListCommand } from "./commands/list.ts";
+import { addSweepCommand } from "./commands/sweep.ts";
+import { addValidateLogsCommand } from "./commands/validate.ts";
+import { describeSystemError } from "../../traces/format/write.ts";
+import { escapeControlCharacters } from "./output/terminal.ts";
+import { tuneCompiler } from "../check/threads/tune-compiler.ts";
+import { UsageError } from "../usage-error.ts";
+
+export interface OutputStreams {
+  readonly out: (line: string) => void;
+  readonly err: (text: string) => void;
+}
+
+const standardStreams: OutputStreams = {
+  out: (text) => print(`${escapeControlCharacters(text)}\n`),
+  err: (text) => process.stderr.write(text),
+};
+
+/**
+ * Writes to standard output. When output is redirected to a file, Node's stream ignores the partial
+ * writes that occur on a full disk. For a file, we therefore write to the file descriptor directly
+ * until all bytes are written or a write fails.
+ */
+function print(text: string): void {
+  const stdout: Writable = process.stdout;
+  if (stdout instanceof Socket) {
+    stdout.write(text);
+    return;
+  }
+  try {
+    for (let rest = Buffer.from(text); rest.length > 0;) rest = rest.subarray(writeSync(1, rest));
+  } catch (error) {
+    stdout.emit("error", error);
+  }
+}
+
+/** Returns an option's help text. The default value is omitted if it is false or an empty array. */
+function describeOption(option: Option): string {
+  const defaultValue: unknown = option.defaultValue;
+  const isTrivial =
+    defaultValue === false || (Array.isArray(defaultValue) && defaultValue.length === 0);
+  return isTrivial ? option.description : new Help().optionDescription(option);
+}
+
+/** The commands, in the order in which `--help` lists them. */
+const commands = [
+  addIncidentCommand,
+  addCheckCommand,
+  addValidateLogsCommand,
+  addReplayCommand,
+  addExportCommand,
+  addSweepCommand,
+  addListCommand,
+];
+
+const formatArgument = (argument: Argument): string => {
+  const text = `${argument.name()}${argument.variadic ? "..." : ""}`;
+  return argument.required ? `<${text}>` : `[${text}]`;
+};
+
+const examples = `
+Examples:
+  quorate check etcd-3.1.4            find the election livelock
+  quorate check etcd-3.4+prevote      verify that PreVote prevents the livelock
+  quorate check etcd-3.4 etcd-3.5     compare two variants
+  quorate incident mn-0.log mn-1.log  analyze an outage of your own cluster
+  quorate validate history.edn        check a Jepsen history
+
+Exit codes: 0 success; 1 a property is violated; 2 invalid usage or input;
+3 unknown, because the search was incomplete; 70 internal error.`;
+
+/** Adds `--json` to a command that supports `--format json`. */
+function addJsonAlias(command: Command): void {
+  const format = command.options.find((option) => option.attributeName() === "format");
+  if (format?.argChoices?.includes("json") !== true) return;
+  command.option("--json", "same as --format json");
+  command.on("option:json", () => command.setOptionValueWithSource("format", "json", "cli"));
+}
+
+/**
+ * Runs the command line and returns the exit code. A usage error is printed; any other error is
+ * thrown.
+ */
+export async function runCli(
+  args: readonly string[],
+  { out, err } = standardStreams,
+): Promise<number> {
+  const quorate = new Command("quorate")
+    .description("A Jepsen-style model checker for Raft histories, following etcd's rules.")
+    .version(manifest.version, "-V, --version", "print the version")
+    .exitOverride()
+    .configureOutput({ writeErr: err, writeOut: (text) => out(text.trimEnd()) })
+    .configureHelp({
+      optionDescription: describeOption,
+      subcommandTerm: (command) =>
+        [command.name(), ...command.registeredArguments.map(formatArgument)].join(" "),
+      // The top-level help lists only commands.
+      visibleOptions: (command) =>
+        command.parent === null ? [] : new Help().visibleOptions(command),
+    })
+    .helpCommand("help [command]", "show the options of a command")
+    .addHelpText("after", examples)
+    .showHelpAfterError('Run "quorate --help" for usage.');
+  let exitCode = 0;
+  const context = { out, setExitCode: (code: number) => void (exitCode = code) };
+  for (const addCommand of commands) addCommand(quorate, context);
+  quorate.commands.forEach(addJsonAlias);
+  for (const command of quorate.commands)
+    command.showHelpAfterError(`Run "quorate ${command.name()} --help" for usage.`);
+  try {
+    await quorate.parseAsync([...args], { from: "user" });
+    return exitCode;
+  } catch (error) {
+    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
+    if (!(error instanceof UsageError)) throw error;
+    err(`quorate: ${escapeControlCharacters(error.message)}\n`);
+    return 2;
+  }
+}
+
+/**
+ * The exit code of an internal error (EX_SOFTWARE), chosen so that a crash cannot be mistaken for a
+ * verdict.
+ */
+const internalErrorExitCode = 70;
+
+/**
+ * Replaces the positions in a bundle with source lines. Node's own support would read every source
+ * map at each start.
+ */
+const mapStackToSources = (stack: string): string =>
+  stack.replaceAll(/(file:\S+\.js):(\d+):(\d+)/g, (position, url: string, line, column) => {
+    const mapUrl = new URL(`${url}.map`);
+    if (!existsSync(mapUrl)) return position;
+    const map = new SourceMap(JSON.parse(readFileSync(mapUrl, "utf8")) as SourceMapPayload);
+    const entry = map.findEntry(Number(line) - 1, Number(column) - 1);
+    if (!("originalSource" in entry)) return position;
+    const source = fileURLToPath(new URL(entry.originalSource, mapUrl));
+    return `${source}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
+  });
+
+function exitWithInternalError(error: unknown): void {
+  const details = mapStackToSources(String(error instanceof Error ? error.stack : error));
+  process.stderr.write(
+    `quorate: internal error. Please report this error, and include the command and its input.\n${escapeControlCharacters(details)}\n`,
+  );
+  process.exit(internalErrorExitCode);
+}
+
+/**
+ * Handles output errors. A closed pipe (`quorate … | head`) is ignored, so that the exit code still
+ * reflects the verdict. Any other error sets the exit code to 2.
+ */
+function guardOutput(): void {
+  process.stderr.on("error", () => undefined);
+  let isReported = false;
+  process.stdout.on("error", (error: NodeJS.ErrnoException) => {
+    if (error.code === "EPIPE" || isReported) return;
+    isReported = true;
+    process.stderr.write(
+      `quorate: cannot write to standard output (${describeSystemError(error)}). Check the free disk space.\n`,
+    );
+    process.on("exit", () => (process.exitCode = 2));
+  });
+}
+
+const [, entryPath] = process.argv;
+if (entryPath !== undefined && realpathSync(entryPath) === fileURLToPath(import.meta.url)) {
+  tuneCompiler();
+  guardOutput();
+  process.on("uncaughtException", exitWithInternalError);
+  await runCli(process.argv.slice(2)).then(
+    (code) => (process.exitCode = code),
+    exitWithInternalError,
+  );
+}

@@ -1,0 +1,54 @@
+/** Defines how the jobs of a sweep are run, and runs them on this machine. See also queue.ts. */
+
+import type { CheckReport } from "../../../traces/format/documents.ts";
+import { buildCheckReport } from "../../check/results.ts";
+import { UsageError } from "../../usage-error.ts";
+import type { CheckJob } from "../../check/threads/job.ts";
+import type { SweepJob } from "./plan.ts";
+import { WorkerPool } from "../../check/threads/worker-pool.ts";
+
+/** The report of a job, or the reason why it failed. */
+export interface JobOutcome {
+  readonly result: CheckReport | null;
+  readonly error?: string;
+  /** Whether the job failed because of the user's input, such as a variant module that throws. */
+  readonly isUsageError?: boolean;
+}
+
+/**
+ * Runs jobs. The promise resolves when every job has an outcome, or soon after `signal` is aborted.
+ */
+export type JobExecutor = (
+  jobs: readonly SweepJob[],
+  onOutcome: (job: SweepJob, outcome: JobOutcome) => void,
+  signal: AbortSignal,
+) => Promise<void>;
+
+/** Runs a job of a sweep. A failure is an outcome, so that the other jobs can continue. */
+export async function runSweepJob(pool: WorkerPool, job: CheckJob): Promise<JobOutcome> {
+  try {
+    return { result: buildCheckReport([await pool.run(job)]) };
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    return { result: null, error: message, isUsageError: error instanceof UsageError };
+  }
+}
+
+/**
+ * Creates an executor with `count` threads. If `signal` is aborted, running checks return partial
+ * results, and no further job is started.
+ */
+export const createThreadPoolExecutor =
+  (count: number): JobExecutor =>
+  async (jobs, onOutcome, signal) => {
+    const size = Math.min(count, jobs.length);
+    const pool = new WorkerPool(size, signal);
+    const waiting = jobs.values();
+    const drainJobs = async (): Promise<void> => {
+      for (const job of waiting) {
+        if (signal.aborted) return;
+        onOutcome(job, await runSweepJob(pool, job));
+      }
+    };
+    await Promise.all(Array.from({ length: size }, drainJobs)).finally(() => pool.close());
+  };

@@ -1,0 +1,150 @@
+/** Expands a sweep plan into one job for each combination of parameters. */
+
+import { dirname, isAbsolute, join } from "node:path";
+
+import { uniqBy } from "es-toolkit";
+
+import { toCliArguments } from "../../../traces/format/options.ts";
+import type { ModelOptions, SearchLimitOptions } from "../../../traces/format/options.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import type {
+  SweepParameters,
+  SweepCellFilter,
+  SweepParameterName,
+  SweepParameterValue,
+  SweepPlan,
+} from "../../../traces/format/sweep.ts";
+import { quoteForShell } from "../../../traces/util/format.ts";
+import { resolveQuestions } from "../../check/questions.ts";
+import { resolveProperties, readTextFile } from "../../check/options/user-files.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
+import { isModulePath } from "../../variants/compile.ts";
+import { createCheckJob } from "../../check/threads/job.ts";
+import type { CheckJob } from "../../check/threads/job.ts";
+import { toCanonicalJson, computeContentHash } from "./store.ts";
+
+/** A job that belongs to a sweep plan. */
+export interface SweepJob extends CheckJob {
+  /** A hash of the questions and the limits. */
+  readonly id: string;
+  /** The combination of parameter values, or "cell" of the plan's matrix, that the job runs. */
+  readonly parameters: SweepParameters;
+  /** The equivalent command line. */
+  readonly command: string;
+}
+
+/**
+ * The maximum number of jobs in a plan. All jobs are created in advance, so this limit bounds
+ * memory use.
+ */
+const maxCells = 100_000;
+
+/**
+ * Reads a plan file and expands it into jobs.
+ *
+ * @throws UsageError if the file cannot be read, or the plan is invalid.
+ */
+export function readSweepPlan(path: string): {
+  readonly plan: SweepPlan;
+  readonly cells: readonly SweepJob[];
+} {
+  const plan = unwrapOrThrowUsageError(
+    parseQuorateDocument("quorate-sweep-plan", readTextFile(path)),
+    path,
+  );
+  try {
+    return { plan, cells: expandSweepPlan(plan, dirname(path)) };
+  } catch (error) {
+    if (error instanceof UsageError) throw new UsageError(`${path}: ${error.message}`);
+    throw error;
+  }
+}
+
+/**
+ * Returns the distinct jobs of a plan, in order.
+ *
+ * @param directory - The base for relative paths of variant and scenario files.
+ */
+export function expandSweepPlan(plan: SweepPlan, directory: string): readonly SweepJob[] {
+  const { limits = {}, overrides = [] } = plan;
+  const cells = expandMatrix(plan).map((parameters) => {
+    const override = overrides.findLast(({ match }) => matchesFilter(parameters, match));
+    return createSweepJob(parameters, override?.limits ?? limits, directory);
+  });
+  if (cells.length === 0)
+    throw new UsageError(
+      'the plan has no cells. Check whether "exclude" matches every cell of the matrix.',
+    );
+  return uniqBy(cells, ({ id }) => id);
+}
+
+function createSweepJob(
+  parameters: SweepParameters,
+  limits: SearchLimitOptions,
+  directory: string,
+): SweepJob {
+  const resolvePath = (name: string): string =>
+    (name.endsWith(".json") || isModulePath(name)) && !isAbsolute(name)
+      ? join(directory, name)
+      : name;
+  const { variant, property, scenario, noReduction, ...others } = parameters;
+  if (variant === undefined) throw new UsageError('include: missing required field "variant".');
+  // The plan's schema has validated each parameter against the schema of its option.
+  const options = {
+    ...others,
+    scenario: scenario && resolvePath(scenario),
+    noReduction: noReduction?.split(","),
+  } as unknown as ModelOptions;
+  const properties = resolveProperties(property?.split(",") ?? []);
+  const job = createCheckJob(resolveQuestions(resolvePath(variant), options, properties), limits);
+  const args = [resolvePath(variant), ...toCliArguments({ property, ...options, ...limits })];
+  const command = `check ${args.map(quoteForShell).join(" ")}`;
+  return { ...job, id: computeContentHash(toCanonicalJson(job)), parameters, command };
+}
+
+function expandMatrix({
+  matrix,
+  exclude = [],
+  include = [],
+}: SweepPlan): readonly SweepParameters[] {
+  if (matrix.variant === undefined)
+    throw new UsageError('matrix: missing required field "variant".');
+  const axes = Object.entries(matrix).map(
+    ([name, values]) => [name, values.flatMap(expandRange)] as const,
+  );
+  const count = axes.reduce((product, [, values]) => product * values.length, 1);
+  if (count > maxCells) {
+    const limit = maxCells.toLocaleString("en");
+    throw new UsageError(
+      `matrix: ${count.toLocaleString("en")} cells exceed the limit of ${limit}. Use fewer values, or split the plan.`,
+    );
+  }
+  // The first parameter varies slowest.
+  let all: readonly SweepParameters[] = [{}];
+  for (const [name, values] of axes)
+    all = all.flatMap((cell) => values.map((value) => ({ ...cell, [name]: value })));
+  return [
+    ...all.filter((cell) => !exclude.some((match) => matchesFilter(cell, match))),
+    ...include,
+  ];
+}
+
+/** Expands a range such as "3..20". Any other value is returned as a one-element list. */
+function expandRange(value: SweepParameterValue): readonly SweepParameterValue[] {
+  const ends = typeof value === "string" ? /^(\d+)\.\.(\d+)$/.exec(value) : null;
+  if (ends === null) return [value];
+  const [from, to] = [Number(ends[1]), Number(ends[2])];
+  if (to < from)
+    throw new UsageError(`"${value}": the end of a range must not be less than its start.`);
+  if (to - from >= maxCells)
+    throw new UsageError(
+      `"${value}": the range exceeds the limit of ${maxCells.toLocaleString("en")} cells. Use a smaller range.`,
+    );
+  return Array.from({ length: to - from + 1 }, (_, i) => from + i);
+}
+
+const matchesFilter = (cell: SweepParameters, match: SweepCellFilter): boolean =>
+  Object.entries(match).every(([name, accepted]) => {
+    const value = cell[name as SweepParameterName];
+    return value !== undefined && [accepted].flat().flatMap(expandRange).includes(value);
+  });

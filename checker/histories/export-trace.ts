@@ -1,0 +1,82 @@
+/** Converts a verified trace to other formats. */
+
+import type { Trace } from "../../traces/format/documents.ts";
+import type { ModelClusterState } from "../../traces/format/record.ts";
+import { serializeQuorateDocument } from "../../traces/format/write.ts";
+import { formatUnknownNameError } from "../../traces/util/suggest.ts";
+import { verifyTrace } from "../check/replay.ts";
+import { findInvariant } from "../properties/properties.ts";
+import { UsageError } from "../usage-error.ts";
+
+export interface TraceExporter {
+  readonly name: string;
+  readonly description: string;
+  /** @param directory - Where the result will be saved, if that is known. */
+  readonly write: (
+    trace: Trace,
+    states: readonly ModelClusterState[],
+    directory?: string,
+  ) => Promise<string> | string;
+}
+
+/** The output formats. Each loads its renderer on demand. */
+export const traceExporters: readonly TraceExporter[] = [
+  {
+    name: "log",
+    description: "etcd's log lines",
+    write: async (trace) =>
+      (await import("../../traces/render/text-export.ts")).formatTraceAsLogLines(trace),
+  },
+  {
+    name: "html",
+    description: "a self-contained, interactive HTML report",
+    write: async (trace) =>
+      await (await import("../../traces/render/html/page.tsx")).renderTracePage(trace),
+  },
+  {
+    name: "itf",
+    description: "the Informal Trace Format of Apalache and Quint",
+    write: async (trace, states) =>
+      (await import("../../traces/render/itf.ts")).formatTraceAsItf(trace, states),
+  },
+  {
+    name: "edn",
+    description: "the client history of a trace with reads, in Jepsen's format",
+    write: async (trace, states) =>
+      (await import("./linearizability/client-history-export.ts")).formatClientHistory(
+        trace,
+        states,
+      ),
+  },
+  {
+    name: "json",
+    description: "the trace in JSON",
+    write: (trace, _states, directory) => serializeQuorateDocument(trace, directory),
+  },
+];
+
+/**
+ * Verifies a trace and converts it to one of the formats in {@link traceExporters}.
+ *
+ * @throws UsageError if the format is unknown or the trace does not replay.
+ */
+export async function verifyAndExportTrace(
+  trace: Trace,
+  format: string,
+  where = "the trace",
+  directory?: string,
+): Promise<string> {
+  const exporter = traceExporters.find(({ name }) => name === format);
+  if (exporter === undefined)
+    throw new UsageError(
+      formatUnknownNameError(
+        "format",
+        format,
+        traceExporters.map(({ name }) => name),
+      ),
+    );
+  const found = verifyTrace(trace, findInvariant(trace.claim.property));
+  if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
+  // The wording in the file is not verified, so it must not be shown as a result.
+  return await exporter.write({ ...trace, reason: found.reason }, found.states, directory);
+}

@@ -1,0 +1,248 @@
+/** Converts paths of canonical states into concrete steps, for recording and replaying traces. */
+
+import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
+
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { memoizeByObject } from "../../../model/memoize.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import { readScenario } from "../../../traces/format/record.ts";
+import type {
+  RecordableClusterModel,
+  ModelClusterState,
+  ClusterStepWithOutputs,
+} from "../../../traces/format/record.ts";
+import { canonicalizeState, computeSuccessors, applyRelabeling } from "../../explore/successors.ts";
+import type { ClusterInvariant } from "../../properties/invariants.ts";
+import { createReferenceSystem } from "../../variants/transition-system.ts";
+
+const hashDigits = 12;
+
+/**
+ * Creates a state machine that offers every enabled step of the cluster, for recording and
+ * replaying traces.
+ */
+export function createUnreducedStateMachine(
+  cluster: ClusterTransitionSystem,
+): RecordableClusterModel {
+  return {
+    members: cluster.members,
+    initial: cluster.initial[0],
+    successors: (state) => listEnabledSteps(cluster, state).map(({ step }) => step),
+    limitingBounds: (state) => computeSuccessors(cluster, state).refused,
+    hashOf: (state) => bytesToHex(sha256(utf8ToBytes(clusterStateKey(state)))).slice(0, hashDigits),
+    canonicalKey: (state) =>
+      clusterStateKey(canonicalizeState(cluster, normalizeCrashedMembers(cluster, state))),
+  };
+}
+
+/**
+ * Copies the term, log and commit index of a running member to all permanently crashed members.
+ * Otherwise they would keep falling further behind, and a livelock would never repeat a state.
+ */
+function normalizeCrashedMembers(
+  cluster: ClusterTransitionSystem,
+  { localStates, shared }: ModelClusterState,
+): ModelClusterState {
+  const alive = localStates.find(({ up }) => up);
+  const isDownForever = (localState: Member, processIndex: number): boolean =>
+    !localState.up && cluster.transitions(processIndex, localState).transitions.length === 0;
+  if (alive === undefined || !localStates.some(isDownForever)) return { localStates, shared };
+  const { term, commit, log } = alive.node;
+  const normalize = (localState: Member): Member => ({
+    ...localState,
+    node: { ...localState.node, term, commit, log },
+  });
+  return {
+    localStates: localStates.map((localState, processIndex) =>
+      isDownForever(localState, processIndex) ? normalize(localState) : localState,
+    ),
+    shared,
+  };
+}
+
+interface LabeledStep {
+  readonly step: ClusterStepWithOutputs;
+  readonly edgeLabels: number;
+}
+
+/** Returns the steps that are enabled in a state, each with its edge labels. */
+export const listEnabledSteps = (
+  cluster: ClusterTransitionSystem,
+  state: ModelClusterState,
+): readonly LabeledStep[] =>
+  computeSuccessors(cluster, state).steps.map(({ transition, edgeLabels, after }) => {
+    const { action, events, sent } = transition;
+    return { step: { action, events, sent, after }, edgeLabels };
+  });
+
+/** Describes how a step or its target state violates a property. Returns null if neither does. */
+export function describeStepViolation(
+  cluster: ClusterTransitionSystem,
+  { checkState, checkTransition }: ClusterInvariant,
+  before: ModelClusterState,
+  after: ModelClusterState,
+): string | null {
+  const localStates = after.localStates.map((localState, processIndex) =>
+    cluster.observe(processIndex, localState),
+  );
+  const stateViolation =
+    checkState?.({ localStates, shared: cluster.observeShared(after.shared) }) ?? null;
+  if (stateViolation !== null || checkTransition === null) return stateViolation;
+  for (const [processIndex, observation] of localStates.entries()) {
+    const earlier = before.localStates[processIndex];
+    if (earlier === undefined || earlier === after.localStates[processIndex]) continue;
+    const reason = checkTransition(cluster.observe(processIndex, earlier), observation);
+    if (reason !== null) return reason;
+  }
+  return null;
+}
+
+/**
+ * Finds the first violation of an invariant in an execution.
+ *
+ * @param states - The initial state and the state after each step.
+ * @returns The claim of a trace and its wording, or null if there is no violation.
+ */
+export function findFirstViolation(
+  cluster: ClusterTransitionSystem,
+  property: ClusterInvariant,
+  states: readonly ModelClusterState[],
+): Pick<Trace, "claim" | "reason"> | null {
+  for (const [i, after] of states.entries()) {
+    const text = describeStepViolation(cluster, property, states[i - 1] ?? after, after);
+    if (text === null) continue;
+    const step = i === 0 ? null : i - 1;
+    const claim = { kind: "counterexample", property: property.name, step } as const;
+    if (property.kind === "user") return { claim, reason: text };
+    // Built-in invariants know no names, so they write "member 2" for the second member.
+    const members = new Set<string>();
+    const reason = text.replaceAll(/\bmember (\d)\b/g, (_, number: string) => {
+      const { name } = cluster.members[Number(number) - 1]!;
+      members.add(name);
+      return name;
+    });
+    return { claim: { ...claim, members: [...members].sort() }, reason };
+  }
+  return null;
+}
+
+/** Returns the initial state and the state after each step of a path. */
+export const listStates = (
+  { initial }: ClusterTransitionSystem,
+  path: readonly ClusterStepWithOutputs[],
+): ModelClusterState[] => [initial[0], ...path.map(({ after }) => after)];
+
+type StepPredicate = (before: ModelClusterState, after: ModelClusterState) => boolean;
+
+/**
+ * Returns the concrete steps that follow a path of canonical states. `states` excludes the initial
+ * state.
+ *
+ * @param isLast - A condition that the last step must satisfy.
+ * @returns The steps, or null if no concrete execution follows the path. That can happen only if
+ *   normalization truncated a large gap between logs (see canonical.ts).
+ */
+export function concretizePath(
+  cluster: ClusterTransitionSystem,
+  states: readonly ModelClusterState[],
+  isLast: StepPredicate = () => true,
+): readonly ClusterStepWithOutputs[] | null {
+  const taken: ClusterStepWithOutputs[] = [];
+  let state: ModelClusterState = cluster.initial[0];
+  for (const [i, to] of states.entries()) {
+    const from = state;
+    const reachesTarget = isRepresentativeOf(cluster, to);
+    const isAcceptable: StepPredicate = i === states.length - 1 ? isLast : () => true;
+    const found = listEnabledSteps(cluster, from).find(
+      ({ step: { after } }) => reachesTarget(after) && isAcceptable(from, after),
+    );
+    if (found === undefined) return null;
+    taken.push(found.step);
+    state = found.step.after;
+  }
+  return taken;
+}
+
+/** An edge of a path in the state graph, given by its target state and its labels. */
+export interface StatePathEdge {
+  readonly to: ModelClusterState;
+  readonly edgeLabels: number;
+}
+
+/**
+ * Returns the concrete step of each edge of a path, or null if no concrete execution follows the
+ * path. An abstract state and its concrete state list their steps in the same order, so steps are
+ * matched by position.
+ */
+export function concretizeGraphPath(
+  cluster: ClusterTransitionSystem,
+  edges: readonly StatePathEdge[],
+): readonly ClusterStepWithOutputs[] | null {
+  let state: ModelClusterState = cluster.initial[0];
+  let representative = canonicalizeState(cluster, state);
+  const steps: ClusterStepWithOutputs[] = [];
+  // A lasso repeats the edges of its cycle, and finding a position is the expensive part.
+  const findPosition = memoizeByObject(({ to, edgeLabels }: StatePathEdge) => {
+    const target = clusterStateKey(to);
+    const reachesTarget = ({ after }: ClusterStepWithOutputs): boolean =>
+      clusterStateKey(canonicalizeState(cluster, after)) === target;
+    return listEnabledSteps(cluster, representative).findIndex(
+      (step) => step.edgeLabels === edgeLabels && reachesTarget(step.step),
+    );
+  });
+  for (const edge of edges) {
+    const position = findPosition(edge);
+    const found: LabeledStep | undefined = listEnabledSteps(cluster, state)[position];
+    if (found === undefined) return null;
+    steps.push(found.step);
+    state = found.step.after;
+    representative = edge.to;
+  }
+  return steps;
+}
+
+/**
+ * Returns a predicate that tests whether `canonical` represents a state. It tries every
+ * permutation, because members with equal sort keys may appear in any order (see symmetry.ts).
+ */
+function isRepresentativeOf(
+  cluster: ClusterTransitionSystem,
+  canonical: ModelClusterState,
+): (state: ModelClusterState) => boolean {
+  const target = clusterStateKey(canonical);
+  const targetSignatures = sortedSignatures(cluster, canonical);
+  const symmetries = cluster.canonical?.symmetries ?? [];
+  return (state) => {
+    const form = canonicalizeState(cluster, state);
+    if (clusterStateKey(form) === target) return true;
+    if (symmetries.length === 0 || sortedSignatures(cluster, form) !== targetSignatures)
+      return false;
+    return symmetries.some((permutation) => {
+      const renamed = canonicalizeState(cluster, applyRelabeling(state, permutation));
+      return clusterStateKey(renamed) === target;
+    });
+  };
+}
+
+function sortedSignatures(
+  { canonical }: ClusterTransitionSystem,
+  { localStates }: ModelClusterState,
+): string {
+  const signatures = localStates.map(
+    (localState, processIndex) => canonical?.signature(processIndex, localState) ?? "",
+  );
+  return JSON.stringify(signatures.sort());
+}
+
+/** Creates the transition system in which a trace was recorded. */
+export function createClusterForTrace(trace: Trace): ClusterTransitionSystem {
+  const { variant, rules, network, bounds, reductions } = trace;
+  return createReferenceSystem({
+    variant: { name: variant, rules, description: "", caughtBy: null },
+    scenario: readScenario(trace),
+    searchConfig: { network, bounds, reductions },
+  });
+}

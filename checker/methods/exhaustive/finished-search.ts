@@ -1,0 +1,69 @@
+/** Describes a finished search of a scenario, for invariants and for progress properties. */
+
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ModelClusterState } from "../../../traces/format/record.ts";
+import type { ClusterSearchResult } from "./search-gaps.ts";
+import { withZeroCounts } from "../../explore/counters.ts";
+import { exploreStateSpace } from "../../explore/explore.ts";
+import type { Budget } from "../../explore/budget.ts";
+import { canonicalizeState } from "../../explore/successors.ts";
+import type { MethodSearch } from "../method.ts";
+import { listAppliedReductions } from "./reductions.ts";
+
+/** The outcome of a search, together with the model that was explored. */
+export interface FinishedSearch {
+  readonly setup: ModelSetup;
+  readonly cluster: ClusterTransitionSystem;
+  readonly explored: ClusterSearchResult;
+}
+
+/** Names a search in progress messages. */
+export const labelSearch = ({ variant, scenario }: ModelSetup): string =>
+  `${variant.name}, ${scenario.name}`;
+
+/** Explores all states of a model within the budget, and records the graph. It needs a state to start from. */
+export function exploreStateGraph(
+  cluster: Omit<ClusterTransitionSystem, "initial"> & {
+    readonly initial: readonly [ModelClusterState, ...ModelClusterState[]];
+  },
+  budget: Budget,
+  isDecided: (
+    states: number,
+    snapshot: () => ClusterSearchResult,
+  ) => boolean | Promise<boolean> = () => false,
+): Promise<ClusterSearchResult> {
+  return exploreStateSpace(cluster, {
+    properties: [],
+    keepsGraph: true,
+    exploresAll: true,
+    budget,
+    isDecided,
+  });
+}
+
+/** Returns the position in `initial` of a state from which a search reached `state`. */
+export function findInitialStateIndex(
+  cluster: ClusterTransitionSystem,
+  initial: readonly ModelClusterState[],
+  explored: ClusterSearchResult,
+  state: number,
+): number {
+  const key = clusterStateKey(explored.pathTo(state)[0]!);
+  return initial.findIndex((start) => clusterStateKey(canonicalizeState(cluster, start)) === key);
+}
+
+export function toMethodSearch({ setup, cluster, explored }: FinishedSearch): MethodSearch {
+  const { states, transitions, depth, frontier, stopReason } = explored;
+  return {
+    states,
+    transitions,
+    depth,
+    frontier,
+    stopReason,
+    reductions: listAppliedReductions(setup),
+    boundHits: withZeroCounts(cluster.bounds, explored.boundHits),
+    actions: withZeroCounts(cluster.actionKinds, explored.actions),
+  };
+}

@@ -1,0 +1,255 @@
+/** Decides invariants by the exact search of a scenario, and records their counterexamples. */
+
+import { basename } from "node:path";
+
+import { partition } from "es-toolkit";
+
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
+import { listSearchGaps, withinCampaignBound } from "./search-gaps.ts";
+import { exploreStateSpace } from "../../explore/explore.ts";
+import type { InvariantViolation } from "../../explore/explore.ts";
+import type { Budget } from "../../explore/budget.ts";
+import type { ClusterInvariant } from "../../properties/invariants.ts";
+import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
+import {
+  concretizePath,
+  createUnreducedStateMachine,
+  describeStepViolation,
+  findFirstViolation,
+  listStates,
+} from "./concretize.ts";
+import {
+  createReferenceSystem,
+  createTransitionSystemForSetup,
+} from "../../variants/transition-system.ts";
+import { labelSearch, toMethodSearch } from "./finished-search.ts";
+import { searchWithModuleSafeguards } from "./module-safeguards.ts";
+import type { FinishedSearch } from "./finished-search.ts";
+import { selectScenarioProperties } from "../method.ts";
+import type { Finding, Method, MethodOutcome } from "../method.ts";
+import {
+  withInvariantReductions,
+  withoutAbstraction,
+  withoutPartialOrder,
+  withoutTermNormalization,
+} from "./reductions.ts";
+
+export const invariantSearch: Method<ClusterInvariant> = {
+  name: "exact-invariants",
+
+  // Each kind of invariant allows different reductions. A counter multiplies the number of states,
+  // so each invariant that needs one is checked in a separate search.
+  plan: (question) => [
+    selectScenarioProperties(question, "safety"),
+    selectScenarioProperties(question, "reads"),
+    ...selectScenarioProperties(question, "counter").map((invariant) => [invariant]),
+    selectScenarioProperties(question, "user"),
+  ],
+
+  run({ setup, properties }, budget) {
+    const searchConfig = withInvariantReductions(setup.searchConfig, properties[0]!);
+    const isUnbounded =
+      isUserProperty(properties[0]!) && setup.searchConfig.bounds.maxCampaigns === null;
+    return searchWithModuleSafeguards(
+      isUnbounded ? searchWithGrowingBound : searchInvariants,
+      { ...setup, searchConfig },
+      properties,
+      budget,
+    );
+  },
+};
+
+/**
+ * Checks a user's invariants for any number of campaigns. They can read the terms, so a livelock has
+ * no finite search. The bound on campaigns is doubled until no execution reaches it, every invariant
+ * is violated, or the budget is spent.
+ */
+async function searchWithGrowingBound(
+  setup: ModelSetup,
+  properties: readonly ClusterInvariant[],
+  budget: Budget,
+): Promise<MethodOutcome> {
+  const outcome = await searchInvariants(setup, properties, budget);
+  const [violated, open] = partition(outcome.findings, ({ violation }) => violation !== null);
+  const { stopReason, boundHits } = outcome.searches[0]!;
+  if (open.length === 0 || stopReason !== null || !boundHits?.["campaigns"]) return outcome;
+  const bound = setup.searchConfig.bounds.maxCampaigns!;
+  const searchConfig = overrideSearchConfig(setup.searchConfig, { maxCampaigns: 2 * bound });
+  const rest = properties.filter((asked) => open.some(({ property }) => property === asked));
+  const larger = await searchWithGrowingBound({ ...setup, searchConfig }, rest, budget);
+  const note = `no violation was found within ${bound} campaigns; add --max-campaigns ${bound} to check only that many`;
+  const findings = larger.findings.map((finding) =>
+    finding.gaps.length > 0 && !finding.notes?.length ? { ...finding, notes: [note] } : finding,
+  );
+  return { findings: [...violated, ...findings], searches: larger.searches };
+}
+
+/** Checks invariants in one search, with the reductions that `setup` enables. */
+export async function searchInvariants(
+  setup: ModelSetup,
+  properties: readonly ClusterInvariant[],
+  budget: Budget,
+): Promise<MethodOutcome> {
+  const cluster = createClusterForProperties(setup, properties);
+  const label = labelSearch(setup);
+  const explored = await exploreStateSpace(cluster, {
+    properties,
+    keepsGraph: false,
+    exploresAll: false,
+    budget,
+    onViolation: (i) => {
+      if (properties.length > 1)
+        budget.progress.print(
+          `${label}: ${properties[i]!.name} is violated. Still searching; press Ctrl-C to stop and print the report.`,
+        );
+    },
+  });
+  const search = { setup, cluster, explored };
+  const counterexamples = await findShortestViolations(search, properties, budget);
+  const findings: Finding[] = [];
+  for (const [i, property] of properties.entries()) {
+    const counterexample = counterexamples[i] ?? null;
+    if (counterexample === null) {
+      findings.push(describeAbsenceOfViolation(search, property, explored.relevant[i]!));
+      continue;
+    }
+    const trace = recordCounterexample(counterexample, property);
+    if (trace === null) {
+      const searchConfig = withoutAbstraction(withoutTermNormalization(setup.searchConfig));
+      return await searchInvariants({ ...setup, searchConfig }, properties, budget);
+    }
+    const notes = counterexample.isShortest ? [] : [notShortestNote];
+    findings.push({ property, violation: trace.reason, gaps: [], vacuity: null, trace, notes });
+  }
+  return { findings, searches: [toMethodSearch(search)] };
+}
+
+const createClusterForProperties = (
+  setup: ModelSetup,
+  properties: readonly ClusterInvariant[],
+  create = createTransitionSystemForSetup,
+): ClusterTransitionSystem =>
+  properties.some(isUserProperty) ? withFullStateObservation(create(setup)) : create(setup);
+
+/**
+ * Describes what a search that found no violation of an invariant has shown.
+ *
+ * @param relevantStates - The number of states that satisfied the invariant's `relevant` predicate.
+ */
+function describeAbsenceOfViolation(
+  { setup, explored }: FinishedSearch,
+  property: ClusterInvariant,
+  relevantStates: number,
+): Finding {
+  const gaps = listSearchGaps(isUserProperty(property) ? withinCampaignBound(explored) : explored);
+  const notes: string[] = [];
+  if (setup.searchConfig.network.timers === "free") {
+    // For reads and a user's invariant, the limit on timer expirations is part of the scope. For any
+    // other property, it truncates the search.
+    const { expiries, heartbeats = 0 } = setup.scenario.budgets;
+    (property.kind === "reads" || property.kind === "user" ? notes : gaps).push(
+      `this result covers only executions within the limits --expiries ${expiries} and --heartbeats ${heartbeats}. ` +
+        "A search with --network sync or --delay N does not limit timeouts or heartbeats, so it may find violations beyond these limits",
+    );
+  }
+  let vacuity: string | null = null;
+  if (explored.transitions === 0) vacuity = "no member ever takes a step";
+  else if (relevantStates === 0)
+    vacuity =
+      property.kind === "reads"
+        ? "no read can coincide with a change of term"
+        : "no reachable state exercises the property";
+  return { property, violation: null, gaps, vacuity, notes };
+}
+
+const notShortestNote =
+  "a shorter counterexample may exist. Use --no-reduction partial-order to find the shortest one, at the cost of a longer search";
+
+/** A violation, and the search that found it. */
+interface Counterexample extends FinishedSearch {
+  readonly violation: InvariantViolation<Member, ClusterEnvironment>;
+  /** Whether the counterexample is known to be the shortest. */
+  readonly isShortest: boolean;
+}
+
+/**
+ * The state limit of the search without partial-order reduction, as a multiple of the number of
+ * states in the original search.
+ */
+const unreducedStateFactor = 8;
+const minUnreducedStates = 50_000;
+
+/**
+ * Returns the shortest known violation of each property, or null for a property that is not
+ * violated. Partial-order reduction can add unnecessary steps. If it was enabled, a second search
+ * looks for shorter violations, with that reduction disabled and with a state limit.
+ */
+async function findShortestViolations(
+  search: FinishedSearch,
+  properties: readonly ClusterInvariant[],
+  budget: Budget,
+): Promise<readonly (Counterexample | null)[]> {
+  const { setup, explored } = search;
+  const isUnreduced = !setup.searchConfig.reductions.por;
+  const first = explored.violations.map((violation): Counterexample | null =>
+    violation === null
+      ? null
+      : { ...search, violation, isShortest: isUnreduced || violation.depth <= 1 },
+  );
+  const shortenable = properties.filter((_, i) => first[i]?.isShortest === false);
+  if (shortenable.length === 0) return first;
+  const unreducedSetup: ModelSetup = {
+    ...setup,
+    searchConfig: withoutPartialOrder(setup.searchConfig),
+  };
+  const cluster = createClusterForProperties(unreducedSetup, properties);
+  const unreduced = await exploreStateSpace(cluster, {
+    properties: shortenable,
+    keepsGraph: false,
+    exploresAll: false,
+    budget: budget.with({
+      maxStates: Math.max(minUnreducedStates, unreducedStateFactor * explored.states),
+    }),
+  });
+  return first.map((original, i) => {
+    const violation = unreduced.violations[shortenable.indexOf(properties[i]!)] ?? null;
+    if (original === null || violation === null) return original;
+    if (violation.depth === original.violation.depth) return { ...original, isShortest: true };
+    return { setup: unreducedSetup, cluster, explored: unreduced, violation, isShortest: true };
+  });
+}
+
+/**
+ * Records the trace of a violation. Returns null if the path exists only because term normalization
+ * merged distinct states.
+ */
+function recordCounterexample(
+  { setup, explored, violation }: Counterexample,
+  property: ClusterInvariant,
+): Trace | null {
+  const cluster = createClusterForProperties(setup, [property], createReferenceSystem);
+  const path = concretizePath(
+    cluster,
+    violation.path().slice(1),
+    (before, after) => describeStepViolation(cluster, property, before, after) !== null,
+  );
+  if (path === null) {
+    const mayBeSpurious =
+      setup.searchConfig.reductions.abstraction === "safety" ||
+      (explored.boundHits["largeGap"] ?? 0) > 0;
+    if (mayBeSpurious) return null;
+    throw new Error(`${cluster.name}: cannot concretize the path that violates ${property.name}`);
+  }
+  const found = findFirstViolation(cluster, property, listStates(cluster, path));
+  if (found === null) throw new Error(`the concrete path does not violate ${property.name}`);
+  const claim = isUserProperty(property)
+    ? { ...found.claim, propertyFile: basename(property.origin) }
+    : found.claim;
+  return recordTrace({ ...setup, ...found, claim }, createUnreducedStateMachine(cluster), path);
+}

@@ -1,0 +1,131 @@
+/**
+ * Looks for lassos among the executions in which each member's election timeout is fixed (see
+ * methods/exhaustive/fixed-timeouts.ts). It only reports violations.
+ */
+
+import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
+import { toObservableMemberState } from "../../../model/cluster/member.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
+import { listTimeoutAssignments, withFixedTimeouts } from "./fixed-timeouts.ts";
+import { analyzeProgressProperties } from "./progress-analysis.ts";
+import type { Budget } from "../../explore/budget.ts";
+import { completeEvidence } from "../../properties/evidence.ts";
+import type { ClusterInvariant } from "../../properties/invariants.ts";
+import type { ProgressProperty } from "../../properties/progress-properties.ts";
+import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import { exploreStateGraph, labelSearch } from "./finished-search.ts";
+import type { FinishedSearch } from "./finished-search.ts";
+import { selectScenarioProperties } from "../method.ts";
+import type { Finding, Method, MethodOutcome, MethodSearch } from "../method.ts";
+import { searchWithModuleSafeguards } from "./module-safeguards.ts";
+import { recordProgressTrace } from "./progress-trace.ts";
+import { withoutStateSpaceReductions, withProgressReductions } from "./reductions.ts";
+
+/** The state limit for one assignment of timeouts, which takes about a second to reach. */
+const maxStatesPerAssignment = 20_000;
+
+const limitToOneAssignment = (budget: Budget): Budget =>
+  budget.with({ maxStates: Math.min(budget.limits.maxStates, maxStatesPerAssignment) });
+
+function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> {
+  return {
+    name: hasFaults ? "fixed-timeouts-faults" : "fixed-timeouts",
+
+    plan(question) {
+      const { setup } = question;
+      const hasBudget = Object.values({ ...setup.scenario.budgets }).some((count) => count > 0);
+      const properties = selectScenarioProperties(question, "progress").filter(
+        ({ hasLassoSearch }) => hasLassoSearch,
+      );
+      return hasFaults && !hasBudget ? [] : [properties];
+    },
+
+    run: ({ setup, properties }, budget) =>
+      searchWithModuleSafeguards(
+        (...args) => searchForLassos(hasFaults, ...args),
+        { ...setup, searchConfig: withProgressReductions(setup.searchConfig) },
+        properties,
+        budget,
+      ),
+  };
+}
+
+export const faultFreeLassoSearch = defineFixedTimeoutSearch(false);
+export const faultyLassoSearch = defineFixedTimeoutSearch(true);
+
+async function searchForLassos(
+  hasFaults: boolean,
+  setup: ModelSetup,
+  properties: readonly ProgressProperty[],
+  budget: Budget,
+): Promise<MethodOutcome> {
+  const unrestricted = createTransitionSystemForSetup(setup);
+  const findings: Finding[] = [];
+  const searches: MethodSearch[] = [];
+  for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
+    const open = properties.filter((open) => !findings.some(({ property }) => property === open));
+    if (open.length === 0 || budget.isSpent()) break;
+    const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
+    const explored = await exploreStateGraph(cluster, limitToOneAssignment(budget));
+    findings.push(...findLassos({ setup, cluster, explored }, open));
+    searches.push({ states: explored.states, stopReason: null });
+  }
+  if (findings.length > 0) {
+    const names = findings.map(({ property }) => property.name).join(", ");
+    budget.progress.print(
+      `${labelSearch(setup)}: found a counterexample for ${names}. If the search goes on, press Ctrl-C to stop and print the report.`,
+    );
+  }
+  return { findings, searches };
+}
+
+/** Lists the invariants that some execution with fixed timeouts exercises. */
+export async function listExercisedInvariants(
+  original: ModelSetup,
+  invariants: readonly ClusterInvariant[],
+  budget: Budget,
+): Promise<ClusterInvariant[]> {
+  const setup = { ...original, searchConfig: withoutStateSpaceReductions(original.searchConfig) };
+  const unrestricted = createTransitionSystemForSetup(setup);
+  const open = new Set(invariants);
+  for (const hasFaults of [false, true]) {
+    for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
+      if (open.size === 0) break;
+      const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
+      const explored = await exploreStateGraph(cluster, limitToOneAssignment(budget));
+      for (let state = 0; state < explored.states && open.size > 0; state += 1) {
+        const localStates = explored.stateAt(state).localStates.map(toObservableMemberState);
+        const observed = { localStates, shared: { campaigns: 0, stepDowns: 0 } };
+        for (const invariant of open) if (invariant.relevant(observed)) open.delete(invariant);
+      }
+    }
+  }
+  return invariants.filter((invariant) => !open.has(invariant));
+}
+
+/** Returns a finding for each property that has a lasso. `prefix` is as in `recordProgressTrace`. */
+export function findLassos(
+  search: FinishedSearch,
+  properties: readonly ProgressProperty[],
+  prefix?: readonly ClusterStepWithOutputs[],
+): Finding[] {
+  const analyzed = analyzeProgressProperties(
+    search.explored,
+    properties,
+    assumesFairTimeouts(search.setup.searchConfig.network),
+  );
+  return properties.flatMap((property, i) => {
+    const { violation, largest, execution } = analyzed[i]!;
+    if (violation === null || execution?.kind !== "lasso") return [];
+    const trace = recordProgressTrace(
+      search,
+      { property: property.name },
+      violation,
+      execution,
+      prefix,
+    );
+    if (trace === null) return [];
+    return [{ property, ...completeEvidence, violation, trace, ...(largest && { largest }) }];
+  });
+}

@@ -1,0 +1,37 @@
+/** Ensures that searches remain sound when the variant is a user-supplied module. */
+
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { Budget } from "../../explore/budget.ts";
+import { TermNormalizationError } from "../../variants/normalization-audit.ts";
+import type { MethodOutcome } from "../method.ts";
+import { withoutTermNormalization } from "./reductions.ts";
+
+/**
+ * Runs `search`. If a variant module violates an assumption of term normalization (the reduction
+ * that renumbers terms and log indexes), `search` is called again with normalization disabled and
+ * with a bound on campaigns.
+ */
+export async function searchWithModuleSafeguards<Properties>(
+  search: (setup: ModelSetup, properties: Properties, budget: Budget) => Promise<MethodOutcome>,
+  setup: ModelSetup,
+  properties: Properties,
+  budget: Budget,
+): Promise<MethodOutcome> {
+  try {
+    return await search(setup, properties, budget);
+  } catch (error) {
+    if (!(error instanceof TermNormalizationError)) throw error;
+    const searchConfig = withoutTermNormalization(setup.searchConfig);
+    const { findings, searches } = await search({ ...setup, searchConfig }, properties, budget);
+    const note =
+      `term normalization is disabled and campaigns are limited to ${searchConfig.bounds.maxCampaigns}, ` +
+      `because ${error.reason}`;
+    return {
+      findings: findings.map((finding) => ({
+        ...finding,
+        notes: [note, ...(finding.notes ?? [])],
+      })),
+      searches,
+    };
+  }
+}

@@ -1,0 +1,338 @@
+/**
+ * Analyzes the state graph of a cluster for progress properties: worst cases and liveness, with the
+ * executions that demonstrate them.
+ */
+
+import { once } from "es-toolkit";
+
+import {
+  edgeLabelFlags,
+  faultOrRepairLabels,
+  leaderChangeLabels,
+} from "../../../model/cluster/edge-labels.ts";
+import { assumesFairTimeouts, awaitsElectionMessage } from "../../../model/cluster/collisions.ts";
+import type { NetworkModel } from "../../../model/cluster/config.ts";
+import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
+import type { ModelClusterState } from "../../../traces/format/record.ts";
+import type { StateGraph } from "../../explore/graph.ts";
+import { countEdgesWithLabel, findWorstCasePath } from "./worst-case.ts";
+import type { WorstCasePath } from "./worst-case.ts";
+import {
+  checkAlwaysEventually,
+  checkAlwaysReachable,
+  checkEventuallyAlways,
+  findStableStates,
+} from "./liveness.ts";
+import type { AlwaysEventuallyResult } from "./liveness.ts";
+import { findSccs, unionOfEdgeLabels, unionOfLabelsByComponent } from "./scc.ts";
+import { emptyGraphPath, findShortestPath } from "./paths.ts";
+import type { Lasso, GraphPath } from "./paths.ts";
+import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
+import type { ProgressProperty } from "../../properties/progress-properties.ts";
+import { completeEvidence } from "../../properties/evidence.ts";
+import type { Evidence } from "../../properties/evidence.ts";
+import { listBoundGaps, listSearchGaps } from "./search-gaps.ts";
+import type { ClusterSearchResult } from "./search-gaps.ts";
+
+/** The execution that demonstrates a finding: a finite path or a lasso. */
+export type WorstCasePathOrLasso =
+  | { readonly kind: "witness"; readonly path: GraphPath }
+  | { readonly kind: "lasso"; readonly lasso: Lasso };
+
+/** What a state graph shows about one liveness property or worst-case metric. */
+export interface ProgressFinding extends Evidence {
+  /**
+   * The largest value of a metric in the graph, or null for a liveness property. A number is the
+   * exact worst case if there are no gaps, and otherwise a lower bound.
+   */
+  readonly largest: number | "unbounded" | null;
+  /**
+   * The largest value over the executions with at most one collision. It is present if timeouts are
+   * assumed to be fair, in which case `largest` covers the executions with no collision.
+   */
+  readonly largestWithCollision?: number;
+  readonly execution: WorstCasePathOrLasso | null;
+}
+
+/** The part of a finding that does not depend on the extent of the search. */
+type GraphFinding = Partial<ProgressFinding>;
+
+/** The message for a state from which time cannot advance. */
+export const timeDeadlockViolationText =
+  "time cannot pass, because no member can tick within the bounds";
+
+/**
+ * Returns one finding for each property, in order. The graph may be partial.
+ *
+ * @param hasFairTimeouts - Whether to assume that an execution has finitely many collisions.
+ * @throws Error if the search did not record the state graph.
+ */
+export function analyzeProgressProperties(
+  explored: ClusterSearchResult,
+  properties: readonly ProgressProperty[],
+  hasFairTimeouts = false,
+): ProgressFinding[] {
+  const graph = getLabeledGraph(explored, hasFairTimeouts);
+  const hasLeader = flagStatesWithLeader(explored);
+  const flags: LeaderFlags = {
+    getStable: once(() =>
+      findStableStates(graph, hasLeader, {
+        destabilizing: leaderChangeLabels,
+        faults: fairness.faults,
+      }),
+    ),
+    // A cycle without a leader is a clearer counterexample than one with an unstable leader.
+    isLeaderless: (state) => hasLeader[state] === 0,
+  };
+
+  const exceptions = hasFairTimeouts ? edgeLabelFlags.collision : 0;
+  const findLongestTime = once(() => findLongestRecovery(graph, flags, explored, exceptions));
+  const flagGoals = (goal: typeof hasLeaderWithQuorum): Uint8Array =>
+    goal === hasLeaderWithQuorum
+      ? hasLeader
+      : flagStatesWhere(explored, ({ localStates }) => goal(localStates));
+
+  const analyze = (property: ProgressProperty): GraphFinding => {
+    const { violation } = property;
+    switch (property.expectation) {
+      case "eventuallyAlways": {
+        const options = { ...fairness, changes: leaderChangeLabels };
+        const good = flagGoals(property.goal);
+        const result = checkEventuallyAlways(graph, good, options);
+        return toLivenessFinding(violation, result, explored, good);
+      }
+      case "alwaysEventually": {
+        const good = flagGoals(property.goal);
+        const result = checkAlwaysEventually(graph, good, fairness);
+        return toLivenessFinding(violation, result, explored, good);
+      }
+      case "alwaysReachable":
+        return checkStableLeaderReachable(
+          violation,
+          graph,
+          flags,
+          listBoundGaps(explored).length > 0,
+        );
+      case "boundedCount":
+        return toWorstCaseFinding(violation, findLargestCount(graph, property.label, exceptions));
+      case "boundedTime":
+        return toWorstCaseFinding(violation, findLongestTime());
+    }
+  };
+  const gaps = [...listSearchGaps(explored), ...confirmStableStates(explored, graph, hasLeader)];
+  return properties.map((property) => {
+    const finding = { ...completeEvidence, largest: null, execution: null, ...analyze(property) };
+    return { ...finding, gaps: [...gaps, ...finding.gaps] };
+  });
+}
+
+/** Checks that every fair execution satisfies `isGoal` infinitely often. */
+export function analyzeGoal(
+  explored: ClusterSearchResult,
+  isGoal: (state: ModelClusterState) => boolean,
+  network: NetworkModel,
+): { readonly counterexample: WorstCasePathOrLasso | null; readonly gaps: string[] } {
+  const graph = getLabeledGraph(explored, assumesFairTimeouts(network));
+  const good = flagStatesWhere(explored, isGoal);
+  const result = checkAlwaysEventually(graph, good, fairness);
+  const { gaps, execution = null } = toLivenessFinding("", result, explored, good);
+  return {
+    counterexample: gaps === undefined ? execution : null,
+    gaps: [...listSearchGaps(explored), ...(gaps ?? [])],
+  };
+}
+
+/**
+ * Returns a state on a cycle that advances time and avoids the `good` states, or null. Unlike a
+ * search for a lasso, this works on a graph with several initial states. Faults are not excluded.
+ */
+export function findStateOnFairCycle(graph: StateGraph, good: Uint8Array): number | null {
+  const components = findSccs(graph, { excludedLabels: 0, excludedStates: good });
+  const labelsWithin = unionOfLabelsByComponent(graph, components, 0);
+  const isOnFairCycle = (state: number): boolean =>
+    (labelsWithin[components.componentOf[state]!]! & edgeLabelFlags.time) !== 0;
+  return components.order.find(isOnFairCycle) ?? null;
+}
+
+/** Returns the graph of a search. If timeouts are fair, its collisions are labeled. */
+function getLabeledGraph(
+  { graph, flagStates }: ClusterSearchResult,
+  hasFairTimeouts: boolean,
+): StateGraph {
+  if (graph === null) throw new Error("the search did not record the state graph");
+  if (!hasFairTimeouts) return graph;
+  const isElecting = flagStates((_processIndex, member) => awaitsElectionMessage(member));
+  const edgeLabels = graph.edgeLabels.slice();
+  for (let state = 0; state < graph.states; state += 1) {
+    if (isElecting[state] === 0) continue;
+    for (let edge = graph.starts[state]!; edge < graph.starts[state + 1]!; edge += 1) {
+      if ((edgeLabels[edge]! & edgeLabelFlags.timeout) !== 0)
+        edgeLabels[edge]! |= edgeLabelFlags.collision;
+    }
+  }
+  return { ...graph, edgeLabels };
+}
+
+/**
+ * Checks that no campaign or loss of the leader follows a state that the stable-leader reduction
+ * took to be stable. Returns a gap if one does, because the search then skipped relevant steps.
+ */
+function confirmStableStates(
+  explored: ClusterSearchResult,
+  graph: StateGraph,
+  hasLeader: Uint8Array,
+): string[] {
+  const assumed = explored.flagStates((_processIndex, member) => member.isInStableCluster === true);
+  if (!assumed.includes(1)) return [];
+  const destabilizing = leaderChangeLabels | edgeLabelFlags.campaign;
+  const confirmed = findStableStates(graph, hasLeader, { destabilizing, faults: 0 });
+  return confirmed.some((isStable, state) => isStable < assumed[state]!)
+    ? [
+        "these rules break the assumptions of the stable-leader reduction; use --no-reduction abstraction",
+      ]
+    : [];
+}
+
+/**
+ * In a fair execution, time keeps passing, and faults, restarts, heals and labeled collisions
+ * eventually stop.
+ */
+const fairness = {
+  time: edgeLabelFlags.time,
+  faults: faultOrRepairLabels | edgeLabelFlags.collision,
+  repairs: edgeLabelFlags.repair | edgeLabelFlags.collision,
+};
+
+/** Flags the states that have a leader with a quorum. */
+export function flagStatesWithLeader(explored: ClusterSearchResult): Uint8Array {
+  const candidates = explored.flagStates(
+    (_processIndex, { up, node }) => up && node.role === "leader",
+  );
+  return flagStatesWhere(
+    explored,
+    ({ localStates }) => hasLeaderWithQuorum(localStates),
+    candidates,
+  );
+}
+
+/** Flags the states that satisfy a predicate. Only the `candidates` are tested. */
+export function flagStatesWhere(
+  { graph, states, stateAt }: ClusterSearchResult,
+  predicate: (state: ModelClusterState) => boolean,
+  candidates: Uint8Array = new Uint8Array(states).fill(1),
+): Uint8Array {
+  return candidates.map((isCandidate, state) => {
+    if ((state & 0xffff) === 0) graph?.throwIfAborted?.();
+    return Number(isCandidate !== 0 && predicate(stateAt(state)));
+  });
+}
+
+interface LeaderFlags {
+  /** Flags the states whose leader keeps its quorum unless a fault, restart or heal occurs. */
+  readonly getStable: () => Uint8Array;
+  readonly isLeaderless: (state: number) => boolean;
+}
+
+const createZeroWorstCase = (exceptions: number): WorstCasePath => ({
+  kind: "bounded",
+  worst: 0,
+  path: emptyGraphPath,
+  ...(exceptions !== 0 && { worstWithOneException: 0 }),
+});
+
+function findLargestCount(graph: StateGraph, label: number, exceptions: number): WorstCasePath {
+  if ((unionOfEdgeLabels(graph) & label) === 0) return createZeroWorstCase(exceptions);
+  const weights = countEdgesWithLabel(graph, label);
+  return findWorstCasePath(graph, { weights, until: null, endsWith: 0, exceptions });
+}
+
+function findLongestRecovery(
+  graph: StateGraph,
+  { getStable, isLeaderless }: LeaderFlags,
+  explored: ClusterSearchResult,
+  exceptions: number,
+): WorstCasePath {
+  const stable = getStable();
+  if ((unionOfEdgeLabels(graph) & edgeLabelFlags.election) === 0 && !stable.includes(0))
+    return createZeroWorstCase(exceptions);
+  return findWorstCasePath(graph, {
+    weights: countEdgesWithLabel(graph, edgeLabelFlags.time),
+    resets: faultOrRepairLabels,
+    exceptions,
+    until: stable,
+    endsWith: edgeLabelFlags.election,
+    finalWeight: (edge, source) =>
+      stable[0] === 0
+        ? countExtraTickIfMidRound(explored.stateAt(source).shared, graph.edgeLabels[edge]!)
+        : 0,
+    isPreferred: isLeaderless,
+  });
+}
+
+/**
+ * Returns 1 if a step happens in the middle of a tick round, that is, when only some of the members
+ * have ticked, and the step does not complete that round. Otherwise returns 0.
+ *
+ * Elapsed time advances only when the last member ticks, so an election can happen up to a tick
+ * later than the elapsed time indicates. Callers must add this tick when they measure from the
+ * initial state, but not when they measure from a fault. The worst-case fault occurs just before
+ * time advances, so that measurement already includes the extra tick.
+ *
+ * @param environment - The shared state before the step.
+ */
+export const countExtraTickIfMidRound = (
+  { clocks }: ClusterEnvironment,
+  edgeLabels: number,
+): number => Number((edgeLabels & edgeLabelFlags.time) === 0 && clocks.some((ticks) => ticks > 0));
+
+function toWorstCaseFinding(violation: string, result: WorstCasePath): GraphFinding {
+  if (result.kind === "bounded") {
+    const { worst, worstWithOneException, path } = result;
+    const finding = { largest: worst, execution: { kind: "witness", path } } as const;
+    return worstWithOneException === undefined
+      ? finding
+      : { ...finding, largestWithCollision: worstWithOneException };
+  }
+  return { violation, largest: "unbounded", execution: { kind: "lasso", lasso: result.lasso } };
+}
+
+/** No member has to restart, so a fair execution can also end in a state in which all are down. */
+function toLivenessFinding(
+  violation: string,
+  result: AlwaysEventuallyResult,
+  explored: ClusterSearchResult,
+  good: Uint8Array,
+): GraphFinding {
+  if (result.kind === "violated")
+    return { violation, execution: { kind: "lasso", lasso: result.lasso } };
+  const isRunning = explored.flagStates((_processIndex, { up }) => up);
+  const isHalted = (state: number): boolean => isRunning[state] === 0 && good[state] === 0;
+  const path = isRunning.includes(0) ? findShortestPath(explored.graph!, isHalted) : null;
+  if (path !== null) return { violation, execution: { kind: "witness", path } };
+  if (result.kind === "holds") return {};
+  return { gaps: [timeDeadlockViolationText], execution: { kind: "witness", path: result.path } };
+}
+
+function checkStableLeaderReachable(
+  violation: string,
+  graph: StateGraph,
+  { getStable, isLeaderless }: LeaderFlags,
+  isBoundHit: boolean,
+): GraphFinding {
+  // A step that a bound prevented might have led to a stable state, so a violation is certain only
+  // if no bound was hit. Unexplored states need no such check, because checkAlwaysReachable assumes
+  // that they can reach a stable state.
+  if (isBoundHit) return {};
+  const result = checkAlwaysReachable(graph, getStable(), { excludedLabels: edgeLabelFlags.fault });
+  if (result.kind === "holds") return {};
+  // A state is trapped if it cannot reach a stable state. The path to the first trapped state may
+  // be empty, so the witness continues into a cycle of trapped states. Such a cycle exists unless
+  // time cannot pass, for example because every member is down.
+  const trapped = checkAlwaysEventually(graph, result.canReach, {
+    ...fairness,
+    isPreferred: isLeaderless,
+  });
+  if (trapped.kind === "violated")
+    return { violation, execution: { kind: "lasso", lasso: trapped.lasso } };
+  return { violation, execution: { kind: "witness", path: result.path } };
+}

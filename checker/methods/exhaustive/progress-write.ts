@@ -1,0 +1,105 @@
+/**
+ * Completes the check of `EventuallyCommitted`: submits one more write in the settled states of a
+ * finished search (see methods/exhaustive/client-write.ts).
+ */
+
+import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import type { ModelClusterState } from "../../../traces/format/record.ts";
+import {
+  isNoWritePending,
+  listSettledStates,
+  prepareForWrite,
+  withClientWrite,
+} from "./client-write.ts";
+import { checkAlwaysEventually } from "./liveness.ts";
+import { findStateOnFairCycle, flagStatesWhere } from "./progress-analysis.ts";
+import { listSearchGaps } from "./search-gaps.ts";
+import type { Budget } from "../../explore/budget.ts";
+import { eventuallyCommitted } from "../../properties/progress-properties.ts";
+import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import { exploreStateGraph, findInitialStateIndex, toMethodSearch } from "./finished-search.ts";
+import type { FinishedSearch } from "./finished-search.ts";
+import type { Finding, MethodOutcome } from "../method.ts";
+import { concretizePathTo, recordProgressTrace } from "./progress-trace.ts";
+import { listTimeGaps } from "./time-gaps.ts";
+
+/**
+ * @param finding - What the graph of `search` shows about the entries that it already contains.
+ * @returns That finding, combined with what happens to the additional write.
+ */
+export async function searchClientWrite(
+  search: FinishedSearch,
+  finding: Finding,
+  budget: Budget,
+): Promise<MethodOutcome> {
+  const settled = listSettledStates(search.explored);
+  const [first, ...others] = settled.map((state) =>
+    prepareForWrite(search.explored.stateAt(state)),
+  );
+  if (first === undefined)
+    return { findings: [{ ...finding, vacuity: "no leader ever becomes stable" }], searches: [] };
+
+  const { scenario } = search.setup;
+  const budgets = { ...scenario.budgets, proposals: scenario.budgets.proposals + 1 };
+  const setup = { ...search.setup, scenario: { ...scenario, budgets } };
+  const { abstraction, timeouts } = setup.searchConfig.reductions;
+  const ordersDeliveries =
+    abstraction !== "none" && timeouts === "lazy" && setup.variant.rules.module === undefined;
+  const cluster = withClientWrite(createTransitionSystemForSetup(setup), ordersDeliveries);
+  const initial = [first, ...others] as const;
+  const explored = await exploreStateGraph({ ...cluster, initial }, budget);
+  const { reductions = [], ...size } = toMethodSearch({ setup, cluster, explored });
+  const searches = [
+    { ...size, reductions: ordersDeliveries ? [...reductions, "stable leader"] : reductions },
+  ];
+  const gaps = [...finding.gaps, ...listSearchGaps(explored)];
+  const pending = findStateOnFairCycle(
+    explored.graph!,
+    flagStatesWhere(explored, isNoWritePending),
+  );
+  if (gaps.length === 0) gaps.push(...listTimeGaps({ setup, cluster, explored }));
+  if (pending === null) return { findings: [{ ...finding, gaps }], searches };
+
+  const start = findInitialStateIndex(cluster, initial, explored, pending);
+  const trace = await recordWrite(search, settled[start]!, { setup, cluster }, budget);
+  if (trace !== null)
+    return { findings: [{ ...finding, violation: trace.reason, trace }], searches };
+  gaps.push("a write may never be committed, but no concrete execution was found");
+  return { findings: [{ ...finding, gaps }], searches };
+}
+
+/**
+ * Repeats the search from the concrete state that a settled state represents, and records the whole
+ * execution. Returns null if that search finds no violation.
+ */
+async function recordWrite(
+  search: FinishedSearch,
+  settledState: number,
+  { setup, cluster: base }: { setup: ModelSetup; cluster: ClusterTransitionSystem },
+  budget: Budget,
+): Promise<Trace | null> {
+  const prefix = concretizePathTo(search, settledState);
+  if (prefix === null) return null;
+  const start: ModelClusterState = prefix.at(-1)?.after ?? search.cluster.initial[0];
+  const cluster = { ...base, initial: [prepareForWrite(start)] as const };
+  const explored = await exploreStateGraph(cluster, budget);
+  const result = checkAlwaysEventually(
+    explored.graph!,
+    flagStatesWhere(explored, isNoWritePending),
+    {
+      time: edgeLabelFlags.time,
+      faults: 0,
+    },
+  );
+  if (result.kind !== "violated") return null;
+  return recordProgressTrace(
+    { setup, cluster, explored },
+    { property: eventuallyCommitted.name },
+    eventuallyCommitted.violation,
+    { kind: "lasso", lasso: result.lasso },
+    prefix,
+  );
+}

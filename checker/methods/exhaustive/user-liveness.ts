@@ -1,0 +1,85 @@
+/** Decides a user's `eventually` property by analyzing the state graph of a scenario. */
+
+import { basename } from "node:path";
+
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { replayTraceSteps } from "../../../traces/format/replay.ts";
+import { createUnreducedStateMachine } from "./concretize.ts";
+import { analyzeGoal } from "./progress-analysis.ts";
+import type { Budget } from "../../explore/budget.ts";
+import { repeatCycle, sampledCycleNote } from "../../properties/growing-cycle.ts";
+import { userLivenessViolationText } from "../../properties/user-property.ts";
+import type { UserLivenessProperty } from "../../properties/user-property.ts";
+import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
+import { exploreStateGraph, toMethodSearch } from "./finished-search.ts";
+import { selectScenarioProperties } from "../method.ts";
+import type { Finding, Method, MethodOutcome } from "../method.ts";
+import { searchWithModuleSafeguards } from "./module-safeguards.ts";
+import { recordProgressTrace } from "./progress-trace.ts";
+import { withoutStateSpaceReductions, withoutTermNormalization } from "./reductions.ts";
+import { listTimeGaps } from "./time-gaps.ts";
+
+/**
+ * The property may read any part of a state, so only a search without reductions can show that it
+ * holds. That search cannot find a livelock, whose terms grow forever. A search with term
+ * normalization therefore runs first, and its lasso counts if the concrete states confirm it.
+ */
+export const userLivenessSearch: Method<UserLivenessProperty> = {
+  name: "exact-eventually",
+
+  plan: (question) => selectScenarioProperties(question, "eventually").map((one) => [one]),
+
+  async run({ setup, properties: [property] }, budget) {
+    const concrete = withoutStateSpaceReductions(setup.searchConfig);
+    if (setup.searchConfig.reductions.termNormalization) {
+      const searchConfig = overrideSearchConfig(concrete, { termNormalization: true });
+      const share = budget.share(1 / 2);
+      const outcome = await searchWithModuleSafeguards(
+        search,
+        { ...setup, searchConfig },
+        property!,
+        share,
+      );
+      if (outcome.findings[0]!.violation !== null) return outcome;
+    }
+    const searchConfig = withoutTermNormalization(concrete);
+    return searchWithModuleSafeguards(search, { ...setup, searchConfig }, property!, budget);
+  },
+};
+
+async function search(
+  setup: ModelSetup,
+  property: UserLivenessProperty,
+  budget: Budget,
+): Promise<MethodOutcome> {
+  const cluster = createTransitionSystemForSetup(setup);
+  const finished = { setup, cluster, explored: await exploreStateGraph(cluster, budget) };
+  const searches = [toMethodSearch(finished)];
+  const isGoal = property.createGoal(cluster.members);
+  const { counterexample, gaps } = analyzeGoal(
+    finished.explored,
+    isGoal,
+    setup.searchConfig.network,
+  );
+  if (gaps.length === 0) gaps.push(...listTimeGaps(finished));
+  const finding: Finding = { property, violation: null, gaps, vacuity: null };
+  const violation = userLivenessViolationText;
+  const subject = { property: property.name, propertyFile: basename(property.origin) };
+  const trace = counterexample && recordProgressTrace(finished, subject, violation, counterexample);
+  if (trace === null) return { findings: [finding], searches };
+  const replayed = replayTraceSteps(trace, createUnreducedStateMachine(cluster));
+  const iterations = replayed.ok ? replayed.states.slice(trace.claim.cycle?.start ?? -1) : [];
+  const repetition = replayed.ok
+    ? repeatCycle(property, iterations, cluster.members)
+    : "unconfirmed";
+  if (repetition === "unconfirmed") {
+    gaps.push("the concrete states do not confirm the lasso that was found");
+    return { findings: [finding], searches };
+  }
+  const notes = repetition === "sampled" ? [sampledCycleNote] : [];
+  return {
+    findings: [{ ...finding, violation, notes, trace }],
+    searches,
+  };
+}

@@ -1,0 +1,44 @@
+/**
+ * Decides the properties that hold if the leader never changes, with the proof that a partitioned
+ * or restarting ("absent") member cannot disrupt the leader (see methods/proofs/absent-member/).
+ */
+
+import { formatCountWithNoun } from "../../../../traces/util/format.ts";
+import { hasOneFaultyMember, verifyAbsentMemberCannotDisrupt } from "./absent-member.ts";
+import { completeEvidence } from "../../../properties/evidence.ts";
+import { selectScenarioProperties } from "../../method.ts";
+import type { Finding, Method } from "../../method.ts";
+import { withoutStateSpaceReductions } from "../../exhaustive/reductions.ts";
+
+export const absentMemberProof: Method = {
+  name: "absent-member",
+
+  plan(question) {
+    const properties = selectScenarioProperties(question, "counter", "progress").filter(
+      (property) => property.kind !== "progress" || property.followsFromUnchangedLeader,
+    );
+    return hasOneFaultyMember(question.setup) ? [properties] : [];
+  },
+
+  async run({ setup, properties }, budget) {
+    const searchConfig = withoutStateSpaceReductions(setup.searchConfig);
+    const proof = await verifyAbsentMemberCannotDisrupt({ ...setup, searchConfig }, budget);
+    if (proof === null) return { findings: [], searches: [] };
+    const entries = formatCountWithNoun(proof.automaton.maxWrites, "write");
+    const bound =
+      proof.automaton.maxWrites === 0
+        ? ""
+        : `, provided that the leader appends at most ${entries}, counting each duplicate of a forwarded write`;
+    const note =
+      `the leader never changes, even if ${proof.memberName} has any number of partitions, pauses ` +
+      `and restarts, any clock drift, and any delay, loss, duplication and reordering on its links${bound}`;
+    const findings = properties.map((property): Finding => ({
+      property,
+      ...completeEvidence,
+      ...("unit" in property && { largest: 0 }),
+      notes: [note],
+    }));
+    const { states, transitions, depth, frontier, stopReason } = proof.explored;
+    return { findings, searches: [{ states, transitions, depth, frontier, stopReason }] };
+  },
+};

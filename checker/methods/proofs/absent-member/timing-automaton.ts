@@ -1,0 +1,294 @@
+/**
+ * Builds the timing automaton for `absent-member.ts`, which gives the soundness argument. The
+ * automaton's states, called timing states, are nodes without their logs and flow control. A
+ * transition is called suspicious if it could start a disruption, such as a campaign or a term
+ * change.
+ */
+
+import { sumBy } from "es-toolkit";
+
+import { messageKey, nodeStateKey } from "../../../../model/cluster/member.ts";
+import type { InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts";
+import type { StepOutcomeWithProbability } from "../../../../model/cluster/step-cache.ts";
+import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
+import type { Message } from "../../../../model/raft/message.ts";
+import { noIndex, noTerm } from "../../../../model/raft/ids.ts";
+import type { NodeState } from "../../../../model/raft/node.ts";
+import type { NodeId } from "../../../../model/raft/ids.ts";
+import { createPeerProgress } from "../../../../model/raft/peer-progress.ts";
+import { Interner } from "../../../explore/interner.ts";
+import { memoizeByIds } from "../id-sets.ts";
+import { logEntriesKey } from "../any-network/term-model.ts";
+
+/**
+ * A transition between timing states, with the heartbeats and heartbeat responses that it sends to
+ * members other than the absent member.
+ */
+interface TimingAutomatonEdge {
+  /** The next timing state, or null if the transition is suspicious. */
+  readonly target: NodeState | null;
+  readonly sent: readonly Message[];
+}
+
+/**
+ * The possible states and inputs of each member, given a fixed number of client writes and a fixed
+ * log for each member.
+ */
+interface LogPhase {
+  readonly writes: number;
+  readonly logs: readonly string[];
+  readonly nodes: readonly Set<number>[];
+  readonly inputs: readonly Set<number>[];
+}
+
+interface LocalTransition {
+  readonly member: number;
+  readonly target: number;
+  readonly log: string;
+  readonly isWrite: boolean;
+  readonly sent: readonly { readonly receiver: number; readonly input: number }[];
+}
+
+/** Returns a copy of a node without its log, commit index and flow control state. */
+export const eraseLogAndFlowControl = (node: NodeState): NodeState => ({
+  ...node,
+  log: { base: { term: noTerm, last: noIndex }, runs: [] },
+  commit: noIndex,
+  progress: node.progress.map(({ id, recentActive }) => ({
+    ...createPeerProgress(id, noIndex, noIndex),
+    recentActive,
+  })),
+});
+
+const isProposal = (input: InputWithoutTimeoutDraws): boolean =>
+  input.kind === "propose" || (input.kind === "deliver" && input.message.type === "MsgProp");
+
+const eraseCommit = (message: Message): Message => ({ ...message, commit: noIndex });
+
+/**
+ * The timer and heartbeat behavior of all members except the absent member (the follower that
+ * suffers the faults), computed from the step function.
+ */
+export class MemberTimingAutomaton {
+  /**
+   * Whether the first suspicious transition of an execution, such as a campaign or a term change,
+   * can be taken by the absent member.
+   */
+  mayDisrupt = false;
+
+  /** The edges, indexed by source state and label, and then by target and messages. */
+  readonly #edges = new Map<string, Map<string, TimingAutomatonEdge>>();
+  readonly #nodes: NodeState[] = [];
+  readonly #inputs: InputWithoutTimeoutDraws[] = [];
+  readonly #nodeIds = new Interner(nodeStateKey, undefined, this.#nodes);
+  readonly #inputIds = new Interner<InputWithoutTimeoutDraws>(
+    JSON.stringify,
+    undefined,
+    this.#inputs,
+  );
+  readonly #phases = new Map<string, LogPhase>();
+  readonly #queue = new Set<LogPhase>();
+
+  constructor(
+    readonly cluster: ClusterTransitionSystem,
+    readonly absent: NodeId,
+    readonly maxWrites: number,
+  ) {
+    const nodes = cluster.initial[0].localStates.map(({ node }) => node);
+    this.#merge({
+      writes: 0,
+      logs: nodes.map(({ log }) => logEntriesKey(log)),
+      nodes: nodes.map((node) => new Set([this.#nodeIds.idOf(node)])),
+      inputs: nodes.map(
+        ({ id }) => new Set(this.#listLocalInputs(id).map((input) => this.#inputIds.idOf(input))),
+      ),
+    });
+  }
+
+  /** The distinct node states found so far, across all members. */
+  get nodes(): readonly NodeState[] {
+    return this.#nodes;
+  }
+
+  /**
+   * Lists the edges that leave a timing state on the given input. Edges are recorded separately for
+   * each kind of tick, and for each heartbeat or heartbeat response that does not involve the
+   * absent member. All other inputs share one set of edges.
+   */
+  edgesFrom(state: NodeState, input: InputWithoutTimeoutDraws): readonly TimingAutomatonEdge[] {
+    return [...(this.#edges.get(nodeStateKey(state) + this.#labelOf(input))?.values() ?? [])];
+  }
+
+  /** Builds the automaton. Yields after each node, so that the caller can enforce limits. */
+  *build(): Generator<void> {
+    for (const phase of this.#queue) {
+      this.#queue.delete(phase);
+      const exits = new Map<string, LocalTransition[]>();
+      yield* this.#close(phase, exits);
+      for (const transitions of exits.values()) {
+        const { member, log, isWrite } = transitions[0]!;
+        const inputs = phase.inputs.map((known) => new Set(known));
+        for (const { receiver, input } of transitions.flatMap(({ sent }) => sent))
+          inputs[receiver]!.add(input);
+        const targets = new Set(transitions.map(({ target }) => target));
+        this.#merge({
+          writes: phase.writes + (isWrite ? 1 : 0),
+          logs: phase.logs.with(member, log),
+          nodes: phase.nodes.map((known) => new Set(known)).with(member, targets),
+          inputs,
+        });
+      }
+    }
+  }
+
+  /**
+   * Computes the closure of a {@link LogPhase} under the transitions that stay within it. Collects
+   * the transitions that leave the phase in `exits`, grouped by destination phase.
+   */
+  *#close(phase: LogPhase, exits: Map<string, LocalTransition[]>): Generator<void> {
+    const take = (transition: LocalTransition): void => {
+      const { member, target, log, isWrite, sent } = transition;
+      if (isWrite || log !== phase.logs[member]) {
+        const key = `${member} ${log} ${isWrite}`;
+        if (!exits.has(key)) exits.set(key, []);
+        exits.get(key)!.push(transition);
+      } else {
+        phase.nodes[member]!.add(target);
+        for (const { receiver, input } of sent) phase.inputs[receiver]!.add(input);
+      }
+    };
+    const inputsTaken = new Map<number, number>();
+    for (let size = 0; size < countNodesAndInputs(phase);) {
+      size = countNodesAndInputs(phase);
+      for (const [member, nodes] of phase.nodes.entries()) {
+        const inputs = [...phase.inputs[member]!];
+        for (const node of nodes) {
+          for (const input of inputs.slice(inputsTaken.get(node))) {
+            if (phase.writes < this.maxWrites || !this.#isWrite(node, input))
+              this.#transitions(node, input).forEach(take);
+          }
+          inputsTaken.set(node, inputs.length);
+          yield;
+        }
+      }
+    }
+  }
+
+  #merge(added: LogPhase): void {
+    const key = [added.writes, ...added.logs].join(" ");
+    const known = this.#phases.get(key);
+    if (known === undefined) {
+      this.#phases.set(key, added);
+      this.#queue.add(added);
+      return;
+    }
+    const size = countNodesAndInputs(known);
+    for (const [member, nodes] of added.nodes.entries()) {
+      for (const node of nodes) known.nodes[member]!.add(node);
+      for (const input of added.inputs[member]!) known.inputs[member]!.add(input);
+    }
+    if (countNodesAndInputs(known) > size) this.#queue.add(known);
+  }
+
+  #listLocalInputs(id: NodeId): InputWithoutTimeoutDraws[] {
+    const inputs: InputWithoutTimeoutDraws[] = [
+      { kind: "tick", fires: false },
+      { kind: "tick", fires: true },
+    ];
+    if (this.maxWrites > 0) inputs.push({ kind: "propose" });
+    if (id === this.absent) {
+      const { electionTick, restartTicks } = this.cluster.memberRules[id - 1]!;
+      inputs.push({
+        kind: "restart",
+        advance: restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0,
+      });
+    }
+    return inputs;
+  }
+
+  #isWrite(node: number, input: number): boolean {
+    return isProposal(this.#inputs[input]!) && this.#nodes[node]!.role === "leader";
+  }
+
+  /**
+   * Runs the step function, records the edges, and returns the transitions that are not suspicious.
+   */
+  readonly #transitions = memoizeByIds((source, inputId): readonly LocalTransition[] => {
+    const node = this.#nodes[source]!;
+    const input = this.#inputs[inputId]!;
+    const transitions: LocalTransition[] = [];
+    for (const outcome of this.cluster.steps.outcomes(node, input)) {
+      const after = this.#isSuspicious(node, input, outcome) ? null : outcome.result.node;
+      const target = after === null ? null : this.#nodeIds.idOf(after);
+      if (node.id === this.absent) this.mayDisrupt ||= target === null;
+      else this.#addEdge(source, input, target, outcome.step.sent);
+      if (target === null) continue;
+      const sent = outcome.step.sent.map((message) => ({
+        receiver: message.to - 1,
+        input: this.#inputIds.idOf({ kind: "deliver", message }),
+      }));
+      const log = logEntriesKey(this.#nodes[target]!.log);
+      transitions.push({
+        member: node.id - 1,
+        target,
+        log,
+        isWrite: this.#isWrite(source, inputId),
+        sent,
+      });
+    }
+    return transitions;
+  });
+
+  #isSuspicious(
+    before: NodeState,
+    input: InputWithoutTimeoutDraws,
+    { step, result: { node, campaigns, isElected } }: StepOutcomeWithProbability,
+  ): boolean {
+    if (node === null || node.term !== before.term || campaigns > 0 || isElected) return true;
+    // The bound on writes assumes that every proposal comes from a client, so it is suspicious for
+    // a member to send a proposal other than by forwarding one.
+    const mayForward = isProposal(input) && node.role !== "leader";
+    if (step.sent.filter(({ type }) => type === "MsgProp").length > (mayForward ? 1 : 0))
+      return true;
+    if (node.id === this.absent) return node.role === "leader";
+    return (
+      node.role !== before.role ||
+      step.sent.some(({ type, reject }) => type === "MsgPreVoteResp" && !reject)
+    );
+  }
+
+  #addEdge(
+    source: number,
+    input: InputWithoutTimeoutDraws,
+    targetId: number | null,
+    messages: readonly Message[],
+  ): void {
+    const target = targetId === null ? null : this.#timingState(targetId);
+    const sent = messages.filter((message) => this.#isTimed(message)).map(eraseCommit);
+    const key = nodeStateKey(this.#timingState(source)) + this.#labelOf(input);
+    if (!this.#edges.has(key)) this.#edges.set(key, new Map());
+    this.#edges
+      .get(key)!
+      .set([target && nodeStateKey(target), ...sent.map(messageKey)].join("|"), { target, sent });
+  }
+
+  readonly #timingState = memoizeByIds((node) => eraseLogAndFlowControl(this.#nodes[node]!));
+
+  #labelOf(input: InputWithoutTimeoutDraws): string {
+    if (input.kind === "tick") return `tick ${input.fires}`;
+    return input.kind === "deliver" && this.#isTimed(input.message)
+      ? messageKey(eraseCommit(input.message))
+      : "untimed";
+  }
+
+  #isTimed({ type, from, to }: Message): boolean {
+    return (
+      (type === "MsgHeartbeat" || type === "MsgHeartbeatResp") &&
+      from !== this.absent &&
+      to !== this.absent
+    );
+  }
+}
+
+const countNodesAndInputs = ({ nodes, inputs }: LogPhase): number =>
+  sumBy([...nodes, ...inputs], ({ size }) => size);

@@ -1,0 +1,200 @@
+/**
+ * Computes the steps of the abstraction with the real step function.
+ *
+ * An abstract node stands for every member with any timer values and any value of a module's `own`
+ * state. Most steps depend on none of these, so the step function is run once, on a representative.
+ * Once a kind of step is seen to depend on one of them, the abstraction is refined: steps of that
+ * kind are run in every variation, and have the union of the outcomes.
+ */
+
+import { uniqWith } from "es-toolkit";
+
+import { asTerm, incrementTerm } from "../../../../model/raft/ids.ts";
+import { stepWithoutOutput, withTimeoutDraws } from "../../../../model/raft/inputs.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
+import type { NodeState, VariantModuleState } from "../../../../model/raft/node.ts";
+import type { RaftRules } from "../../../../model/raft/rules.ts";
+import { isPlainDataEqual } from "../../sampling/plain-data.ts";
+import { drawTimeouts } from "../../sampling/runner.ts";
+import { VariantModuleContractError } from "../../../variants/step-call.ts";
+import type {
+  ConcreteTimeoutStepFunction,
+  InputWithChosenTimeouts,
+  StepFunctionCall,
+} from "../../../variants/step-call.ts";
+import {
+  invertRenaming,
+  listRenamings,
+  relabelInput,
+  relabelNode,
+  relabelResult,
+  renameOnly,
+} from "./relabel.ts";
+import type { Renaming } from "./relabel.ts";
+import {
+  createIncomingMessage,
+  currentTermPlaceholder,
+  earlierTermsPlaceholder,
+  eraseHiddenState,
+  listPeerIds,
+} from "./term-model.ts";
+
+/** The values with which a step fills in what an abstract node omits. */
+export interface Variation {
+  /** The real IDs of the members. By default, they are those of the abstraction. */
+  readonly ids?: Renaming | undefined;
+  /** A module's own state. By default, it has its initial value. */
+  readonly own?: VariantModuleState | undefined;
+  /** A call whose timers, timer settings and draws are used. By default, the timer has expired. */
+  readonly timers?: StepFunctionCall | undefined;
+}
+
+/** What one kind of step is known to depend on. */
+interface Dependencies {
+  onIds: boolean;
+  onOwn: boolean;
+  readonly timers: (StepFunctionCall | undefined)[];
+}
+
+/** The maximum number of values of `own`, or of the timers, that a kind of step is run with. */
+const maxVariedValues = 32;
+
+export const kindOf = (input: InputWithoutTimeoutDraws): string =>
+  input.kind === "deliver" ? input.message.type : input.kind;
+
+export class AbstractProtocol {
+  /** The number of refinements so far. Each one invalidates the outcomes computed before it. */
+  refinements = 0;
+  /** Whether a kind of step has too many variations, so that its outcomes are incomplete. */
+  hasTooManyVariations = false;
+  /** The values of a module's own state that any step has produced. */
+  readonly ownValues: (VariantModuleState | undefined)[] = [undefined];
+  readonly renamings: readonly Renaming[];
+
+  readonly #ownKeys = new Set<string>();
+  readonly #dependencies = new Map<string, Dependencies>();
+  readonly #draws: readonly number[];
+
+  constructor(
+    readonly rules: RaftRules,
+    readonly step: ConcreteTimeoutStepFunction,
+  ) {
+    this.renamings = listRenamings(rules.members);
+    this.#draws = drawTimeouts(0, rules);
+  }
+
+  /**
+   * Returns the distinct outcomes of an input at an abstract node. A tick in an earlier term stands
+   * for a whole campaign, including its pre-votes.
+   */
+  listOutcomes(node: NodeState, input: InputWithoutTimeoutDraws): RaftStepResult[] {
+    const dependencies = this.#dependencies.get(kindOf(input));
+    if (dependencies === undefined) return [this.runVariation(node, input, {})];
+    const { onIds, onOwn, timers } = dependencies;
+    const owns = onOwn ? this.ownValues.slice(0, maxVariedValues) : [undefined];
+    this.hasTooManyVariations ||= onOwn && this.ownValues.length > maxVariedValues;
+    const outcomes: RaftStepResult[] = [];
+    for (const ids of onIds ? this.renamings : [undefined]) {
+      for (const own of owns) {
+        for (const call of timers)
+          outcomes.push(this.runVariation(node, input, { ids, own, timers: call }));
+      }
+    }
+    return uniqWith(outcomes, isSameOutcome);
+  }
+
+  /** Runs steps of the same kind as `input` in `variation`, and in all variations like it. */
+  refine(input: InputWithoutTimeoutDraws, { ids, own, timers }: Variation): void {
+    const kind = kindOf(input);
+    const known = this.#dependencies.get(kind) ?? {
+      onIds: false,
+      onOwn: false,
+      timers: [undefined],
+    };
+    known.onIds ||= ids !== undefined;
+    known.onOwn ||= own !== undefined;
+    if (timers !== undefined) known.timers.push(timers);
+    this.hasTooManyVariations ||= known.timers.length > maxVariedValues;
+    this.#dependencies.set(kind, known);
+    this.refinements += 1;
+  }
+
+  /** Returns the outcome of an input at an abstract node in one variation. */
+  runVariation(
+    node: NodeState,
+    input: InputWithoutTimeoutDraws,
+    { ids, own, timers }: Variation,
+  ): RaftStepResult {
+    const rules = timers?.rules ?? this.rules;
+    let real: InputWithChosenTimeouts = withTimeoutDraws(input, timers?.input.draws ?? this.#draws);
+    let before = own === undefined ? node : { ...node, own };
+    if (timers !== undefined) before = copyTimers(timers.node, before);
+    if (ids !== undefined) {
+      before = relabelNode(before, renameOnly(ids));
+      real = relabelInput(real, renameOnly(ids));
+    }
+    const isCampaign = input.kind === "tick" && node.term === earlierTermsPlaceholder;
+    let result = isCampaign
+      ? this.#campaign(before, real, rules)
+      : this.runMadeUpStep(before, real, rules);
+    if (ids !== undefined) result = relabelResult(result, renameOnly(invertRenaming(ids)));
+    const outcome = { ...result };
+    outcome.node = eraseHiddenState(result.node, this.rules);
+    return outcome;
+  }
+
+  /**
+   * Calls the step function on arguments that no real execution may produce. A module is therefore
+   * not blamed if it breaks its contract on them. The step counts as a panic instead, which the
+   * search cannot confirm without a real execution.
+   */
+  runMadeUpStep(node: NodeState, input: InputWithChosenTimeouts, rules: RaftRules): RaftStepResult {
+    try {
+      const result = this.step(node, input, rules);
+      this.recordOwnValue(result.node);
+      return result;
+    } catch (error) {
+      if (!(error instanceof VariantModuleContractError)) throw error;
+      return { ...stepWithoutOutput(node), panic: error.message };
+    }
+  }
+
+  recordOwnValue({ own }: NodeState): void {
+    if (own === undefined || this.#ownKeys.has(JSON.stringify(own))) return;
+    this.#ownKeys.add(JSON.stringify(own));
+    this.ownValues.push(own);
+    if ([...this.#dependencies.values()].some(({ onOwn }) => onOwn)) this.refinements += 1;
+  }
+
+  /** Ticks a node and grants its pre-votes. The term that it enters becomes the current term. */
+  #campaign(node: NodeState, tick: InputWithChosenTimeouts, rules: RaftRules): RaftStepResult {
+    let last = this.runMadeUpStep(node, tick, rules);
+    for (const peer of listPeerIds(node, rules)) {
+      if (last.node.role !== "preCandidate" || last.node.term !== node.term) break;
+      const term = incrementTerm(node.term);
+      const message = createIncomingMessage(node, peer, "MsgPreVoteResp", { term });
+      last = this.runMadeUpStep(last.node, { kind: "deliver", message, draws: tick.draws }, rules);
+    }
+    const skipped = last.node.term - currentTermPlaceholder;
+    if (skipped <= 0) return last;
+    return relabelResult(last, {
+      ...renameOnly(this.renamings[0]!),
+      term: (term) => asTerm(term - skipped),
+    });
+  }
+}
+
+/** Returns `node` with the timers of `source`. */
+export function copyTimers(source: NodeState, node: NodeState): NodeState {
+  const copy = { ...node };
+  copy.electionElapsed = source.electionElapsed;
+  copy.heartbeatElapsed = source.heartbeatElapsed;
+  copy.timeout = source.timeout;
+  return copy;
+}
+
+const isSameOutcome = (a: RaftStepResult, b: RaftStepResult): boolean =>
+  a.panic === b.panic &&
+  isPlainDataEqual(a.node, b.node) &&
+  a.sent.length === b.sent.length &&
+  a.sent.every((message) => b.sent.some((other) => isPlainDataEqual(message, other)));

@@ -1,0 +1,216 @@
+/**
+ * Checks the assumptions of the term-by-term search (see `term-search.ts`) on single steps. The
+ * checks only run the step function and read no rule flag, so they apply to any code.
+ */
+
+import { asTerm, noNode } from "../../../../model/raft/ids.ts";
+import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
+import { quorumSize } from "../../../../model/raft/node.ts";
+import type { NodeState } from "../../../../model/raft/node.ts";
+import type { RaftRules } from "../../../../model/raft/rules.ts";
+import { isPlainDataEqual } from "../../sampling/plain-data.ts";
+import type { StepFunctionCall } from "../../../variants/step-call.ts";
+import type { AbstractProtocol, Variation } from "./abstract-protocol.ts";
+import {
+  invertRenaming,
+  listLogTerms,
+  relabelMessage,
+  relabelNode,
+  relabelResult,
+} from "./relabel.ts";
+import type { Relabeling, Renaming } from "./relabel.ts";
+import {
+  createAbstractFollower,
+  createDeliveryInput,
+  currentTermPlaceholder,
+  earlierTermsPlaceholder,
+  eraseHiddenState,
+  isAssumedAlwaysInFlight,
+  isPossibleAppend,
+  listRivalVoteRequests,
+  listSpontaneousInputs,
+  stepDown,
+  tickInput,
+} from "./term-model.ts";
+
+/** The text that the report prints for each assumption. */
+const assumptionTexts = {
+  termOrder: "terms never decrease, and a message carries its sender's term",
+  oneLeader:
+    "a member votes once per term, leads only with the votes of a majority, and otherwise addresses only the leader",
+  simulation:
+    "stale messages, rejections, flow control and the distance between terms do not affect votes, logs or commit indexes",
+  finiteState: "a member has few states within a term",
+} as const;
+
+/** An assumption of the term-by-term search that a step function does not satisfy. */
+export interface BrokenAssumption {
+  readonly name: keyof typeof assumptionTexts;
+  /** The step that breaks the assumption, if a single step does. */
+  readonly step?: { readonly node: NodeState; readonly input: InputWithoutTimeoutDraws };
+}
+
+export function describeBrokenAssumption({ name, step }: BrokenAssumption): string {
+  const text = `the rules violate the assumption that ${assumptionTexts[name]}`;
+  if (step === undefined) return text;
+  const { node, input } = step;
+  const role = node.role === "preCandidate" ? "pre-candidate" : node.role;
+  if (input.kind !== "deliver") return `${text} (in the "${input.kind}" step of a ${role})`;
+  const { type, term } = input.message;
+  return `${text} (when a ${role} in term ${node.term} receives ${type} of term ${term})`;
+}
+
+/** A step in the terms of the abstraction. */
+interface AbstractStep {
+  readonly source: NodeState;
+  readonly outcome: RaftStepResult;
+}
+
+/**
+ * Tests whether a concrete step has a counterpart in the abstraction: an abstract step from the
+ * image of its node to the image of its result, which sends at least the same messages. If the
+ * counterpart exists only in a variation that the abstraction has not used yet, this function
+ * refines the abstraction.
+ *
+ * @param ids - The real ID of each member of the abstraction.
+ */
+export function simulateStep(
+  protocol: AbstractProtocol,
+  call: StepFunctionCall,
+  ids: Renaming,
+): boolean {
+  const { rules } = protocol;
+  const { node, input, result } = call;
+  if (result.node.term < node.term) return false;
+  const relabeling = createAbstraction(call, ids);
+  const image = relabelNode(node, relabeling);
+  const isEntering = image.term < currentTermPlaceholder;
+  const source = isEntering
+    ? createAbstractFollower(image.id, image, earlierTermsPlaceholder, rules)
+    : eraseHiddenState(image, rules);
+  const relabeled = relabelResult(result, relabeling);
+  const step = { source, outcome: { ...relabeled, node: eraseHiddenState(relabeled.node, rules) } };
+
+  if (!isEntering && covers(stepWithoutOutput(source), step)) return true;
+  if (covers(stepWithoutOutput(stepDown(source, rules)), step)) return true;
+
+  const variation = { ids, own: node.own, timers: call };
+  const message = input.kind === "deliver" ? relabelMessage(input.message, relabeling) : null;
+  const spontaneous = listSpontaneousInputs(source, rules);
+  const isDelivered = message?.term === currentTermPlaceholder && !isAssumedAlwaysInFlight(message);
+  if (!isDelivered) {
+    // The likeliest counterpart goes first. A campaign that ends with a pre-vote is a tick.
+    const kind = message?.type === "MsgProp" ? "propose" : input.kind;
+    const likeliest = spontaneous.find((other) => other.kind === kind && kind !== "deliver");
+    const inputs = [likeliest ?? tickInput, ...spontaneous];
+    return hasCounterpart(protocol, step, inputs) || refineFor(protocol, step, inputs, variation);
+  }
+
+  // The search delivers the leader's vote request itself, but only two that stand for its rivals'.
+  const alternatives = [[createDeliveryInput(message)]];
+  if (message.type === "MsgVote")
+    alternatives.push(listRivalVoteRequests(source, message.from).map(createDeliveryInput));
+  return alternatives.every(
+    (inputs) =>
+      hasCounterpart(protocol, step, [...inputs, ...spontaneous]) ||
+      refineFor(protocol, step, inputs, variation),
+  );
+}
+
+/**
+ * Returns the relabeling that makes the term in which a step ends the current term, and replaces
+ * the earlier terms of log entries with their ranks.
+ */
+function createAbstraction({ node, input, result }: StepFunctionCall, ids: Renaming): Relabeling {
+  const received = input.kind === "deliver" ? [input.message] : [];
+  // A panic leaves the node unchanged, although it belongs to the term of its message.
+  const now = Math.max(result.node.term, result.panic === null ? 0 : (received[0]?.term ?? 0));
+  const logTerms = listLogTerms([node, result.node], [...received, ...result.sent]);
+  const shift = (term: number) => asTerm(currentTermPlaceholder + term - now);
+  return {
+    ids: invertRenaming(ids),
+    term: shift,
+    logTerm: (term) => (term >= now ? shift(term) : asTerm(logTerms.indexOf(term) + 1)),
+  };
+}
+
+const hasCounterpart = (
+  protocol: AbstractProtocol,
+  step: AbstractStep,
+  inputs: readonly InputWithoutTimeoutDraws[],
+): boolean =>
+  inputs.some((input) =>
+    protocol.listOutcomes(step.source, input).some((outcome) => covers(outcome, step)),
+  );
+
+/** Tests whether an outcome of the abstraction does everything that a step does. */
+function covers({ node, sent, panic }: RaftStepResult, { outcome }: AbstractStep): boolean {
+  if (panic !== null || outcome.panic !== null) return panic !== null && outcome.panic !== null;
+  return (
+    isPlainDataEqual(node, outcome.node) &&
+    outcome.sent.every(
+      (message) =>
+        isAssumedAlwaysInFlight(message) ||
+        isPossibleAppend(node, message) ||
+        sent.some((other) => isPlainDataEqual(message, other)),
+    )
+  );
+}
+
+/**
+ * Refines the abstraction by as little of `variation` as gives a step a counterpart. Returns false
+ * if even all of it does not.
+ */
+function refineFor(
+  protocol: AbstractProtocol,
+  step: AbstractStep,
+  inputs: readonly InputWithoutTimeoutDraws[],
+  variation: Variation,
+): boolean {
+  for (const input of inputs) {
+    const isEnough = (tried: Variation): boolean =>
+      covers(protocol.runVariation(step.source, input, tried), step);
+    if (!isEnough(variation)) continue;
+    let needed = variation;
+    for (const part of ["timers", "own", "ids"] as const) {
+      const smaller = { ...needed, [part]: undefined };
+      if (isEnough(smaller)) needed = smaller;
+    }
+    protocol.refine(input, needed);
+    return true;
+  }
+  return false;
+}
+
+/** Tests whether an abstract step satisfies the `termOrder` assumption. */
+export const obeysTermOrder = (before: NodeState, { node, sent }: RaftStepResult): boolean =>
+  node.term >= before.term &&
+  sent.every((message) => isAssumedAlwaysInFlight(message) || message.term === node.term);
+
+/**
+ * Checks an abstract step against the three conditions that together imply at most one leader per
+ * term: a vote never changes, only the recorded vote is granted, and a leader has counted a
+ * majority.
+ */
+export function obeysVotingRules(
+  rules: RaftRules,
+  before: NodeState,
+  input: InputWithoutTimeoutDraws,
+  { node, sent }: RaftStepResult,
+): boolean {
+  if (node.term === before.term && before.vote !== noNode && node.vote !== before.vote)
+    return false;
+  if (sent.some(({ type, reject, to }) => type === "MsgVoteResp" && !reject && to !== node.vote))
+    return false;
+  if (node.role !== "candidate" && (node.role !== "leader" || before.role === "leader"))
+    return true;
+
+  const supporters = new Set(before.votes.map(({ from }) => from));
+  if (node.vote === node.id) supporters.add(node.id);
+  if (input.kind === "deliver" && input.message.type === "MsgVoteResp" && !input.message.reject) {
+    supporters.add(input.message.from);
+  }
+  if (node.role === "candidate") return node.votes.every(({ from }) => supporters.has(from));
+  return supporters.size >= quorumSize(rules.members.length);
+}

@@ -1,0 +1,339 @@
+/**
+ * Computes the closure of a single member, which is the set of states that it can reach within one
+ * term given a set of incoming messages. `term-search.ts` combines the closures of all members.
+ * Nodes (the Raft states of a member), messages and sets of them are interned, so each transition
+ * is computed and checked only once.
+ */
+
+import { messageKey, nodeStateKey } from "../../../../model/cluster/member.ts";
+import type { ObservableMemberState } from "../../../../model/cluster/member.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
+import { lastIndex } from "../../../../model/raft/log.ts";
+import type { Message } from "../../../../model/raft/message.ts";
+import { asLogIndex, noNode, asNodeId } from "../../../../model/raft/ids.ts";
+import type { NodeState, RaftLog } from "../../../../model/raft/node.ts";
+import type { NodeId } from "../../../../model/raft/ids.ts";
+import { Interner } from "../../../explore/interner.ts";
+import type { ClusterInvariant } from "../../../properties/invariants.ts";
+import { safetyProperties } from "../../../properties/properties.ts";
+import { isPlainDataEqual } from "../../sampling/plain-data.ts";
+import {
+  drawTimeouts,
+  listViolatedInvariants,
+  observeNode as observe,
+  unreadSharedState as shared,
+} from "../../sampling/runner.ts";
+import type { AbstractProtocol } from "./abstract-protocol.ts";
+import { obeysTermOrder, obeysVotingRules, simulateStep } from "./assumptions.ts";
+import type { BrokenAssumption } from "./assumptions.ts";
+import { IntegerSetInterner, memoizeByIds } from "../id-sets.ts";
+import type { InternedSetId } from "../id-sets.ts";
+import type { SearchedStep } from "./simulation-audit.ts";
+import {
+  createAbstractFollower,
+  currentTermPlaceholder,
+  createDeliveryInput,
+  onlyElectableNodeId,
+  earlierTermsPlaceholder,
+  logEntriesKey,
+  isAssumedAlwaysInFlight,
+  isRivalCampaignMessage,
+  listPossibleAppends,
+  listRivalCampaignMessages,
+  listSpontaneousInputs,
+  stepDown,
+} from "./term-model.ts";
+import type { LogAndCommitIndex } from "./term-model.ts";
+
+/** A set of invariants: bit `i` stands for `safetyProperties[i]`. */
+export type InvariantBitmask = number;
+
+/** Returns the set of safety invariants for which `isSelected` is true. */
+export function selectInvariantsAsBitmask(
+  isSelected: (property: ClusterInvariant) => boolean,
+): InvariantBitmask {
+  return safetyProperties.reduce(
+    (mask, property, i) => (isSelected(property) ? mask | (1 << i) : mask),
+    0,
+  );
+}
+
+/** States of one member that share a core (see `coreOf`), and the messages sent to reach them. */
+interface NodeGroup {
+  readonly core: number;
+  readonly nodes: InternedSetId;
+  readonly sent: InternedSetId;
+}
+
+/**
+ * The states that a member can reach with a given inbox without changing its core (see `coreOf`).
+ */
+export interface MemberReachableStates extends NodeGroup {
+  /** The results of the transitions that change the core. */
+  readonly exits: readonly NodeGroup[];
+  /** The log that the nodes share, and the highest of their commit indexes. */
+  readonly replica: LogAndCommitIndex;
+  readonly observations: InternedSetId;
+  /** The invariants that a transition from one of the nodes violates. */
+  readonly violated: InvariantBitmask;
+}
+
+interface LocalTransition {
+  readonly target: number;
+  readonly sent: readonly number[];
+  /**
+   * The ID of the state of a newly elected leader, as the invariants observe it. It is present only
+   * if the entry that the leader appends on election exceeds the bound on log length. The
+   * invariants are checked on this state, but its successors are not explored.
+   */
+  readonly overflow?: number;
+  readonly violated: InvariantBitmask;
+}
+
+/**
+ * The maximum number of nodes in one closure. This limit stops the search if the step function
+ * keeps an unbounded counter.
+ */
+const maxNodesPerClosure = 5000;
+
+/** Computes and caches the closures of single members, and checks the invariants on them. */
+export class MemberReachableStatesCache {
+  readonly sets = new IntegerSetInterner();
+  /** The inputs that have been applied so far. Each of them is a distinct local transition. */
+  readonly steps: SearchedStep[] = [];
+  brokenAssumption: BrokenAssumption | null = null;
+  /** The invariants that some state exercises. The others are vacuous. */
+  exercised: InvariantBitmask = 0;
+
+  readonly #nodes: NodeState[] = [];
+  readonly #messages: Message[] = [];
+  readonly #observations: ObservableMemberState[] = [];
+  readonly #coreByNode: number[] = [];
+  readonly #coreIds = new Interner<string>(String);
+  readonly #nodeIds = new Interner(
+    nodeStateKey,
+    (_id, node) => this.#coreByNode.push(this.coreOf(node.log)),
+    this.#nodes,
+  );
+  readonly #messageIds = new Interner(messageKey, undefined, this.#messages);
+  readonly #observationIds = new Interner<ObservableMemberState>(
+    JSON.stringify,
+    undefined,
+    this.#observations,
+  );
+
+  constructor(
+    readonly protocol: AbstractProtocol,
+    readonly maxEntries: number,
+  ) {}
+
+  /**
+   * Returns the ID of a node's core, which is its log. The search merges nodes that have the same
+   * core into one abstract state.
+   */
+  coreOf(log: RaftLog): number {
+    return this.#coreIds.idOf(logEntriesKey(log));
+  }
+
+  /**
+   * Returns the nodes with which a member starts a term: one for each commit index from 0 to
+   * `commit`.
+   */
+  startNodes(id: NodeId, { log, commit }: LogAndCommitIndex): InternedSetId {
+    const nodes: number[] = [];
+    for (let lower = 0; lower <= commit; lower += 1) {
+      const node = createAbstractFollower(
+        this.#localId(id),
+        { log, commit: asLogIndex(lower) },
+        earlierTermsPlaceholder,
+        this.protocol.rules,
+      );
+      nodes.push(this.#nodeIds.idOf(node));
+    }
+    return this.sets.of(nodes);
+  }
+
+  nodesIn(set: InternedSetId): readonly NodeState[] {
+    return this.sets.elements(set).map((id) => this.#nodes[id]!);
+  }
+
+  /**
+   * Computes the closure of a non-empty set of nodes that all have the same core, given a set of
+   * incoming messages.
+   */
+  readonly close = memoizeByIds(
+    (start: InternedSetId, inbox: InternedSetId): MemberReachableStates => {
+      const { sets } = this;
+      const first = sets.elements(start)[0]!;
+      const sameCore = { nodes: new Set(sets.elements(start)), sent: new Set<number>() };
+      const byCore = new Map([[this.#coreByNode[first]!, sameCore]]);
+      const overflows: number[] = [];
+      let violated = 0;
+      const take = (transition: LocalTransition): void => {
+        const core = this.#coreByNode[transition.target]!;
+        let group = byCore.get(core);
+        if (group === undefined) byCore.set(core, (group = { nodes: new Set(), sent: new Set() }));
+        group.nodes.add(transition.target);
+        for (const message of transition.sent) group.sent.add(message);
+        violated |= transition.violated;
+        if (transition.overflow !== undefined) overflows.push(transition.overflow);
+      };
+      for (const node of sameCore.nodes) {
+        if (sameCore.nodes.size > maxNodesPerClosure)
+          this.brokenAssumption = { name: "finiteState" };
+        if (this.brokenAssumption?.name === "finiteState") break;
+        this.#spontaneous(node).forEach(take);
+        for (const message of sets.elements(inbox)) this.#deliver(message, node).forEach(take);
+      }
+
+      const [closed, ...exits] = [...byCore].map(([core, { nodes, sent }]) => ({
+        core,
+        nodes: sets.of(nodes),
+        sent: sets.of(sent),
+      }));
+      const summary = this.#summarize(closed!.nodes);
+      const observations = sets.union(summary.observations, sets.of(overflows));
+      return { ...closed!, ...summary, observations, exits, violated };
+    },
+  );
+
+  /** Splits the messages that the member with index `position` sent into one set per receiver. */
+  readonly route = memoizeByIds((sent: InternedSetId, position): readonly InternedSetId[] => {
+    const { members } = this.protocol.rules;
+    const messages = this.sets.elements(sent).map((id) => this.#messages[id]!);
+    return members.map((receiver) => {
+      const address = { from: members[position]!, to: this.#localId(receiver) };
+      const received = messages.filter(({ to }) => to === receiver);
+      return this.sets.of(
+        received.map((message) => this.#messageIds.idOf({ ...message, ...address })),
+      );
+    });
+  });
+
+  /**
+   * Returns the ID under which a member's transitions are computed. All followers use ID 2,
+   * so that they share cached transitions.
+   */
+  #localId(member: NodeId): NodeId {
+    return member === onlyElectableNodeId ? member : asNodeId(2);
+  }
+
+  readonly #summarize = memoizeByIds((set: InternedSetId) => {
+    const { log, commit } = this.nodesIn(set).reduce((a, b) => (b.commit > a.commit ? b : a));
+    const observations = this.sets.of(this.sets.elements(set).map((id) => this.#observe(id)));
+    return { replica: { log, commit }, observations };
+  });
+
+  /**
+   * Interns the part of a node that the state invariants read. These invariants ignore IDs and
+   * votes, and treat all non-leaders alike, so these fields are normalized to reduce the number of
+   * pairs to check.
+   */
+  readonly #observe = memoizeByIds((id) => {
+    const node = this.#nodes[id]!;
+    this.#markExercised([observe(node)]);
+    const role = node.role === "leader" ? "leader" : "follower";
+    return this.#observationIds.idOf({ ...observe(node), id: asNodeId(1), vote: noNode, role });
+  });
+
+  /** Returns the state invariants that two members violate, given the observations of each. */
+  readonly checkPairs = memoizeByIds(
+    (first: InternedSetId, second: InternedSetId): InvariantBitmask => {
+      let violated = 0;
+      for (const a of this.sets.elements(first)) {
+        for (const b of this.sets.elements(second)) violated |= this.#checkPair(a, b);
+      }
+      return violated;
+    },
+  );
+
+  readonly #checkPair = memoizeByIds((a, b) => {
+    const localStates = [this.#observations[a]!, { ...this.#observations[b]!, id: asNodeId(2) }];
+    this.#markExercised(localStates);
+    return selectInvariantsAsBitmask((property) =>
+      Boolean(property.checkState?.({ localStates, shared })),
+    );
+  });
+
+  #markExercised(localStates: readonly ObservableMemberState[]): void {
+    for (const [i, { relevant }] of safetyProperties.entries()) {
+      if ((this.exercised & (1 << i)) === 0 && relevant({ localStates, shared }))
+        this.exercised |= 1 << i;
+    }
+  }
+
+  readonly #deliver = memoizeByIds((message, node) =>
+    this.#apply(node, createDeliveryInput(this.#messages[message]!)),
+  );
+
+  /** Lists the transitions of a node that need no message from its inbox. */
+  readonly #spontaneous = memoizeByIds((id): readonly LocalTransition[] => {
+    const { rules } = this.protocol;
+    const node = this.#nodes[id]!;
+    const rivals = listRivalCampaignMessages(node, rules).map(createDeliveryInput);
+    const inputs = [...listSpontaneousInputs(node, rules), ...rivals];
+    const transitions = inputs.flatMap((input) => this.#apply(id, input));
+    transitions.push({ target: this.#nodeIds.idOf(stepDown(node, rules)), sent: [], violated: 0 });
+    if (node.role === "leader") {
+      const sent = listPossibleAppends(node, rules).map((append) => this.#messageIds.idOf(append));
+      transitions.push({ target: id, sent, violated: 0 });
+    }
+    return transitions;
+  });
+
+  #apply(source: number, input: InputWithoutTimeoutDraws): LocalTransition[] {
+    const node = this.#nodes[source]!;
+    this.steps.push({ node, input });
+    const outcomes = this.protocol.listOutcomes(node, input);
+    return outcomes.flatMap((outcome) => this.#record(source, input, outcome) ?? []);
+  }
+
+  /**
+   * Checks a step against the invariants and the search's assumptions, and interns its result.
+   * Returns null if there is nothing to explore or check.
+   */
+  #record(
+    source: number,
+    input: InputWithoutTimeoutDraws,
+    outcome: RaftStepResult,
+  ): LocalTransition | null {
+    const before = this.#nodes[source]!;
+    const { node } = outcome;
+    const mayLead = node.id === onlyElectableNodeId;
+    const recorded = outcome.sent.filter(
+      (message) => !isAssumedAlwaysInFlight(message) && !isRivalCampaignMessage(message),
+    );
+    const step = { node: before, input };
+    if (!obeysTermOrder(before, outcome)) this.brokenAssumption ??= { name: "termOrder", step };
+    const violations = listViolatedInvariants(safetyProperties, before, outcome);
+    const violated = selectInvariantsAsBitmask((property) => violations.includes(property));
+    if (node.term !== currentTermPlaceholder) {
+      // The search of the term in which this step ends must have a counterpart of it.
+      const { rules, renamings } = this.protocol;
+      const call = { node: before, input: { ...input, draws: drawTimeouts(0, rules) }, rules };
+      if (!simulateStep(this.protocol, { ...call, result: outcome }, renamings[0]!))
+        this.brokenAssumption ??= { name: "simulation", step };
+      return { target: source, sent: [], violated };
+    }
+
+    const isRivalLeader = !mayLead && node.role === "leader";
+    const addressesFollower = !mayLead && recorded.some(({ to }) => to !== onlyElectableNodeId);
+    if (
+      !obeysVotingRules(this.protocol.rules, before, input, outcome) ||
+      (addressesFollower && !isRivalLeader)
+    )
+      this.brokenAssumption ??= { name: "oneLeader", step };
+    if (isRivalLeader) return null;
+    if (lastIndex(node.log) > this.maxEntries) {
+      if (node.role !== "leader" || before.role === "leader") return null;
+      const overflow = this.#observe(this.#nodeIds.idOf(node));
+      return { target: source, sent: [], violated, overflow };
+    }
+
+    const target = isPlainDataEqual(node, before) ? source : this.#nodeIds.idOf(node);
+    const sent = recorded.map((message) => this.#messageIds.idOf(message));
+    return target === source && sent.length === 0 && violated === 0
+      ? null
+      : { target, sent, violated };
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * Decides the safety invariants on any network with the term-by-term search, which explores an
+ * over-approximation of the protocol one term at a time (see methods/proofs/any-network/).
+ */
+
+import { formatWithThousandsSeparators } from "../../../../traces/util/format.ts";
+import { listSearchGaps } from "../../exhaustive/search-gaps.ts";
+import { describeBrokenAssumption } from "./assumptions.ts";
+import { checkAsyncSafety } from "./async-safety.ts";
+import type { AsyncSafetyOutcome } from "./async-safety.ts";
+import type { ClusterInvariant } from "../../../properties/invariants.ts";
+import { loadStepFunction } from "../../../variants/load.ts";
+import type { Finding, Method } from "../../method.ts";
+import { selectAnyNetworkInvariants } from "../../sampling/method.ts";
+
+export const termByTermProof: Method<ClusterInvariant> = {
+  name: "term-by-term",
+  plan: selectAnyNetworkInvariants,
+
+  async run({ setup, anyNetwork, properties }, budget) {
+    const request = { ...anyNetwork!, setup, properties, step: loadStepFunction(setup.variant) };
+    const outcome = await checkAsyncSafety(request, budget);
+    const { states, transitions, depth, frontier, stopReason, testedSteps } = outcome;
+    const steps = formatWithThousandsSeparators(testedSteps);
+    const note = `the proof's assumptions about this code were tested on ${steps} steps, not proved`;
+    const findings = properties.map((property): Finding => {
+      const trace = outcome.counterexamples.get(property);
+      const gaps = listGaps(property, outcome);
+      return {
+        property,
+        violation: trace?.reason ?? null,
+        gaps,
+        vacuity: outcome.vacuous.includes(property)
+          ? "no execution on any network exercises the property"
+          : null,
+        notes: gaps.length === 0 && setup.variant.rules.module !== undefined ? [note] : [],
+        ...(trace && { trace }),
+      };
+    });
+    const search = { states, transitions, depth, frontier, stopReason, testedSteps };
+    return { findings, searches: [search] };
+  },
+};
+
+/** Returns the main reason why the search does not prove an invariant, or nothing if it does. */
+function listGaps(property: ClusterInvariant, outcome: AsyncSafetyOutcome): string[] {
+  const { counterexamples, suspected, brokenAssumption, unexercised, vacuous } = outcome;
+  if (counterexamples.size > 0) return ["another invariant is violated"];
+  if (suspected.includes(property))
+    return ["violated in the abstraction, but no concrete counterexample was found"];
+  if (suspected.length > 0) {
+    const names = suspected.map(({ name }) => name).join(", ");
+    return [`depends on invariants that may be violated: ${names}`];
+  }
+  if (brokenAssumption !== null)
+    return [
+      `${describeBrokenAssumption(brokenAssumption)}; add --scenario to check only a scenario`,
+    ];
+  const searchGaps = listSearchGaps(outcome);
+  if (outcome.stopReason !== null && outcome.frontier === 0)
+    return searchGaps.map((gap) => `${gap} while it tested its assumptions`);
+  if (searchGaps.length === 0 && outcome.unsearchedChanges.length > 0) {
+    const kinds = outcome.unsearchedChanges.join(", ");
+    return [
+      `the module was seen to change a step (${kinds}) only for longer logs than the proof searched; raise --max-entries`,
+    ];
+  }
+  if (searchGaps.length === 0 && unexercised.includes(property) && !vacuous.includes(property))
+    return [
+      "no violation exists, but no random execution exercises the property, so it may be vacuous",
+    ];
+  return searchGaps;
+}

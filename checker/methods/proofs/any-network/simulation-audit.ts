@@ -1,0 +1,230 @@
+/**
+ * Tests that concrete steps have counterparts in the abstraction. The steps have two sources.
+ * Random executions give steps that certainly occur. Rare states are covered by made-up steps, which
+ * take a node of the search and fill in at random everything that the abstraction omits: member
+ * IDs, terms and the gaps between them, timers, flow control, rejected votes and a module's own
+ * state. Their timers and messages are those of the random executions.
+ */
+
+import { groupBy } from "es-toolkit";
+
+import { asLogIndex, asTerm, incrementIndex, noNode } from "../../../../model/raft/ids.ts";
+import type { Term } from "../../../../model/raft/ids.ts";
+import { withTimeoutDraws } from "../../../../model/raft/inputs.ts";
+import type { InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts";
+import { lastIndex, lastIndexOfEntries } from "../../../../model/raft/log.ts";
+import type { Message } from "../../../../model/raft/message.ts";
+import type { NodeState, PeerProgress } from "../../../../model/raft/node.ts";
+import type { ClusterInvariant } from "../../../properties/invariants.ts";
+import { safetyProperties } from "../../../properties/properties.ts";
+import { runPlan } from "../../sampling/random.ts";
+import type { Chooser, RandomPlan } from "../../sampling/random.ts";
+import { observeNode, ScheduleRunner, unreadSharedState } from "../../sampling/runner.ts";
+import { addCoverage, recordCoverage, runWithoutCoverage } from "../../../variants/coverage.ts";
+import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../../variants/step-call.ts";
+import { copyTimers } from "./abstract-protocol.ts";
+import type { AbstractProtocol } from "./abstract-protocol.ts";
+import { obeysTermOrder, simulateStep } from "./assumptions.ts";
+import type { BrokenAssumption } from "./assumptions.ts";
+import { BoundCoverage, countEntries } from "./bound-coverage.ts";
+import { listLogTerms, relabelInput, relabelMessage, relabelNode } from "./relabel.ts";
+import type { Relabeling, Renaming } from "./relabel.ts";
+import {
+  createDeliveryInput,
+  currentTermPlaceholder,
+  isAssumedAlwaysInFlight,
+  listPeerIds,
+} from "./term-model.ts";
+
+/** An input that the search has applied to an abstract node. */
+export interface SearchedStep {
+  readonly node: NodeState;
+  readonly input: InputWithoutTimeoutDraws;
+}
+
+/** The distances between consecutive terms of a made-up step, repeated to weight them. */
+const termGaps = [1, 1, 1, 1, 2, 2, 3, 4, 10, 1000];
+
+export class SimulationAudit {
+  /** The number of steps that have been tested. */
+  steps = 0;
+  brokenAssumption: BrokenAssumption | null = null;
+  /** The invariants that no state of a random execution has exercised. */
+  unexercised: readonly ClusterInvariant[] = safetyProperties;
+  /** Compares the tested steps with the built-in ones. It is null for the built-in step function. */
+  readonly coverage: BoundCoverage | null;
+
+  /** The calls of the random executions, by the role of the member. */
+  readonly #callsByRole = new Map<string, StepFunctionCall[]>();
+  /** The messages of the random executions, by type and by whether they reject. */
+  readonly #messagesByKind = new Map<string, Message[]>();
+
+  constructor(
+    readonly protocol: AbstractProtocol,
+    readonly maxEntries: number,
+    readonly notableTerms: readonly number[],
+    readonly choose: Chooser,
+  ) {
+    this.coverage = protocol.rules.module === undefined ? null : new BoundCoverage(maxEntries);
+  }
+
+  /**
+   * Tests every step of a random execution. The search represents many steps, such as those of a
+   * pre-candidate, only by their counterparts. A real step within the bound on logs therefore counts
+   * as executed by the proof, which fails unless the search has explored its effect.
+   */
+  testExecution(plan: RandomPlan): void {
+    const { protocol } = this;
+    const { members } = protocol.rules;
+    const rotations = members.map((_, i) => [noNode, ...members.slice(i), ...members.slice(0, i)]);
+    const step: ConcreteTimeoutStepFunction = (node, input, rules) => {
+      const [result, executed] = recordCoverage(() => protocol.step(node, input, rules));
+      const call = { node, input, rules, result };
+      if (countEntries(call) <= this.maxEntries) addCoverage(executed.statements, executed.differs);
+      protocol.recordOwnValue(call.result.node);
+      this.coverage?.record(call, "real");
+      append(this.#callsByRole, node.role, call);
+      for (const message of call.result.sent) {
+        if (lastIndexOfEntries(message.entries, message.index) <= this.maxEntries + 1)
+          append(this.#messagesByKind, `${message.type} ${message.reject}`, message);
+      }
+      // The counterpart of a later pre-vote includes this tick, under any name of the member.
+      const startsPreVote = input.kind === "tick" && call.result.node.role !== node.role;
+      for (const ids of startsPreVote ? rotations : [this.#pick(protocol.renamings)])
+        this.#test(call, ids);
+      return call.result;
+    };
+    const runner = new ScheduleRunner(plan.start, step, []);
+    const localStates = runPlan(runner, plan).nodes.map(observeNode);
+    this.unexercised = this.unexercised.filter(
+      ({ relevant }) => !relevant({ localStates, shared: unreadSharedState }),
+    );
+  }
+
+  /**
+   * Yields after each made-up step that it has tested. Half of the steps repeat an input of the
+   * search, and the others deliver a message that the search omits. Every kind of step is equally
+   * likely, however many nodes the search has of that kind.
+   */
+  *testMadeUpSteps(searched: readonly SearchedStep[], count: number): Generator<void> {
+    const byKind = groupBy(searched, ({ node, input }) =>
+      [node.role, node.term, input.kind === "deliver" ? input.message.type : input.kind].join(),
+    );
+    const current = searched.filter(({ node }) => node.term === currentTermPlaceholder);
+    const nodesByRole = groupBy([...new Set(current.map(({ node }) => node))], ({ role }) => role);
+    const [steps, nodes] = [Object.values(byKind), Object.values(nodesByRole)];
+    const messages = [...this.#messagesByKind.values()];
+    for (let i = 0; i < count && this.brokenAssumption === null; i += 1) {
+      if (i % 2 === 0 || messages.length === 0) {
+        const { node, input } = this.#pick(this.#pick(steps));
+        this.#testInVariation(node, input);
+      } else {
+        this.#testOmittedMessage(this.#pick(this.#pick(nodes)), this.#pick(this.#pick(messages)));
+      }
+      yield;
+    }
+  }
+
+  /**
+   * Delivers a message that was really sent, as a stale one, as one of a later term, or in the
+   * node's term if the search does not deliver such messages itself.
+   */
+  #testOmittedMessage(node: NodeState, sent: Message): void {
+    const isOmittedInTerm = isAssumedAlwaysInFlight(sent) || sent.type === "MsgVote";
+    const offset = this.#pick(isOmittedInTerm ? [-2, -1, 0, 0, 0, 1, 1, 2] : [-2, -1, 1, 2]);
+    const term = asTerm(currentTermPlaceholder + offset);
+    // The earlier terms that the message refers to become ranks, or the terms just before its own.
+    const earlier = listLogTerms([], [sent]).filter((logTerm) => logTerm < sent.term);
+    const first = this.choose(2) === 0 ? 1 + this.choose(2) : term - earlier.length;
+    const message = relabelMessage(sent, {
+      ids: this.protocol.renamings[0]!,
+      term: () => term,
+      logTerm: (logTerm) => (logTerm < sent.term ? asTerm(first + earlier.indexOf(logTerm)) : term),
+    });
+    const from = this.#pick(listPeerIds(node, this.protocol.rules));
+    this.#testInVariation(node, createDeliveryInput({ ...message, from, to: node.id }));
+  }
+
+  #testInVariation(abstractNode: NodeState, abstractInput: InputWithoutTimeoutDraws): void {
+    const { protocol } = this;
+    const calls = this.#callsByRole.get(abstractNode.role) ?? this.#callsByRole.get("follower")!;
+    const real = this.#pick(calls);
+    const relabeling = this.#chooseRelabeling(abstractNode, abstractInput);
+    const node = { ...relabelNode(copyTimers(real.node, abstractNode), relabeling) };
+    node.progress = node.progress.map((peer) =>
+      peer.id === node.id ? peer : this.#chooseFlowControl(peer, node),
+    );
+    if (node.role === "candidate" || node.role === "preCandidate")
+      node.votes = this.#chooseVotes(node);
+    // Prefer the latest value, so that a counter gets higher than in any of the executions.
+    const own = this.choose(4) === 0 ? protocol.ownValues.at(-1) : this.#pick(protocol.ownValues);
+    if (own !== undefined) node.own = own;
+
+    const input = relabelInput(withTimeoutDraws(abstractInput, real.input.draws), relabeling);
+    const result = protocol.runMadeUpStep(node, input, real.rules);
+    const call = { node, input, rules: real.rules, result };
+    this.coverage?.record(call, "madeUp");
+    this.#test(call, relabeling.ids);
+  }
+
+  /**
+   * Chooses member IDs, and terms that are in the same order as those of a step. One of the terms is
+   * a notable or a small one, so that the others lie on both sides of it.
+   */
+  #chooseRelabeling(node: NodeState, input: InputWithoutTimeoutDraws): Relabeling {
+    const received = input.kind === "deliver" ? [input.message] : [];
+    const terms = [...listLogTerms([node], received), node.term, received[0]?.term || node.term];
+    const spaced = new Map<Term, number>();
+    let last = 0;
+    for (const term of terms.sort((a, b) => a - b)) {
+      if (!spaced.has(term)) spaced.set(term, (last += this.#pick(termGaps)));
+    }
+    const anchor = this.choose(2) === 0 ? this.#pick(this.notableTerms) : this.choose(200);
+    const shift = Math.max(0, anchor - spaced.get(this.#pick(terms))!);
+    const map = (term: Term): Term => asTerm(spaced.get(term)! + shift);
+    return { ids: this.#pick(this.protocol.renamings), term: map, logTerm: map };
+  }
+
+  #chooseFlowControl(peer: PeerProgress, { log }: NodeState): PeerProgress {
+    const unacknowledged = Math.max(0, lastIndex(log) - peer.match);
+    const sent = asLogIndex(peer.match + this.choose(unacknowledged + 1));
+    const isReplicating = this.choose(2) === 0;
+    const copy = { ...peer };
+    copy.state = isReplicating ? "replicate" : "probe";
+    copy.next = incrementIndex(sent);
+    copy.paused = !isReplicating && this.choose(2) === 0;
+    copy.recentActive = this.choose(2) === 0;
+    copy.inflights = isReplicating && sent > peer.match ? [sent] : [];
+    return copy;
+  }
+
+  /** Adds the responses that the abstraction erases: rejections, and all pre-votes. */
+  #chooseVotes({ id, role, votes }: NodeState): NodeState["votes"] {
+    const { members } = this.protocol.rules;
+    return members.flatMap((from) => {
+      const vote = votes.find((known) => known.from === from);
+      if (vote !== undefined) return vote;
+      if (from === id) return role === "preCandidate" ? { from, granted: true } : [];
+      if (this.choose(3) !== 0) return [];
+      return { from, granted: role === "preCandidate" && this.choose(2) === 0 };
+    });
+  }
+
+  #test(call: StepFunctionCall, ids: Renaming): void {
+    if (this.brokenAssumption !== null) return;
+    this.steps += 1;
+    if (runWithoutCoverage(() => simulateStep(this.protocol, call, ids))) return;
+    const name = obeysTermOrder(call.node, call.result) ? "simulation" : "termOrder";
+    this.brokenAssumption = { name, step: call };
+  }
+
+  #pick<Item>(items: readonly Item[]): Item {
+    return items[this.choose(items.length)]!;
+  }
+}
+
+function append<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
+}

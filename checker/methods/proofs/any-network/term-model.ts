@@ -1,0 +1,237 @@
+/**
+ * Defines the abstract nodes and messages of the search that verifies safety one term at a time.
+ * `term-search.ts` explains why this abstraction is sound.
+ */
+
+import type { InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts";
+import {
+  entriesAfter,
+  lastIndex,
+  lastIndexOfEntries,
+  termAt,
+  truncateLog,
+} from "../../../../model/raft/log.ts";
+import { createMessage } from "../../../../model/raft/message.ts";
+import type { Message, MessageType } from "../../../../model/raft/message.ts";
+import { asLogIndex, noIndex, noNode, asNodeId, asTerm } from "../../../../model/raft/ids.ts";
+import type { RaftLog, NodeState } from "../../../../model/raft/node.ts";
+import type { NodeId, Term } from "../../../../model/raft/ids.ts";
+import { createPeerProgress } from "../../../../model/raft/peer-progress.ts";
+import { createNode } from "../../../../model/raft/restart.ts";
+import type { RaftRules } from "../../../../model/raft/rules.ts";
+import { isPlainDataEqual } from "../../sampling/plain-data.ts";
+
+/** The state that a member carries from one term into the next. */
+export type LogAndCommitIndex = Pick<NodeState, "log" | "commit">;
+
+/**
+ * The number that represents the term being searched. The earlier terms that appear in log entries
+ * are renumbered 1, 2, … in ascending order.
+ */
+export const currentTermPlaceholder = asTerm(1000);
+
+/** The term number that represents every term before the current one. */
+export const earlierTermsPlaceholder = asTerm(currentTermPlaceholder - 1);
+
+/** The only member that becomes leader in the search (step 4 in `term-search.ts`). */
+export const onlyElectableNodeId = asNodeId(1);
+
+export const tickInput: InputWithoutTimeoutDraws = { kind: "tick", fires: false };
+export const createDeliveryInput = (message: Message): InputWithoutTimeoutDraws => ({
+  kind: "deliver",
+  message,
+});
+
+export const listPeerIds = ({ id }: NodeState, { members }: RaftRules): readonly NodeId[] =>
+  members.filter((member) => member !== id);
+
+/** Builds a message addressed to `node`. Its term defaults to the node's term. */
+export function createIncomingMessage(
+  node: NodeState,
+  from: NodeId,
+  type: MessageType,
+  fields: Partial<Message> = {},
+): Message {
+  return createMessage(node.id, type, node, { from, ...fields });
+}
+
+/**
+ * Erases timers, flow control, pre-votes, rejected votes and a module's own state. A non-leader ends
+ * up with an expired election timer and an expired lease.
+ */
+export function eraseHiddenState(node: NodeState, rules: RaftRules): NodeState {
+  // This function is on the hot path. Copy the node first and assign its fields afterward, because
+  // in V8 a plain object spread is faster than a spread that overrides fields.
+  const copy = { ...node };
+  copy.timeout = rules.electionTick;
+  copy.electionElapsed = node.role === "leader" ? 0 : rules.electionTick;
+  copy.heartbeatElapsed = 0;
+  copy.pendingConfIndex = noIndex;
+  copy.votes = node.role === "candidate" ? node.votes.filter(({ granted }) => granted) : [];
+  copy.progress = node.progress.map(({ id, match }) => createPeerProgress(id, match, match));
+  if (copy.own === undefined) return copy;
+  const { own: _own, ...withoutOwn } = copy;
+  return withoutOwn;
+}
+
+/** Builds an abstract follower that has not voted and has no leader. */
+export function createAbstractFollower(
+  id: NodeId,
+  { log, commit }: LogAndCommitIndex,
+  inTerm: Term,
+  rules: RaftRules,
+): NodeState {
+  return eraseHiddenState(
+    createNode(id, { term: inTerm, vote: noNode, log, commit }, rules, rules.electionTick),
+    rules,
+  );
+}
+
+/**
+ * Returns a node as a follower of the current term that knows no leader. The search allows this
+ * step at any time. It stands for a crash, a lost election, a failed quorum check, and entering the
+ * term on a message that has no other effect.
+ */
+export function stepDown(node: NodeState, rules: RaftRules): NodeState {
+  const follower = createAbstractFollower(node.id, node, currentTermPlaceholder, rules);
+  return node.term === currentTermPlaceholder ? { ...follower, vote: node.vote } : follower;
+}
+
+/** Builds the MsgApp that carries the leader's entries from `after` (exclusive) to `last`. */
+function createAppend(
+  leader: NodeState,
+  to: NodeId,
+  after: number,
+  last: number,
+  commit: number,
+): Message {
+  const index = asLogIndex(after);
+  return createMessage(to, "MsgApp", leader, {
+    index,
+    logTerm: termAt(leader.log, index),
+    commit: asLogIndex(commit),
+    entries: entriesAfter(truncateLog(leader.log, asLogIndex(last)), index),
+  });
+}
+
+/**
+ * Lists every MsgApp that the leader could send under any flow control: one for each peer, each
+ * slice of its log and each commit index up to its own.
+ */
+export function listPossibleAppends(leader: NodeState, rules: RaftRules): Message[] {
+  const appends: Message[] = [];
+  for (const peer of listPeerIds(leader, rules)) {
+    for (let last = 0; last <= lastIndex(leader.log); last += 1) {
+      for (let after = 0; after <= last; after += 1) {
+        for (let commit = 0; commit <= leader.commit; commit += 1)
+          appends.push(createAppend(leader, peer, after, last, commit));
+      }
+    }
+  }
+  return appends;
+}
+
+/** Tests whether {@link listPossibleAppends} lists a message for the node that sends it. */
+export function isPossibleAppend(sender: NodeState, message: Message): boolean {
+  const { type, to, index, entries, commit } = message;
+  if (type !== "MsgApp" || sender.role !== "leader" || to === sender.id) return false;
+  const last = lastIndexOfEntries(entries, index);
+  if (last > lastIndex(sender.log) || commit > sender.commit) return false;
+  return isPlainDataEqual(message, createAppend(sender, to, index, last, commit));
+}
+
+/**
+ * Tests whether the search assumes that a message is always in flight, and therefore does not
+ * record that it was sent. Such a message grants no vote and acknowledges no entry.
+ */
+export function isAssumedAlwaysInFlight(message: Message): boolean {
+  switch (message.type) {
+    case "MsgProp":
+    case "MsgPreVote":
+    case "MsgPreVoteResp":
+    case "MsgHeartbeatResp":
+      return true;
+    case "MsgVoteResp":
+      return message.reject;
+    case "MsgAppResp":
+      return message.reject || message.index === noIndex;
+    default:
+      return false;
+  }
+}
+
+/**
+ * Lists the inputs that the search applies to a node whatever the other members have sent. The
+ * messages that are assumed to be always in flight must have no effect beyond these inputs and
+ * {@link stepDown}.
+ */
+export function listSpontaneousInputs(
+  node: NodeState,
+  rules: RaftRules,
+): InputWithoutTimeoutDraws[] {
+  if (node.term === currentTermPlaceholder) {
+    // The built-in restart reads only what stepping down preserves. A module's may read anything.
+    const hasSteppedDown = node.role === "follower" && node.lead === noNode;
+    const mayRestart = hasSteppedDown || rules.module !== undefined;
+    const inputs: InputWithoutTimeoutDraws[] = [tickInput, { kind: "propose" }];
+    return mayRestart ? [...inputs, { kind: "restart", advance: 0 }] : inputs;
+  }
+  // In etcd 3.1, a member that learns of a term from a response records its sender as the leader.
+  const responses = listPeerIds(node, rules).map((peer) =>
+    createIncomingMessage(node, peer, "MsgAppResp", { term: currentTermPlaceholder }),
+  );
+  return [tickInput, ...responses.map(createDeliveryInput)];
+}
+
+/**
+ * Tests whether a message belongs to the campaign of a member other than {@link
+ * onlyElectableNodeId}.
+ */
+export const isRivalCampaignMessage = ({ type, from, to }: Message): boolean =>
+  (type === "MsgVote" && from !== onlyElectableNodeId) ||
+  (type === "MsgVoteResp" && to !== onlyElectableNodeId);
+
+/** Lists the vote requests with the most and the least up-to-date log possible. */
+export function listRivalVoteRequests(node: NodeState, from: NodeId): Message[] {
+  const term = currentTermPlaceholder;
+  const newestLog = { logTerm: term, index: lastIndex(node.log) };
+  return [
+    createIncomingMessage(node, from, "MsgVote", { term, ...newestLog }),
+    createIncomingMessage(node, from, "MsgVote", { term }),
+  ];
+}
+
+/**
+ * Lists the vote requests and granted votes that a node can receive from campaigns of members other
+ * than {@link onlyElectableNodeId}.
+ */
+export function listRivalCampaignMessages(node: NodeState, rules: RaftRules): Message[] {
+  return listPeerIds(node, rules)
+    .flatMap((peer) => [
+      ...listRivalVoteRequests(node, peer),
+      createIncomingMessage(node, peer, "MsgVoteResp", { term: currentTermPlaceholder }),
+    ])
+    .filter(isRivalCampaignMessage);
+}
+
+/**
+ * Returns a function that replaces each term in a log with its rank among the terms in the logs of
+ * `replicas`. Any other term becomes the current term.
+ */
+export function createLogTermRanker(
+  replicas: readonly LogAndCommitIndex[],
+): (log: RaftLog) => RaftLog {
+  const terms = [...new Set(replicas.flatMap(({ log }) => log.runs.map((run) => run.term)))];
+  const ranks = new Map(terms.sort((a, b) => a - b).map((value, i) => [value, asTerm(i + 1)]));
+  return ({ base, runs }) => ({
+    base,
+    runs: runs.map((run) => ({
+      term: ranks.get(run.term) ?? currentTermPlaceholder,
+      last: run.last,
+    })),
+  });
+}
+
+/** Returns a key for a log that has no snapshot and no membership change. */
+export const logEntriesKey = ({ runs }: RaftLog): string =>
+  runs.map((run) => `${run.term}.${run.last}`).join();

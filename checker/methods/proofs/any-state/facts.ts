@@ -1,0 +1,129 @@
+/** Checks the facts of README.md about heartbeats and timers, which the searches do not model. */
+
+import { computeMaxElectionTimeout } from "../../../../model/raft/election.ts";
+import { asTerm } from "../../../../model/raft/ids.ts";
+import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
+import type { Message } from "../../../../model/raft/message.ts";
+import { quorumSize } from "../../../../model/raft/node.ts";
+import type { NodeState } from "../../../../model/raft/node.ts";
+import {
+  createTaughtNode,
+  deliver,
+  demand,
+  isUnchanged,
+  listRepresentatives,
+  reachesAll,
+  runInput,
+} from "./steps.ts";
+import type { Protocol } from "./steps.ts";
+
+/** @throws ProofFailure if a fact is not true of the protocol. */
+export function checkFacts(protocol: Protocol): void {
+  const anyMember = { term: "lower", isLeaderless: false, isNotAhead: false } as const;
+  const nodes = listRepresentatives(anyMember, protocol.rules);
+  // These checks choose their own gaps between terms.
+  for (const node of nodes.filter(({ term }) => term === nodes[0]!.term)) {
+    checkFollowing(node, protocol);
+    if (node.log !== nodes[0]!.log && lastTerm(node.log) !== node.term) continue;
+    checkLease(node, protocol);
+    if (node.role !== "leader") checkExpiry(node, protocol);
+    if (node.role !== "candidate") continue;
+    checkLeading(node, protocol, "slowest");
+    checkLeading(node, protocol, "fastest");
+  }
+}
+
+function checkFollowing(before: NodeState, protocol: Protocol): void {
+  for (const type of ["MsgApp", "MsgHeartbeat", "MsgSnap"] as const) {
+    const answer = type === "MsgHeartbeat" ? "MsgHeartbeatResp" : "MsgAppResp";
+    // No term has two leaders.
+    for (const gap of before.role === "leader" ? [1, 2] : [0, 1, 2]) {
+      const term = asTerm(before.term + gap);
+      const { node, sent } = deliver(before, { type, term, commit: before.commit }, protocol);
+      const follows = node.role === "follower" && node.term === term && node.electionElapsed === 0;
+      const answers = sent.length === 1 && sent[0]!.type === answer && sent[0]!.term === term;
+      demand(follows && answers && sent[0]!.to === node.lead, "members follow a leader (F2)");
+    }
+    for (const gap of [1, 2]) {
+      const { node, sent } = deliver(before, { type, term: asTerm(before.term - gap) }, protocol);
+      const tells = sent.some((reply) => reply.type === "MsgAppResp" && reply.term === node.term);
+      demand(
+        isUnchanged(before, node) && (tells || type !== "MsgHeartbeat"),
+        "a stale leader is told (F3)",
+      );
+    }
+  }
+  for (const term of [before.term + 1, before.term + 2].map(asTerm)) {
+    const { node, sent } = deliver(before, { type: "MsgAppResp", term }, protocol);
+    const isTaught = isUnchanged(createTaughtNode(before, term, protocol.rules), node);
+    demand(isTaught && sent.length === 0, "a response teaches a higher term (F3)");
+  }
+}
+
+/** Checks that a member that hears from a leader keeps it for a whole timeout, and can hear it at any time. */
+function checkLease(start: NodeState, protocol: Protocol): void {
+  const term = asTerm(start.term + 1);
+  const follower = deliver(start, { type: "MsgHeartbeat", term }, protocol).node;
+  let node = follower;
+  for (let ticks = 1; ticks < protocol.rules.electionTick; ticks += 1) {
+    const result = runInput(node, { kind: "tick", fires: true }, protocol);
+    node = result.node;
+    const waits = isUnchanged({ ...follower, electionElapsed: ticks }, node);
+    demand(waits && result.sent.length === 0, "no timer expires early (F4)");
+    const heard = deliver(node, { type: "MsgHeartbeat", term }, protocol);
+    const isRenewed = isUnchanged(follower, heard.node) && heard.sent.length === 1;
+    demand(isRenewed, "members keep following a leader (F2)");
+  }
+}
+
+function checkExpiry(start: NodeState, protocol: Protocol): void {
+  let node = start;
+  for (let ticks = 0; ticks < computeMaxElectionTimeout(protocol.rules); ticks += 1) {
+    const result = runInput(node, { kind: "tick", fires: false }, protocol);
+    if (result.sent.length > 0) return;
+    node = result.node;
+  }
+  demand(false, "every timer expires (F4)");
+}
+
+/**
+ * Elects a candidate, and runs it for three timeouts.
+ *
+ * @param pace - A bare quorum answers just before each quorum check, or all answer before each tick.
+ */
+function checkLeading(candidate: NodeState, protocol: Protocol, pace: "slowest" | "fastest"): void {
+  const { members, electionTick } = protocol.rules;
+  const { id, term } = candidate;
+  const peers = members.filter((other) => other !== id);
+  const quorum = pace === "fastest" ? peers : peers.slice(0, quorumSize(members.length) - 1);
+  let node = candidate;
+  const respond = (type: Message["type"], reject: boolean): void => {
+    const index = reject ? lastIndex(candidate.log) : lastIndex(node.log);
+    for (const from of quorum)
+      node = deliver(node, { type, term, from, reject, index }, protocol).node;
+  };
+  respond("MsgVoteResp", false);
+  for (const state of ["probe", "replicate", "snapshot"] as const) {
+    for (const type of ["MsgPreVoteResp", "MsgVoteResp", "MsgAppResp"] as const) {
+      respond(type, true);
+      respond(type, false);
+    }
+    node = {
+      ...node,
+      progress: node.progress.map((peer) =>
+        peer.id === id ? peer : { ...peer, state, paused: true, recentActive: false },
+      ),
+    };
+    for (let ticks = 1; ticks <= electionTick; ticks += 1) {
+      if (pace === "fastest" || ticks === electionTick) respond("MsgHeartbeatResp", false);
+      const result = runInput(node, { kind: "tick", fires: true }, protocol);
+      node = result.node;
+      const heartbeats = result.sent.filter(({ type }) => type === "MsgHeartbeat");
+      const leads = node.role === "leader" && node.term === term;
+      demand(
+        leads && reachesAll(heartbeats, node, protocol.rules),
+        "a leader stays in office (F1)",
+      );
+    }
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * Interns sets of small integers. Equal sets get the same ID, so operations on them can be cached
+ * by ID.
+ */
+
+import { Interner } from "../../explore/interner.ts";
+
+/** Identifies a set within one `IntegerSetInterner`. */
+export type InternedSetId = number;
+
+/** Assigns an ID to each distinct set of integers, and computes unions of interned sets. */
+export class IntegerSetInterner {
+  readonly #elements: (readonly number[])[] = [];
+  readonly #interner = new Interner<readonly number[]>(
+    (ids) => ids.join(),
+    undefined,
+    this.#elements,
+  );
+
+  readonly empty: InternedSetId = this.of([]);
+
+  /** Returns the ID of the set with the given elements. */
+  of(ids: Iterable<number>): InternedSetId {
+    return this.#interner.idOf([...new Set(ids)].sort((a, b) => a - b));
+  }
+
+  /** Returns the elements in ascending order. */
+  elements(set: InternedSetId): readonly number[] {
+    return this.#elements[set]!;
+  }
+
+  union(a: InternedSetId, b: InternedSetId): InternedSetId {
+    return a === b || b === this.empty ? a : this.#merge(a, b);
+  }
+
+  readonly #merge = memoizeByIds((a, b) => this.of([...this.elements(a), ...this.elements(b)]));
+}
+
+/** Caches a pure function of one or two IDs. The function must not return undefined. */
+export function memoizeByIds<Value>(
+  compute: (a: number, b: number) => Value,
+): (a: number, b?: number) => Value {
+  const rows = new Map<number, Map<number, Value>>();
+  return (a, b = 0) => {
+    let row = rows.get(b);
+    if (row === undefined) rows.set(b, (row = new Map<number, Value>()));
+    let value = row.get(a);
+    if (value === undefined) row.set(a, (value = compute(a, b)));
+    return value;
+  };
+}

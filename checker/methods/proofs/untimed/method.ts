@@ -1,0 +1,62 @@
+/**
+ * Decides invariants, liveness and upper bounds in a scenario with the proof without tick counters
+ * (see methods/proofs/untimed), whose cost does not depend on the election timeout. It only reports "holds".
+ */
+
+import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
+import { isUntimedModelApplicable } from "./model.ts";
+import { proveWithoutTickCounters } from "./prove.ts";
+import type { UntimedProof } from "./prove.ts";
+import { completeEvidence } from "../../../properties/evidence.ts";
+import type { ClusterInvariant } from "../../../properties/invariants.ts";
+import { submitsWrite } from "../../../properties/properties.ts";
+import type { Property } from "../../../properties/properties.ts";
+import { listExercisedInvariants } from "../../exhaustive/lasso-search.ts";
+import { selectScenarioProperties } from "../../method.ts";
+import type { Finding, Method } from "../../method.ts";
+
+export const untimedProof: Method = {
+  name: "untimed",
+
+  plan(question) {
+    if (!isUntimedModelApplicable(question.setup)) return [];
+    const progress = selectScenarioProperties(question, "progress").filter(
+      (property) => "goal" in property || property.expectation === "boundedCount",
+    );
+    return [[...selectScenarioProperties(question, "safety", "counter"), ...progress]];
+  },
+
+  async run({ setup, properties }, budget) {
+    const invariants = properties.filter(
+      (property): property is ClusterInvariant => property.kind === "safety",
+    );
+    const hasWrite = properties.some(submitsWrite);
+    const proof = await proveWithoutTickCounters(setup, { invariants, hasWrite }, budget);
+    if (proof === null) return { findings: [], searches: [] };
+    // The untimed model has more executions, so an invariant that it exercises may be vacuous.
+    const exercised = await listExercisedInvariants(setup, proof.invariants, budget);
+    const findings = properties.flatMap(
+      (property) => deriveFinding(property, { ...proof, invariants: exercised }) ?? [],
+    );
+    return { findings, searches: [{ states: proof.states, stopReason: null }] };
+  },
+};
+
+/** Returns the finding that a property holds, or null if the proof does not show that. */
+function deriveFinding(property: Property, proof: UntimedProof): Finding | null {
+  const holds = { property, ...completeEvidence };
+  if (property.kind === "recovery" || property.kind === "eventually") return null;
+  if (property.kind !== "progress") {
+    const { bound } = property;
+    if (bound === undefined) return proof.invariants.includes(property) ? holds : null;
+    const label = bound.counter === "campaigns" ? edgeLabelFlags.campaign : edgeLabelFlags.stepDown;
+    return proof.bounds.get(label)! <= bound.max ? holds : null;
+  }
+  if (submitsWrite(property) && !proof.commitsWrite) return null;
+  if ("goal" in property)
+    return proof.recurrentStates?.every(property.goal) === true ? holds : null;
+  if (property.expectation !== "boundedCount") return null;
+  const upperBound = proof.bounds.get(property.label) ?? Infinity;
+  if (upperBound === Infinity || upperBound > (property.max ?? Infinity)) return null;
+  return upperBound === 0 ? { ...holds, largest: 0 } : { ...holds, upperBound };
+}

@@ -1,0 +1,408 @@
+/**
+ * The cluster without tick counters. It over-approximates the model on a synchronous FIFO network,
+ * and its size does not depend on the election timeout. Let T be `electionTick` and S the skew.
+ *
+ * Timers. Instead of its timer, a member keeps its *silence*: the number of times that its leader
+ * has ticked since the timer was reset, up to a limit of at most T - 2S. A member whose leader is
+ * not a running leader is at the limit. Clocks differ by at most S in either direction, so a member
+ * below the limit has ticked fewer than T times: it cannot time out, and its lease holds. At the
+ * limit nothing is known. The member may time out whenever the network is empty, and its lease may
+ * expire, after which it stays expired until a reset. A leader is its own leader, and may check its
+ * quorum only at the limit. Every step of the model is therefore a step here, or a tick without an effect.
+ *
+ * Fairness. In the model, a running member keeps ticking and its timer is bounded, so the timer is
+ * reset again and again. A fair execution of the model has a counterpart with the same resets.
+ *
+ * Order. Suppose that one member, the *hub*, sent every request in flight and will receive every
+ * other message, and that a request is waiting for member x. No clock ticks before it is handled,
+ * and the other members only respond to the hub, so nothing else can reach x first. Any execution
+ * can then be reordered, with the same steps at every member, so that it starts with a step of x.
+ * Only the steps of x are explored. `selectEagerRequest` excludes the cases in which a client or a
+ * repaired fault would defeat this argument.
+ *
+ * The reordering skips states in which x has not yet taken its step. It is used only if x is not a
+ * leader and keeps its entries, so that a violation of an invariant in a skipped state persists
+ * after the step. (A higher term of x could hide a violation of LeaderCompleteness, but only by a
+ * leader other than the hub, which was already a leader with the same log before the step.)
+ *
+ * Modules. steps.ts and module.ts check, on each step of a variant module, what this argument
+ * assumes about timers and about who sends requests. What no single step can show is not assumed
+ * of a module: that a restarted member ignores earlier responses, that only a leader acts on a
+ * write, and that an obsolete response stays without an effect.
+ */
+
+import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
+import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
+import { createMember } from "../../../../model/cluster/member.ts";
+import type { Member } from "../../../../model/cluster/member.ts";
+import { scenarioHasMembershipChanges } from "../../../../model/cluster/scenarios.ts";
+import type { ModelSetup } from "../../../../model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
+import { noNode } from "../../../../model/raft/ids.ts";
+import { isLibraryVariant } from "../../../variants/load.ts";
+import { assertTimerInRange, ProofAbandoned } from "./steps.ts";
+import type { UntimedMessage, UntimedNode, UntimedStep, UntimedSteps } from "./steps.ts";
+
+export interface UntimedMember {
+  readonly node: UntimedNode;
+  readonly up: boolean;
+  readonly isolated: boolean;
+  /** Whether the member may crash, restart or be isolated. */
+  readonly isTarget: boolean;
+  readonly silence: number;
+  /** Whether an earlier step has shown that the lease has expired. */
+  readonly isLeaseExpired: boolean;
+  /**
+   * The tick advance after a restart. It is shorter than a timeout, and a connected member does not
+   * tick before it, so a "pending" advance only raises the silence to its limit. An isolated member
+   * does tick, so its advance is "late": it may cause a timeout while messages are in flight.
+   */
+  readonly advance: "none" | "pending" | "late";
+}
+
+export interface UntimedState {
+  readonly members: readonly UntimedMember[];
+  /** The messages in flight, in the order in which they were sent. */
+  readonly messages: readonly UntimedMessage[];
+  readonly budget: RemainingBudget;
+}
+
+export interface UntimedEdge {
+  readonly target: UntimedState;
+  /** The bits of `edgeLabelFlags`. Here, `time` marks the tick of any member. */
+  readonly edgeLabels: number;
+  /** A bit for each member whose timer was reset. */
+  readonly resets: number;
+}
+
+/** The budgets that the untimed model spends. */
+export const untimedBudgetKinds = [
+  "losses",
+  "crashes",
+  "restarts",
+  "partitions",
+  "heals",
+  "proposals",
+] as const;
+
+/** Tests whether the argument above covers the rules, the network and the scenario. */
+export function isUntimedModelApplicable({ variant, scenario, searchConfig }: ModelSetup): boolean {
+  const { delay, order, dup, skew, timers } = searchConfig.network;
+  const { budgets, broken, flappingLinks, pauseTicks, unlimitedFaults, voters } = scenario;
+  return (
+    !isLibraryVariant(variant) &&
+    variant.rules.bug === null &&
+    delay === "sync" &&
+    order === "fifo" &&
+    dup === 0 &&
+    skew !== "async" &&
+    scenario.members > 1 &&
+    budgets.transfers === 0 &&
+    (budgets.reads ?? 0) === 0 &&
+    (budgets.compactions ?? 0) === 0 &&
+    !scenarioHasMembershipChanges(scenario) &&
+    [timers, broken, flappingLinks, pauseTicks, unlimitedFaults, voters].every(
+      (feature) => feature === undefined,
+    )
+  );
+}
+
+/** The transition relation. Its methods may throw {@link ProofAbandoned}. */
+export class UntimedModel {
+  readonly initial: UntimedState;
+  readonly #cluster: ClusterTransitionSystem;
+  readonly #steps: UntimedSteps;
+  readonly #silenceLimit: number;
+  readonly #renumber: ((state: UntimedState) => readonly UntimedState[]) | null;
+
+  /** @param renumber - Lists the canonical forms of a state (renumber.ts), if terms are normalized. */
+  constructor(
+    setup: ModelSetup,
+    cluster: ClusterTransitionSystem,
+    steps: UntimedSteps,
+    renumber: ((state: UntimedState) => readonly UntimedState[]) | null = null,
+  ) {
+    const { loss, skew } = setup.searchConfig.network;
+    const shortestTimeout = Math.min(...cluster.memberRules.map((rules) => rules.electionTick));
+    this.#cluster = cluster;
+    this.#steps = steps;
+    this.#renumber = renumber;
+    // A higher limit would add states without excluding executions: a connected follower misses at
+    // most `loss` heartbeats in a row.
+    this.#silenceLimit = Math.min(loss + 1, shortestTimeout - Math.max(1, 2 * Number(skew)));
+    if (this.#silenceLimit < 1) throw new ProofAbandoned("the election timeout is too short");
+    const [{ localStates, shared }] = cluster.initial;
+    for (const [i, { node, up }] of localStates.entries())
+      if (up) assertTimerInRange(node, cluster.memberRules[i]!);
+    const members = localStates.map(
+      ({ node, up, isolated, pendingAdvanceTicks }): UntimedMember => ({
+        node: steps.intern(node),
+        up,
+        isolated,
+        isTarget: setup.scenario.targets.includes(node.id),
+        silence: node.electionElapsed === 0 ? 0 : this.#silenceLimit,
+        isLeaseExpired: false,
+        advance: selectAdvance(pendingAdvanceTicks > 0, isolated),
+      }),
+    );
+    this.initial = this.#normalize({ members, messages: [], budget: shared.remainingBudget });
+  }
+
+  /**
+   * Lists the edges from a state. An edge continues through every eager step that has no
+   * alternative, so that the states between those steps need not be stored.
+   */
+  listEdges(state: UntimedState): UntimedEdge[] {
+    const edges =
+      this.#listEagerEdges(state) ?? state.members.flatMap((_, i) => this.#listEdgesOf(i, state));
+    return edges.map((edge) => {
+      for (;;) {
+        const eager = this.#listEagerEdges(edge.target);
+        if (eager?.length !== 1) return edge;
+        const { target, resets } = eager[0]!;
+        edge = { target, edgeLabels: edge.edgeLabels, resets: edge.resets | resets };
+      }
+    });
+  }
+
+  /** Lists the edges of one member that may be explored instead of all others, if there is one. */
+  #listEagerEdges(state: UntimedState): UntimedEdge[] | null {
+    const request = this.#selectEagerRequest(state);
+    return request === null ? null : this.#listEdgesOf(request.to, state);
+  }
+
+  #selectEagerRequest({ members, messages, budget }: UntimedState): UntimedMessage | null {
+    const request = messages.find(({ isRequest }) => isRequest);
+    if (request === undefined) return null;
+    const hub = request.from;
+    if (!messages.every(({ isRequest, from, to }) => (isRequest ? from : to) === hub)) return null;
+    // A partition of the hub that heals at once would discard an early response, but not a late one.
+    const mayHeal = budget.heals > 0 && (budget.partitions > 0 || members[hub]!.isolated);
+    if (mayHeal || members.some(({ advance }) => advance === "late")) return null;
+    // A write that goes to another leader would make that leader send requests.
+    const hasWrites =
+      budget.proposals > 0 || messages.some(({ message }) => message.type === "MsgProp");
+    const leads = hasWrites ? members.map(({ node }) => node.state.lead) : [];
+    if (leads.some((lead) => lead !== noNode && lead !== hub + 1)) return null;
+    // A restart of the hub also discards only an early response, so that one must not matter to a
+    // follower.
+    const hubTerm = members[hub]!.node.state.term;
+    const mayRestart = budget.restarts > 0 && (budget.crashes > 0 || !members[hub]!.up);
+    if (this.#steps.isModule && (hasWrites || mayRestart)) return null;
+    const isEager = this.#deliver(members[request.to]!, request).every(
+      ({ isMonotonic, sent }) =>
+        isMonotonic && (!mayRestart || sent.every((response) => !raisesTerm(response, hubTerm))),
+    );
+    return isEager ? request : null;
+  }
+
+  #listEdgesOf(i: number, state: UntimedState): UntimedEdge[] {
+    const edges = this.#listStepsOf(i, state);
+    if (this.#renumber === null) return edges;
+    const renumbered: UntimedEdge[] = [];
+    for (const { target, edgeLabels, resets } of edges)
+      for (const form of this.#renumber(target))
+        renumbered.push({ target: form, edgeLabels, resets });
+    return renumbered;
+  }
+
+  #listStepsOf(i: number, state: UntimedState): UntimedEdge[] {
+    const member = state.members[i]!;
+    if (!member.up) return this.#listRestarts(i, state);
+    const edges = this.#listDeliveries(i, state);
+    if (state.messages.length === 0) edges.push(...this.#listTicks(i, state));
+    if (member.advance !== "none") edges.push(...this.#listAdvances(i, state));
+    if (state.budget.proposals > 0 && member.node.state.lead !== noNode) {
+      const spent = spend(state, "proposals");
+      edges.push(...this.#steps.propose(member.node).map((step) => this.#apply(i, spent, step)));
+    }
+    if (member.isTarget) edges.push(...this.#listFaults(i, state));
+    return edges;
+  }
+
+  /** Lists the delivery and the loss of the first message in each channel to a member. */
+  #listDeliveries(i: number, state: UntimedState): UntimedEdge[] {
+    const edges: UntimedEdge[] = [];
+    let senders = 0;
+    for (let position = 0; position < state.messages.length; position += 1) {
+      const message = state.messages[position]!;
+      if (message.to !== i || (senders & (1 << message.from)) !== 0) continue;
+      senders |= 1 << message.from;
+      const { members, messages, budget } = state;
+      const rest = { members, messages: messages.toSpliced(position, 1), budget };
+      for (const step of this.#deliver(members[i]!, message))
+        edges.push(this.#apply(i, rest, step));
+      if (budget.losses > 0) edges.push(this.#toEdge(spend(rest, "losses")));
+    }
+    return edges;
+  }
+
+  #deliver(member: UntimedMember, message: UntimedMessage): readonly UntimedStep[] {
+    const steps = this.#steps.deliver(member.node, message);
+    if (steps.length === 1) return steps;
+    if (member.isLeaseExpired) return steps.filter((step) => step.isPossibleAfterLease);
+    return steps.filter((step) => step.isPossibleInLease || member.silence === this.#silenceLimit);
+  }
+
+  #listTicks(i: number, state: UntimedState): UntimedEdge[] {
+    const { node, silence, advance, isolated } = state.members[i]!;
+    if (advance !== "none" && !isolated) return [];
+    const isAtLimit = silence === this.#silenceLimit;
+    if (!node.isLeader) {
+      const timeouts = isAtLimit ? this.#steps.timeOut(node) : [];
+      return timeouts.map((step) => this.#apply(i, state, step, edgeLabelFlags.time));
+    }
+    const reports = this.#steps.reportSnapshots(node);
+    if (reports.length > 0) return reports.map((step) => this.#apply(i, state, step));
+    const members = state.members.map((member) =>
+      member.node.state.lead === i + 1 && member.silence < this.#silenceLimit
+        ? { ...member, silence: member.silence + 1 }
+        : member,
+    );
+    const quorumChecks = isAtLimit ? this.#steps.tickLeader(node, true) : [];
+    return [...this.#steps.tickLeader(node, false), ...quorumChecks].map((step) =>
+      this.#apply(i, { ...state, members }, step, edgeLabelFlags.time),
+    );
+  }
+
+  #listAdvances(i: number, state: UntimedState): UntimedEdge[] {
+    const { node, advance, isolated } = state.members[i]!;
+    // A pending advance has no effect before the next tick, so it can wait for an empty network.
+    if (isolated || (advance === "pending" && state.messages.length > 0)) return [];
+    if (node.isLeader) throw new ProofAbandoned("a leader advances its clock");
+    const advanced = update(i, state, { advance: "none", silence: this.#silenceLimit });
+    const timeouts = advance === "late" ? this.#steps.timeOut(node) : [];
+    return [
+      this.#toEdge(advanced),
+      // The remaining ticks of the advance follow the timeout.
+      ...timeouts
+        .map((step) => this.#apply(i, advanced, step))
+        .map((edge) => ({
+          ...edge,
+          target: update(i, edge.target, { silence: this.#silenceLimit }),
+        })),
+    ];
+  }
+
+  #listFaults(i: number, state: UntimedState): UntimedEdge[] {
+    const { crashes, partitions, heals } = state.budget;
+    if (crashes + partitions + heals === 0) return [];
+    const { node, isolated, advance } = state.members[i]!;
+    const withoutInbox = { ...state, messages: state.messages.filter(({ to }) => to !== i) };
+    const targets: UntimedState[] = [];
+    if (crashes > 0) {
+      const crashed = { node: this.#steps.crash(node), up: false, isLeaseExpired: false };
+      targets.push(update(i, spend(withoutInbox, "crashes"), { ...crashed, advance: "none" }));
+    }
+    if (partitions > 0 && !isolated) {
+      const cut = { isolated: true, advance: selectAdvance(advance !== "none", true) };
+      targets.push(update(i, spend(withoutInbox, "partitions"), cut));
+    }
+    if (heals > 0 && isolated) targets.push(update(i, spend(state, "heals"), { isolated: false }));
+    return targets.map((target) => this.#toEdge(target));
+  }
+
+  #listRestarts(i: number, state: UntimedState): UntimedEdge[] {
+    const { node, isTarget, isolated } = state.members[i]!;
+    if (!isTarget || state.budget.restarts === 0) return [];
+    const { restartTicks, electionTick } = this.#cluster.memberRules[i]!;
+    const isPending = restartTicks === "electionTickLess2OncePeersConnect" && electionTick > 2;
+    const advance = selectAdvance(isPending, isolated);
+    const restarted = update(i, spend(state, "restarts"), { advance });
+    return this.#steps.restart(node).map((step) => this.#apply(i, restarted, step));
+  }
+
+  /** Applies a Raft step of a member, and sends its messages. */
+  #apply(i: number, state: UntimedState, step: UntimedStep, edgeLabels = 0): UntimedEdge {
+    const before = state.members[i]!;
+    const keepsLeader = step.node.state.lead === before.node.state.lead;
+    const kept = keepsLeader ? before.silence : this.#silenceLimit;
+    const after: UntimedMember = {
+      node: step.node,
+      up: true,
+      isolated: before.isolated,
+      isTarget: before.isTarget,
+      silence: step.resetsTimer ? 0 : kept,
+      isLeaseExpired:
+        keepsLeader && !step.resetsTimer && (before.isLeaseExpired || !step.isPossibleInLease),
+      advance: before.advance,
+    };
+    const members = state.members.slice();
+    members[i] = after;
+    const messages = state.messages.slice();
+    for (const message of before.isolated ? [] : step.sent) {
+      const { up, isolated } = members[message.to]!;
+      if (up && !isolated) messages.push(message);
+    }
+    return {
+      target: this.#normalize({ members, messages, budget: state.budget }),
+      edgeLabels: edgeLabels | step.edgeLabels,
+      resets: step.resetsTimer ? 1 << i : 0,
+    };
+  }
+
+  #toEdge(target: UntimedState): UntimedEdge {
+    return { target: this.#normalize(target), edgeLabels: 0, resets: 0 };
+  }
+
+  /** Raises the silence of members without a running leader, and removes obsolete responses. */
+  #normalize({ members, messages, budget }: UntimedState): UntimedState {
+    return {
+      members: members.map((member) =>
+        member.silence === this.#silenceLimit || hasRunningLeader(member, members)
+          ? member
+          : { ...member, silence: this.#silenceLimit },
+      ),
+      messages: messages.filter((message) => !this.#isObsolete(message, members[message.to]!)),
+      budget,
+    };
+  }
+
+  /**
+   * Tests whether a response is ignored now and until the network is empty. Terms never decrease, a
+   * later campaign has a higher term, and only a tick starts a pre-vote.
+   */
+  #isObsolete(response: UntimedMessage, receiver: UntimedMember): boolean {
+    if (this.#steps.isModule) return false;
+    const { type, term } = response.message;
+    const { role, term: receiverTerm } = receiver.node.state;
+    if (response.isRequest || type === "MsgProp" || raisesTerm(response, receiverTerm))
+      return false;
+    const isAwaited =
+      type === "MsgPreVoteResp"
+        ? role === "preCandidate" || receiver.advance === "late"
+        : term === receiverTerm && (type !== "MsgVoteResp" || role === "candidate");
+    if (isAwaited) return false;
+    const isIgnored = this.#deliver(receiver, response).every(
+      ({ node, sent, resetsTimer }) => node === receiver.node && sent.length === 0 && !resetsTimer,
+    );
+    if (!isIgnored) throw new ProofAbandoned("an obsolete response has an effect");
+    return true;
+  }
+}
+
+/** Returns the members in the form that properties read. Their timers and inboxes are empty. */
+export const toModelMembers = ({ members }: UntimedState): Member[] =>
+  members.map(({ node, up, isolated }) => ({ ...createMember(node.state), up, isolated }));
+
+const hasRunningLeader = ({ node }: UntimedMember, members: readonly UntimedMember[]): boolean =>
+  node.state.lead !== noNode && members[node.state.lead - 1]!.node.isLeader;
+
+function selectAdvance(isPending: boolean, isIsolated: boolean): UntimedMember["advance"] {
+  if (!isPending) return "none";
+  return isIsolated ? "late" : "pending";
+}
+
+/** Tests whether a response would make a receiver in this term move to a higher one. */
+const raisesTerm = ({ message }: UntimedMessage, receiverTerm: number): boolean =>
+  message.term > receiverTerm && (message.type !== "MsgPreVoteResp" || message.reject);
+
+const update = (i: number, state: UntimedState, changes: Partial<UntimedMember>): UntimedState => ({
+  ...state,
+  members: state.members.with(i, { ...state.members[i]!, ...changes }),
+});
+
+const spend = (state: UntimedState, kind: (typeof untimedBudgetKinds)[number]): UntimedState => ({
+  ...state,
+  budget: { ...state.budget, [kind]: state.budget[kind] - 1 },
+});

@@ -1,0 +1,183 @@
+/**
+ * The proof without tick counters: explores the untimed model (model.ts) and derives what holds in
+ * every execution of the real model. The untimed model has more executions, so nothing that it
+ * finds is a counterexample, and its worst cases are upper bounds.
+ */
+
+import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
+import { createMember, toObservableMemberState } from "../../../../model/cluster/member.ts";
+import type { Member } from "../../../../model/cluster/member.ts";
+import type { ModelSetup } from "../../../../model/cluster/setup.ts";
+import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
+import type { NodeState } from "../../../../model/raft/node.ts";
+import { countEdgesWithLabel, findWorstCasePath } from "../../exhaustive/worst-case.ts";
+import { BudgetSpentError } from "../../../explore/budget.ts";
+import type { Budget } from "../../../explore/budget.ts";
+import type { ClusterInvariant } from "../../../properties/invariants.ts";
+import { VariantModuleContractError } from "../../../variants/step-call.ts";
+import { createTransitionSystemForSetup } from "../../../variants/transition-system.ts";
+import { proveWriteCommits } from "./client-write.ts";
+import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
+import type { UntimedGraph } from "./graph.ts";
+import { toModelMembers, UntimedModel } from "./model.ts";
+import type { UntimedState } from "./model.ts";
+import { adaptModule } from "./module.ts";
+import { createRenumberer } from "./renumber.ts";
+import { ProofAbandoned, SymmetryBroken, UntimedSteps } from "./steps.ts";
+import type { UntimedNode } from "./steps.ts";
+
+export interface UntimedProof {
+  readonly states: number;
+  /** The invariants that hold in every execution, and that some untimed state exercises. */
+  readonly invariants: readonly ClusterInvariant[];
+  /**
+   * Upper bounds on the number of campaigns and of step-downs in one execution, by edge label.
+   * Infinity means no bound.
+   */
+  readonly bounds: ReadonlyMap<number, number>;
+  /**
+   * If every fair execution has finitely many elections, the states with an empty network that a
+   * fair execution may visit infinitely often. Otherwise null.
+   */
+  readonly recurrentStates: readonly (readonly Member[])[] | null;
+  /** Whether a write was requested, and commits on all connected members in every settled state. */
+  readonly commitsWrite: boolean;
+}
+
+export interface UntimedGoals {
+  /** Safety invariants, which compare at most two members at a time. */
+  readonly invariants: readonly ClusterInvariant[];
+  /** Whether to submit one more write once the cluster has settled (client-write.ts). */
+  readonly hasWrite: boolean;
+}
+
+/**
+ * Runs the proof on a setup for which `isUntimedModelApplicable` holds.
+ *
+ * @returns Null if a limit was reached, an assumption about the rules failed, or terms kept growing.
+ */
+export async function proveWithoutTickCounters(
+  setup: ModelSetup,
+  goals: UntimedGoals,
+  budget: Budget,
+  isSymmetric = true,
+): Promise<UntimedProof | null> {
+  const cluster = createTransitionSystemForSetup(setup);
+  const nodes = cluster.initial[0].localStates.map(({ node }) => node);
+  // Term 0 is never renumbered.
+  const lowestTerm = Math.min(...nodes.map(({ term }) => term));
+  const normalizes = lowestTerm > 0 && cluster.memberRules.some(({ preVote }) => !preVote);
+  const monitor = new InvariantMonitor(goals.invariants);
+  const countTerms = ({ term, log }: NodeState): number => (normalizes ? log.runs.length : term);
+  const maxTerms = Math.max(...nodes.map(countTerms)) + estimateElections(setup);
+  const onStep = (before: NodeState, after: NodeState): void => {
+    if (countTerms(after) > maxTerms) throw new ProofAbandoned("terms keep growing");
+    monitor.checkStep(before, after);
+  };
+  const { variant } = setup;
+  const module =
+    variant.rules.module === undefined
+      ? undefined
+      : adaptModule(variant, normalizes ? setup.scenario.term : null, isSymmetric);
+  const steps = new UntimedSteps(cluster.memberRules, onStep, module, isSymmetric);
+  try {
+    const renumber = normalizes ? createRenumberer(setup, steps) : null;
+    const model = new UntimedModel(setup, cluster, steps, renumber);
+    const explored = await exploreUntimedModel(
+      model,
+      [model.initial],
+      (state) => monitor.check(state),
+      budget,
+    );
+    if (explored === null) return null;
+    const graph = { ...explored, throwIfAborted: () => budget.throwIfSpent() };
+    const recurrence = findFairRecurrence(graph);
+    const keepsElecting = (recurrence.edgeLabels & edgeLabelFlags.election) !== 0;
+    const verified = monitor.listVerified();
+    const concrete = new UntimedModel(setup, cluster, steps);
+    const writeStates =
+      goals.hasWrite && !keepsElecting
+        ? await proveWriteCommits(concrete, steps, recurrence.states, budget)
+        : null;
+    return {
+      states: graph.states + (writeStates ?? 0),
+      commitsWrite: writeStates !== null,
+      invariants: verified,
+      bounds: new Map(
+        [edgeLabelFlags.campaign, edgeLabelFlags.stepDown].map((label) => [
+          label,
+          countAtMost(graph, label),
+        ]),
+      ),
+      recurrentStates: keepsElecting ? null : recurrence.states.map(toModelMembers),
+    };
+  } catch (error) {
+    if (error instanceof SymmetryBroken)
+      return await proveWithoutTickCounters(setup, goals, budget, false);
+    // A module may break its contract in a state that only the untimed model reaches.
+    const expected = [ProofAbandoned, BudgetSpentError, VariantModuleContractError];
+    if (expected.some((type) => error instanceof type)) return null;
+    throw error;
+  }
+}
+
+/**
+ * Returns the growth of terms, or of the distinct terms in a normalized log, beyond which the model
+ * is probably infinite. With PreVote, a fault causes at most two more election rounds.
+ */
+function estimateElections({ scenario, searchConfig }: ModelSetup): number {
+  const { crashes, restarts, partitions, heals } = scenario.budgets;
+  return 4 + 2 * (searchConfig.network.loss + crashes + restarts + partitions + heals);
+}
+
+function countAtMost(graph: UntimedGraph, label: number): number {
+  const weights = countEdgesWithLabel(graph, label);
+  const result = findWorstCasePath(graph, { weights, until: null, endsWith: 0 });
+  return result.kind === "bounded" ? result.worst : Infinity;
+}
+
+const observeNode = (node: NodeState) => toObservableMemberState(createMember(node));
+
+/** Evaluates invariants on the states and steps of the untimed model. */
+class InvariantMonitor {
+  readonly #unviolated: Set<ClusterInvariant>;
+  readonly #exercised = new Set<ClusterInvariant>();
+  readonly #checkedObservations = new Set<string>();
+  readonly #numberObservation = createNumbering();
+
+  constructor(invariants: readonly ClusterInvariant[]) {
+    this.#unviolated = new Set(invariants);
+  }
+
+  check(state: UntimedState): void {
+    if (this.#unviolated.size === 0) return;
+    const ids = state.members.map(({ node, up }) => (up ? 1 : -1) * this.#identify(node));
+    const key = ids.sort((a, b) => a - b).join();
+    if (this.#checkedObservations.has(key)) return;
+    this.#checkedObservations.add(key);
+    const localStates = toModelMembers(state).map(toObservableMemberState);
+    const observed = { localStates, shared: { campaigns: 0, stepDowns: 0 } };
+    for (const invariant of this.#unviolated) {
+      if ((invariant.checkState?.(observed) ?? null) !== null) this.#unviolated.delete(invariant);
+      if (!this.#exercised.has(invariant) && invariant.relevant(observed))
+        this.#exercised.add(invariant);
+    }
+  }
+
+  checkStep(before: NodeState, after: NodeState): void {
+    for (const invariant of this.#unviolated) {
+      const violation = invariant.checkTransition?.(observeNode(before), observeNode(after));
+      if ((violation ?? null) !== null) this.#unviolated.delete(invariant);
+    }
+  }
+
+  listVerified(): ClusterInvariant[] {
+    return [...this.#unviolated].filter((invariant) => this.#exercised.has(invariant));
+  }
+
+  /** Returns a positive number that identifies what invariants observe, except for member IDs. */
+  readonly #identify = memoizeByObject(({ state }: UntimedNode): number => {
+    const { id, vote, ...anonymous } = observeNode(state);
+    return this.#numberObservation(JSON.stringify([anonymous, Math.sign(vote)]));
+  });
+}

@@ -1,0 +1,435 @@
+/**
+ * Runs the real step function on nodes whose tick counters are unknown, and checks on each step what
+ * the argument in model.ts assumes about the rules. Nodes, messages and steps are interned.
+ */
+
+import { range, uniq } from "es-toolkit";
+
+import { createNumbering } from "../../../../model/memoize.ts";
+import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
+import {
+  crashMember,
+  extractRaftStepEffects,
+} from "../../../../model/cluster/member-transition.ts";
+import {
+  createMember,
+  messageKey,
+  nodeStateKey,
+  progressKey,
+} from "../../../../model/cluster/member.ts";
+import { computeMaxElectionTimeout } from "../../../../model/raft/election.ts";
+import { noNode } from "../../../../model/raft/ids.ts";
+import { withTimeoutDraws } from "../../../../model/raft/inputs.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
+import { lastIndex } from "../../../../model/raft/log.ts";
+import type { Message } from "../../../../model/raft/message.ts";
+import type { NodeState } from "../../../../model/raft/node.ts";
+import type { RaftRules } from "../../../../model/raft/rules.ts";
+import { createSnapshotStatusMessage, stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { permuteMessage, permuteNode } from "../../../../model/reductions/symmetry.ts";
+import type { MemberPermutation } from "../../../../model/reductions/symmetry.ts";
+import { findRaftLogOverlapsUpTo } from "../../../properties/invariants.ts";
+import { stepResultKey } from "../../../variants/step-call.ts";
+
+/** Thrown when the proof cannot continue. It says nothing about the properties. */
+export class ProofAbandoned extends Error {}
+
+/** Thrown when a step depends on member IDs. The proof can be repeated without symmetry. */
+export class SymmetryBroken extends ProofAbandoned {}
+
+type StepFunction<Result> = (
+  node: NodeState,
+  input: InputWithoutTimeoutDraws,
+  rules: RaftRules,
+) => Result;
+
+/** The step function of a variant, for nodes whose timeout is unknown. */
+export interface UntimedRules {
+  readonly step: StepFunction<RaftStepResult>;
+  /** Checks each distinct result of a module (module.ts). Built-in rules have no audit. */
+  readonly audit?: StepFunction<void>;
+}
+
+const stepBuiltIn: UntimedRules["step"] = (node, input, rules) =>
+  stepNodeUnfrozen(node, withTimeoutDraws(input, "open"), rules);
+
+/** A node without its election timer. Equal nodes are the same object. */
+export interface UntimedNode {
+  readonly state: NodeState;
+  readonly isLeader: boolean;
+  /** Identifies the node's rules and the fields that contain no member ID. */
+  readonly shape: number;
+  /** For each member, identifies what the node records about it, without its ID. */
+  readonly relations: readonly number[];
+  /** The steps that have been computed, by input. */
+  readonly steps: Map<string | number, readonly UntimedStep[]>;
+}
+
+/** A message whose ends are process indexes. Equal messages are the same object. */
+export interface UntimedMessage {
+  readonly message: Message;
+  readonly id: number;
+  readonly from: number;
+  readonly to: number;
+  /** Whether a leader or a candidate sent the message, and expects a response. */
+  readonly isRequest: boolean;
+  /** Identifies the fields that contain no member ID. */
+  readonly shape: number;
+}
+
+export interface UntimedStep {
+  readonly node: UntimedNode;
+  readonly sent: readonly UntimedMessage[];
+  readonly resetsTimer: boolean;
+  /** Whether the step is possible within `electionTick` ticks of a reset, and after that. */
+  readonly isPossibleInLease: boolean;
+  readonly isPossibleAfterLease: boolean;
+  readonly edgeLabels: number;
+  /** Whether the node is not a leader, and keeps its entries and at least its commit index. */
+  readonly isMonotonic: boolean;
+}
+
+/** The ranges of `electionElapsed` in which a step is run. */
+type TimerRange = "any" | "beforeQuorumCheck" | "atQuorumCheck" | "atTimeout";
+
+/** The steps of the members of one cluster. Every method may throw {@link ProofAbandoned}. */
+export class UntimedSteps {
+  readonly isModule: boolean;
+  readonly #memberRules: readonly RaftRules[];
+  readonly #onStep: (before: NodeState, after: NodeState) => void;
+  readonly #rules: UntimedRules;
+  readonly #isSymmetric: boolean;
+  /** The combinations of a node's shape and an input's shape that have been tested for symmetry. */
+  readonly #symmetricKinds = new Set<string>();
+  readonly #quietNodes = new Set<UntimedNode>();
+  readonly #nodes = new Map<string, UntimedNode>();
+  readonly #messages = new Map<string, UntimedMessage>();
+  readonly #identify = createNumbering();
+
+  /**
+   * @param onStep - Called at least once for each distinct step, including crashes.
+   * @param isSymmetric - Whether nodes that differ only in member IDs get the same shape.
+   */
+  constructor(
+    memberRules: readonly RaftRules[],
+    onStep: (before: NodeState, after: NodeState) => void,
+    rules: UntimedRules = { step: stepBuiltIn },
+    isSymmetric = true,
+  ) {
+    this.isModule = rules.audit !== undefined;
+    this.#rules = rules;
+    this.#isSymmetric = isSymmetric;
+    this.#memberRules = memberRules;
+    this.#onStep = onStep;
+  }
+
+  /** Returns the node without its election timer. */
+  intern(timed: NodeState): UntimedNode {
+    const rules = this.#rulesOf(timed);
+    const state = { ...timed, electionElapsed: 0, timeout: rules.electionTick, timeoutOpen: true };
+    const key = nodeStateKey(state);
+    const known = this.#nodes.get(key);
+    if (known !== undefined) return known;
+    const anonymous = { ...state, id: noNode, vote: noNode, lead: noNode, votes: [], progress: [] };
+    const kind = this.#isSymmetric ? this.#memberRules.indexOf(rules) : state.id;
+    const node: UntimedNode = {
+      state,
+      isLeader: state.role === "leader",
+      shape: this.#identify(`${kind} ${nodeStateKey(anonymous)}`),
+      relations: rules.members.map((id) => {
+        const vote = state.votes.find(({ from }) => from === id);
+        const progress = state.progress.find((peer) => peer.id === id);
+        const peer = progress && progressKey({ ...progress, id: noNode });
+        return this.#identify([state.vote === id, state.lead === id, vote?.granted, peer].join());
+      }),
+      steps: new Map(),
+    };
+    this.#nodes.set(key, node);
+    return node;
+  }
+
+  deliver(node: UntimedNode, { message, id }: UntimedMessage): readonly UntimedStep[] {
+    return node.steps.get(id) ?? this.#compute(node, id, { kind: "deliver", message }, "any");
+  }
+
+  propose(node: UntimedNode): readonly UntimedStep[] {
+    return node.steps.get("propose") ?? this.#compute(node, "propose", { kind: "propose" }, "any");
+  }
+
+  /** A leader's tick on which it sends heartbeats, with or without a quorum check before them. */
+  tickLeader(node: UntimedNode, checksQuorum: boolean): readonly UntimedStep[] {
+    const timers = checksQuorum ? "atQuorumCheck" : "beforeQuorumCheck";
+    return (
+      node.steps.get(timers) ?? this.#compute(node, timers, { kind: "tick", fires: false }, timers)
+    );
+  }
+
+  /** The tick on which the election timeout of a non-leader expires. */
+  timeOut(node: UntimedNode): readonly UntimedStep[] {
+    return (
+      node.steps.get("timeout") ??
+      this.#compute(node, "timeout", { kind: "tick", fires: true }, "atTimeout")
+    );
+  }
+
+  /** The server's reports about unanswered snapshots, which precede the leader's next tick. */
+  reportSnapshots(node: UntimedNode): readonly UntimedStep[] {
+    const waiting = node.state.progress.filter(({ state }) => state === "snapshot");
+    const reports = waiting.flatMap(({ id }) =>
+      [true, false].map((hasFailed) => createSnapshotStatusMessage(node.state, id, hasFailed)),
+    );
+    return reports.flatMap((report) => this.deliver(node, this.internMessage(report)));
+  }
+
+  crash(node: UntimedNode): UntimedNode {
+    const crashed = this.intern(crashMember(createMember(node.state)).node);
+    this.#onStep(node.state, crashed.state);
+    // A module's restart step may read the state from before the crash, which is discarded here.
+    const isForgotten = (step: UntimedStep): boolean =>
+      this.restart(crashed).some((known) => hasSameEffect(known, { ...step, edgeLabels: 0 }));
+    if (this.isModule && !this.restart(node).every(isForgotten))
+      throw new ProofAbandoned("a restart depends on volatile state");
+    return crashed;
+  }
+
+  restart(node: UntimedNode): readonly UntimedStep[] {
+    const { restartTicks, electionTick } = this.#rulesOf(node.state);
+    const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
+    return (
+      node.steps.get("restart") ??
+      this.#compute(node, "restart", { kind: "restart", advance }, "any")
+    );
+  }
+
+  /** Checks that a tick on which no timeout expires changes only the timer of a non-leader. */
+  #assertQuietTicks({ state }: UntimedNode): void {
+    const rules = this.#rulesOf(state);
+    const tick = { kind: "tick", fires: false } as const;
+    this.#rules.audit?.(state, tick, rules);
+    for (const electionElapsed of range(computeMaxElectionTimeout(rules) - 1)) {
+      const timeout = Math.max(rules.electionTick, electionElapsed + 2);
+      const before = { ...state, electionElapsed, timeout, timeoutOpen: false };
+      const { node, sent } = this.#rules.step(before, tick, rules);
+      const expected = { ...before, electionElapsed: electionElapsed + 1 };
+      if (sent.length > 0 || nodeStateKey(node) !== nodeStateKey(expected))
+        throw new ProofAbandoned("a tick before the election timeout has an effect");
+    }
+  }
+
+  /**
+   * Checks that a step is the same when the member IDs are rotated, so that each member takes it
+   * once. Only the first step of each kind is checked, because module.ts checks a module's steps.
+   */
+  #assertSymmetric(kind: string, before: NodeState, input: InputWithoutTimeoutDraws): void {
+    if (!this.#isSymmetric || this.isModule || this.#symmetricKinds.has(kind)) return;
+    this.#symmetricKinds.add(kind);
+    const rules = this.#rulesOf(before);
+    const members = range(rules.members.length);
+    const results = members.map((by) => {
+      const rotation = members.map((i) => (i + by) % members.length);
+      return stepResultKey(stepRenamed(this.#rules.step, rotation, before, input, rules));
+    });
+    if (uniq(results).length > 1) throw new SymmetryBroken("a step depends on member IDs");
+  }
+
+  /** Lists the steps on an input. Of those that differ only in member IDs, one is run and the others are renamed. */
+  #compute(
+    node: UntimedNode,
+    key: string | number,
+    input: InputWithoutTimeoutDraws,
+    timers: TimerRange,
+  ): readonly UntimedStep[] {
+    const sender = input.kind === "deliver" ? input.message.from : noNode;
+    const { relations, state } = node;
+    const front = uniq([state.id, sender])
+      .filter((id) => id !== noNode)
+      .map((id) => id - 1);
+    const others = range(relations.length).filter((i) => !front.includes(i));
+    const order = [...front, ...others.sort((a, b) => relations[a]! - relations[b]!)];
+    let steps: readonly UntimedStep[];
+    if (
+      !this.#isSymmetric ||
+      uniq(this.#memberRules).length > 1 ||
+      order.every((i, rank) => i === rank)
+    ) {
+      steps = this.#runAtEachTimerValue(node, key, input, timers);
+    } else {
+      const first = this.intern(renameNode(node.state, invert(order)));
+      const renamed = renameInput(input, invert(order));
+      const renamedKey = renamed.kind === "deliver" ? this.internMessage(renamed.message).id : key;
+      const known =
+        first.steps.get(renamedKey) ?? this.#compute(first, renamedKey, renamed, timers);
+      steps = known.map((step) => ({
+        ...step,
+        node: this.intern(renameNode(step.node.state, order)),
+        sent: step.sent.map(({ message }) => this.internMessage(permuteMessage(message, order))),
+      }));
+    }
+    node.steps.set(key, steps);
+    return steps;
+  }
+
+  #runAtEachTimerValue(
+    node: UntimedNode,
+    key: string | number,
+    input: InputWithoutTimeoutDraws,
+    timers: TimerRange,
+  ): readonly UntimedStep[] {
+    if (!node.isLeader && !this.#quietNodes.has(node)) this.#assertQuietTicks(node);
+    this.#quietNodes.add(node);
+    const rules = this.#rulesOf(node.state);
+    const kind = `${node.shape} ${input.kind === "deliver" ? this.internMessage(input.message).shape : key}`;
+    const steps: UntimedStep[] = [];
+    for (const electionElapsed of listTimerValues(timers, node, rules, this.isModule)) {
+      const before = { ...node.state, electionElapsed };
+      const step = this.#run(before, input);
+      if (!step.resetsTimer && (timers === "atTimeout" || timers === "atQuorumCheck"))
+        throw new ProofAbandoned("an expired timer is not reset");
+      // A timer that stays at 0 may or may not have been reset.
+      const isUnclear = electionElapsed === 0 && timers === "any" && step.resetsTimer;
+      if (isUnclear && steps.some((known) => known.isPossibleInLease && hasSameEffect(known, step)))
+        continue;
+      const position = steps.findIndex(
+        (known) => known.resetsTimer === step.resetsTimer && hasSameEffect(known, step),
+      );
+      if (position === -1) {
+        this.#onStep(before, step.node.state);
+        this.#rules.audit?.(before, input, rules);
+        this.#assertSymmetric(kind, before, input);
+        steps.push(step);
+      } else {
+        const isPossibleInLease = step.isPossibleInLease || steps[position]!.isPossibleInLease;
+        const isPossibleAfterLease =
+          step.isPossibleAfterLease || steps[position]!.isPossibleAfterLease;
+        steps[position] = { ...step, isPossibleInLease, isPossibleAfterLease };
+      }
+    }
+    return steps;
+  }
+
+  #run(before: NodeState, input: InputWithoutTimeoutDraws): UntimedStep {
+    const rules = this.#rulesOf(before);
+    const result = this.#rules.step(before, input, rules);
+    const effects = extractRaftStepEffects(before, result, this.isModule);
+    const { node: after, campaigns, isElected, isDeposed } = effects;
+    if (after === null || campaigns > 1) throw new ProofAbandoned("a member may panic");
+    const elapsed = result.node.electionElapsed;
+    const isCounted = elapsed === before.electionElapsed + (input.kind === "tick" ? 1 : 0);
+    const isTimerRegular = elapsed === 0 || isCounted || input.kind === "restart";
+    if (!isTimerRegular || after.timeout < rules.electionTick)
+      throw new ProofAbandoned("a step changes the election timer in an unknown way");
+    const sent = result.sent.map((message) => this.internMessage(message));
+    if (input.kind === "deliver" && isRequest(input.message)) {
+      const onlyResponds = sent.every(
+        ({ message }) => isResponse(message) && message.to === input.message.from,
+      );
+      if (!onlyResponds || isElected || campaigns > 0)
+        throw new ProofAbandoned("a request causes more than a response");
+    } else if (input.kind === "deliver" && isResponse(input.message)) {
+      if (!result.sent.every(isRequest))
+        throw new ProofAbandoned("a response causes more than requests");
+    }
+    return {
+      node: this.intern(after),
+      sent,
+      resetsTimer: elapsed === 0,
+      isPossibleInLease: before.electionElapsed < rules.electionTick,
+      isPossibleAfterLease: before.electionElapsed >= rules.electionTick,
+      edgeLabels:
+        (campaigns > 0 ? edgeLabelFlags.campaign : 0) |
+        (isElected ? edgeLabelFlags.election : 0) |
+        (isDeposed ? edgeLabelFlags.stepDown : 0),
+      isMonotonic: before.role !== "leader" && keepsEntries(before, after),
+    };
+  }
+
+  internMessage(message: Message): UntimedMessage {
+    const key = messageKey(message);
+    const known = this.#messages.get(key);
+    if (known !== undefined) return known;
+    const interned = {
+      message,
+      id: this.#messages.size + 1,
+      from: message.from - 1,
+      to: message.to - 1,
+      isRequest: isRequest(message),
+      shape: this.#identify(messageKey({ ...message, from: noNode, to: noNode })),
+    };
+    this.#messages.set(key, interned);
+    return interned;
+  }
+
+  #rulesOf({ id }: NodeState): RaftRules {
+    return this.#memberRules[id - 1]!;
+  }
+}
+
+/** Checks that a running node's timer and timeout are in the ranges in which steps are run. */
+export function assertTimerInRange(node: NodeState, rules: RaftRules): void {
+  const { role, electionElapsed, timeout, maxTimeout } = node;
+  const longest = computeMaxElectionTimeout(rules);
+  const isRegular = timeout >= rules.electionTick && timeout <= longest && maxTimeout === undefined;
+  if (!isRegular || electionElapsed >= (role === "leader" ? rules.electionTick : longest))
+    throw new ProofAbandoned("a timer or a timeout is outside etcd's range");
+}
+
+/**
+ * Returns the values of `electionElapsed` at which a step is run. A module gets every value, and so
+ * does a leader's tick, because the argument relies on each of its heartbeats. Other steps get both
+ * ends of their range and both sides of the lease's end. 0 comes last, because it hides a reset.
+ */
+function listTimerValues(
+  timers: TimerRange,
+  { isLeader }: UntimedNode,
+  rules: RaftRules,
+  isModule: boolean,
+): readonly number[] {
+  const { electionTick } = rules;
+  const end = isLeader ? electionTick : computeMaxElectionTimeout(rules);
+  if (timers === "beforeQuorumCheck") return range(electionTick - 1);
+  const values = timers === "any" ? [...range(1, end), 0] : range(electionTick - 1, end);
+  const boundaries = [1, electionTick - 1, electionTick, end - 1];
+  return isModule ? values : values.filter((value) => boundaries.includes(value));
+}
+
+/** Runs a step with other member IDs, and restores the IDs in its node and its messages. */
+export function stepRenamed(
+  step: UntimedRules["step"],
+  renaming: MemberPermutation,
+  ...[node, input, rules]: Parameters<UntimedRules["step"]>
+): RaftStepResult {
+  const result = step(renameNode(node, renaming), renameInput(input, renaming), rules);
+  const back = invert(renaming);
+  const sent = result.sent.map((message) => permuteMessage(message, back));
+  return { ...result, node: renameNode(result.node, back), sent: sent.sort((a, b) => a.to - b.to) };
+}
+
+const invert = (renaming: MemberPermutation): MemberPermutation =>
+  renaming.map((_, i) => renaming.indexOf(i));
+
+/** A module's own state is not renamed, so a step that stores a member ID in it breaks the symmetry. */
+function renameNode(node: NodeState, renaming: MemberPermutation): NodeState {
+  const renamed = permuteNode(node, renaming);
+  return node.own === undefined ? renamed : { ...renamed, own: node.own };
+}
+
+const renameInput = (
+  input: InputWithoutTimeoutDraws,
+  renaming: MemberPermutation,
+): InputWithoutTimeoutDraws =>
+  input.kind === "deliver" ? { ...input, message: permuteMessage(input.message, renaming) } : input;
+
+const isResponse = ({ type }: Message): boolean => type.endsWith("Resp");
+const isRequest = (message: Message): boolean => !isResponse(message) && message.type !== "MsgProp";
+
+const hasSameEffect = (a: UntimedStep, b: UntimedStep): boolean =>
+  a.node === b.node &&
+  a.edgeLabels === b.edgeLabels &&
+  a.sent.length === b.sent.length &&
+  a.sent.every((message, i) => message === b.sent[i]);
+
+const keepsEntries = (before: NodeState, after: NodeState): boolean =>
+  after.commit >= before.commit &&
+  after.log.base.last === before.log.base.last &&
+  lastIndex(after.log) >= lastIndex(before.log) &&
+  findRaftLogOverlapsUpTo(before.log, after.log, Infinity).every(({ terms: [a, b] }) => a === b);

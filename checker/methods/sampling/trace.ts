@@ -1,0 +1,173 @@
+/** Repeats a schedule in the exact cluster model, and records it as a trace. */
+
+import { pickBy, sumBy } from "es-toolkit";
+
+import type { ClusterActionKind } from "../../../model/cluster/actions.ts";
+import { zeroFaultBudgets, overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
+import type { NodeId } from "../../../model/raft/ids.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
+import type {
+  RecordableClusterModel,
+  ClusterStepWithOutputs,
+} from "../../../traces/format/record.ts";
+import {
+  createUnreducedStateMachine,
+  findFirstViolation,
+  listStates,
+} from "../exhaustive/concretize.ts";
+import type { ClusterInvariant } from "../../properties/invariants.ts";
+import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../variants/step-call.ts";
+import { createReferenceSystem } from "../../variants/transition-system.ts";
+import { isPlainDataEqual } from "./plain-data.ts";
+import { ScheduleRunner } from "./runner.ts";
+import type { ScheduleAction, ScheduleStart } from "./runner.ts";
+
+/** A schedule that ends with the violation of an invariant. */
+export interface Counterexample {
+  readonly start: ScheduleStart;
+  readonly schedule: readonly ScheduleAction[];
+  readonly property: ClusterInvariant;
+}
+
+/** A step that the exact model must take, and the call that gives its result, if it makes one. */
+interface ModelStep {
+  readonly kind: ClusterActionKind;
+  readonly member: NodeId;
+  readonly call?: StepFunctionCall;
+}
+
+/**
+ * Runs a counterexample in the exact model, with fault budgets that are just large enough for it.
+ *
+ * @returns The trace up to the first violation, or null if the model does not reach one.
+ */
+export function recordCounterexample(
+  { start, schedule, property }: Counterexample,
+  step: ConcreteTimeoutStepFunction,
+): Trace | null {
+  const steps = listModelSteps({ start, schedule, property }, step);
+  const setup = allowFaults(start.setup, steps);
+  const cluster = createReferenceSystem(setup);
+  const machine = createUnreducedStateMachine(cluster);
+  const path = followSteps(machine, steps);
+  const found = findFirstViolation(cluster, property, listStates(cluster, path));
+  if (found === null) return null;
+  return recordTrace({ ...setup, ...found }, machine, path.slice(0, (found.claim.step ?? -1) + 1));
+}
+
+function listModelSteps(
+  { start, schedule, property }: Counterexample,
+  step: ConcreteTimeoutStepFunction,
+): ModelStep[] {
+  const calls: StepFunctionCall[] = [];
+  const recordingStep: ConcreteTimeoutStepFunction = (node, input, rules) => {
+    const result = step(node, input, rules);
+    calls.push({ node, input, rules, result });
+    return result;
+  };
+  const runner = new ScheduleRunner(start, recordingStep, [property]);
+  const steps: ModelStep[] = [];
+  let execution = runner.initial;
+  for (const action of schedule) {
+    const { member } = action;
+    const isRetry = action.kind === "read" && execution.reads?.loops[member - 1]?.waiting.length;
+    execution = runner.run([action], execution);
+    if (action.kind === "restart") steps.push({ kind: "crash", member });
+    if (action.kind === "compact") steps.push({ kind: "compact", member });
+    const kind = action.kind === "timeout" ? "tick" : action.kind;
+    for (const call of calls.splice(0))
+      steps.push({ kind: isRetry ? "retryRead" : kind, member, call });
+  }
+  return steps.map((own, i) => (needsDuplicate(steps, i) ? { ...own, kind: "duplicate" } : own));
+}
+
+function allowFaults(
+  { variant, scenario, searchConfig }: ModelSetup,
+  steps: readonly ModelStep[],
+): ModelSetup {
+  const count = (kind: ClusterActionKind): number =>
+    steps.filter((step) => step.kind === kind).length;
+  const needed = {
+    crashes: count("crash"),
+    restarts: count("restart"),
+    proposals: count("propose"),
+    transfers: count("transfer"),
+    // A snapshot can be reported only in a scenario with compactions.
+    compactions: Math.max(count("compact"), Math.sign(count("reportSnapshot"))),
+    // This budget also makes the members track their membership, as they did in the schedule.
+    reconfigurations: Math.max(count("change"), scenario.budgets.reconfigurations ?? 0),
+    reads: count("read"),
+    readRetries: count("retryRead"),
+  };
+  const sent = sumBy(steps, ({ call }) => call?.result.sent.length ?? 0);
+  return {
+    variant,
+    scenario: { ...scenario, budgets: { ...zeroFaultBudgets, ...pickBy(needed, Boolean) } },
+    searchConfig: overrideSearchConfig(searchConfig, {
+      dup: count("duplicate"),
+      capacity: searchConfig.bounds.capacity + sent,
+    }),
+  };
+}
+
+const findDeliveredMessage = ({ kind, call }: ModelStep): Message | undefined =>
+  kind !== "reportSnapshot" && call?.input.kind === "deliver" ? call.input.message : undefined;
+
+/**
+ * Tests whether the step at `position` delivers a message that is delivered again before another
+ * copy is sent.
+ */
+function needsDuplicate(steps: readonly ModelStep[], position: number): boolean {
+  const message = findDeliveredMessage(steps[position]!);
+  if (message === undefined) return false;
+  for (const later of steps.slice(position + 1)) {
+    if (isPlainDataEqual(findDeliveredMessage(later), message)) return true;
+    if (later.call?.result.sent.some((sent) => isPlainDataEqual(sent, message))) return false;
+  }
+  return false;
+}
+
+/** Returns the steps of the model that correspond to the given ones, as far as there are any. */
+function followSteps(
+  machine: RecordableClusterModel,
+  steps: readonly ModelStep[],
+): ClusterStepWithOutputs[] {
+  const path: ClusterStepWithOutputs[] = [];
+  for (const step of steps) {
+    const { kind, member, call } = step;
+    const hasResult = ({ sent, after }: ClusterStepWithOutputs): boolean =>
+      call === undefined ||
+      (isPlainDataEqual(sent, call.result.sent) &&
+        representsResult(after.localStates[member - 1]!, call));
+    const next = machine
+      .successors(path.at(-1)?.after ?? machine.initial)
+      .filter(({ action }) => action.member === member && action.kind === kind)
+      .filter(({ action }) =>
+        isPlainDataEqual(Reflect.get(action, "message"), findDeliveredMessage(step)),
+      )
+      .find(hasResult);
+    if (next === undefined) break;
+    path.push(next);
+  }
+  return path;
+}
+
+/**
+ * Tests whether a member of the model, whose election timeout may still be a range, stands for the
+ * result of a call. The model clears `pendingConfIndex` when it is no longer needed.
+ */
+function representsResult(member: Member, { result, rules }: StepFunctionCall): boolean {
+  if (member.panic !== null || result.panic !== null) return member.panic === result.panic;
+  const { maxTimeout = computeMaxElectionTimeout(rules), ...node } = member.node;
+  const { timeout, pendingConfIndex } = result.node;
+  return (
+    timeout >= node.timeout &&
+    timeout <= (node.timeoutOpen ? maxTimeout : node.timeout) &&
+    isPlainDataEqual({ ...node, timeout, timeoutOpen: false, pendingConfIndex }, result.node)
+  );
+}

@@ -1,0 +1,415 @@
+/**
+ * Metamorphic tests of the checker. Each test checks two related configurations through the public
+ * API and asserts a relation between their verdicts. Unlike differential tests, these also catch
+ * bugs in how options are resolved.
+ */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+
+import fc from "fast-check";
+
+import { replay } from "../../../../checker/api.ts";
+import type {
+  ModelConfig,
+  PropertyResult,
+  UserProperty,
+  VariantFile,
+} from "../../../../checker/api.ts";
+import { reductionSwitchNames } from "../../../../model/reductions/registry.ts";
+import { toCliArguments } from "../../../../traces/format/options.ts";
+import { scenarioNames } from "../../../../model/cluster/scenarios.ts";
+import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../../model/raft/rules.ts";
+import type { CheckReport } from "../../../../traces/format/documents.ts";
+import { check } from "../../../support/api.ts";
+import {
+  arbitraryModelConfig,
+  arbitraryConfigWithReads,
+  runComparisonOnGeneratedInputs,
+  memberNames,
+  tryResolveModel,
+} from "../../../support/random-config.ts";
+import type { RandomModelConfig } from "../../../support/random-config.ts";
+import { runQuorate } from "../../cli/in-process.ts";
+
+const numRuns = 6;
+const maxStates = 2000;
+
+interface Case {
+  readonly config: RandomModelConfig;
+  readonly properties: readonly string[];
+}
+
+const anyProperties = fc.constantFrom<string[][]>(
+  ["liveness", "EventuallyFollowed"],
+  ["liveness"],
+  ["safety"],
+  ["StepDowns:0"],
+  ["ElectionRounds:1"],
+  ["EventuallyCaughtUp"],
+);
+
+const anyCase: fc.Arbitrary<Case> = fc.oneof(
+  { weight: 3, arbitrary: fc.record({ config: arbitraryModelConfig, properties: anyProperties }) },
+  {
+    weight: 1,
+    arbitrary: fc.record({
+      config: arbitraryConfigWithReads,
+      properties: fc.constant(["LinearizableReads"]),
+    }),
+  },
+);
+
+/**
+ * Runs a check, asserts that every trace replays, and returns the results whose verdict is not
+ * unknown.
+ */
+async function decide(
+  config: ModelConfig,
+  properties: readonly string[],
+  limit = maxStates,
+): Promise<PropertyResult[]> {
+  const { results, traces } = await check(config, { properties, maxStates: limit });
+  for (const trace of Object.values(traces)) {
+    const replayed = replay(trace);
+    if (!replayed.ok) assert.fail(`${trace.claim.property}: ${replayed.error}`);
+  }
+  return results.filter(({ verdict }) => verdict !== "unknown");
+}
+
+function assertSameResult(a: PropertyResult, b: PropertyResult): void {
+  assert.equal(b.verdict, a.verdict, `${a.property}: ${a.verdict} became ${b.verdict}`);
+  // An incomplete search can find a violation without finding the worst case.
+  if (a.worst !== undefined && b.worst !== undefined) assert.equal(b.worst, a.worst, a.property);
+}
+
+/**
+ * Asserts a relation for each property that has a known verdict under both configurations. Returns
+ * the number of properties compared.
+ */
+async function compare(
+  { config, properties }: { readonly config: ModelConfig; readonly properties: readonly string[] },
+  changed: ModelConfig,
+  assertRelation = assertSameResult,
+): Promise<number> {
+  const before = await decide(config, properties);
+  if (before.length === 0) return 0;
+  let compared = 0;
+  for (const b of await decide(changed, properties, 3 * maxStates)) {
+    const a = before.find(({ property }) => property === b.property);
+    if (a === undefined) continue;
+    assertRelation(a, b);
+    compared += 1;
+  }
+  return compared;
+}
+
+function relation<Input>(
+  title: string,
+  inputs: fc.Arbitrary<Input>,
+  run: (input: Input) => Promise<number>,
+): void {
+  test(title, (context) => runComparisonOnGeneratedInputs(context, inputs, numRuns, run));
+}
+
+/** Returns the configuration that the API reports for a check. */
+async function summarize(config: ModelConfig, properties: readonly string[]) {
+  const { checks } = await check(config, { properties, maxStates: 1 });
+  return checks.at(-1) ?? assert.fail("no check was reported");
+}
+
+const relaxations = [
+  "crashes",
+  "restarts",
+  "partitions",
+  "heals",
+  "proposals",
+  "transfers",
+  "reads",
+  "readRetries",
+  "expiries",
+  "heartbeats",
+  "loss",
+  "dup",
+  "delay",
+  "skew",
+  "order",
+  "targets",
+] as const;
+
+relation(
+  "allowing more behavior never removes a violation or lowers a worst case",
+  fc.tuple(anyCase, fc.constantFrom(...relaxations)),
+  async ([given, option]) => {
+    const { network, scenarioSettings } = await summarize(given.config, given.properties);
+    const current = {
+      reads: 0,
+      readRetries: 0,
+      heartbeats: 0,
+      ...scenarioSettings.budgets,
+      ...network,
+    };
+    let value: unknown;
+    if (option === "order") value = "any";
+    else if (option === "targets")
+      value = Array.from({ length: scenarioSettings.members }, (_, i) => String(i + 1));
+    else if (current[option] === "sync") value = 0;
+    else if (typeof current[option] === "number") value = current[option] + 1;
+    const relaxed = { ...given.config, [option]: value };
+    if (value === undefined || tryResolveModel(relaxed) === null) return 0;
+    return await compare(given, relaxed, (a, b) => {
+      // Reachability is not monotone: more behavior can add a path to a stable leader.
+      if (a.property === "StableLeaderReachable") return;
+      if (a.verdict === "violated") assert.equal(b.verdict, "violated", a.property);
+      if (typeof a.worst === "number" && typeof b.worst === "number")
+        assert.ok(b.worst >= a.worst, a.property);
+    });
+  },
+);
+
+/**
+ * Generates cases that do not specify a scenario, so that each property uses its default scenario.
+ */
+const anyDefaultScenarioCase = fc.record({
+  config: fc.record({
+    variant: arbitraryConfigWithReads.map(({ variant }) => variant),
+    electionTick: fc.constantFrom(2, 3),
+  }),
+  properties: fc.constantFrom<string[][]>(["liveness"], ["StepDowns:1"]),
+});
+
+relation(
+  "adding a property changes no other verdict",
+  fc.oneof(
+    fc.tuple(anyDefaultScenarioCase, fc.constant("LinearizableReads")),
+    fc.tuple(anyCase, fc.constantFrom("NoPanic", "ElectionRounds:0", "StepDowns:1")),
+  ),
+  async ([{ config, properties }, added]) => {
+    const alone = await decide(config, properties);
+    if (alone.length === 0) return 0;
+    const together = await decide(config, [added, ...properties]);
+    for (const result of alone)
+      assert.deepEqual(
+        together.find(({ property }) => property === result.property),
+        result,
+      );
+    return alone.length;
+  },
+);
+
+relation(
+  "passing the default options explicitly does not change the results",
+  fc.oneof(anyCase, anyDefaultScenarioCase),
+  async (given) => {
+    const { network, bounds, scenarioSettings } = await summarize(given.config, given.properties);
+    const { members, tickMs, electionTick } = scenarioSettings;
+    const { soloCampaigns, ...budgets } = scenarioSettings.budgets;
+    const { delay, order, loss, dup, skew } = network;
+    const explicit: ModelConfig = {
+      scenario: scenarioSettings.name,
+      ...given.config,
+      ...budgets,
+      members,
+      heartbeatInterval: tickMs,
+      electionTick,
+      electionTimeout: electionTick * tickMs,
+      delay,
+      order,
+      loss,
+      dup,
+      skew,
+      capacity: bounds.capacity,
+    };
+    const options = { properties: given.properties, maxStates };
+    const implicit = await check(given.config, options);
+    assert.deepEqual(await check(explicit, options), implicit);
+    return implicit.results.length;
+  },
+);
+
+function extendVariant(
+  variant: RandomModelConfig["variant"],
+  name: string,
+  rules: object,
+): VariantFile {
+  if (typeof variant !== "string")
+    return { ...variant, name, rules: { ...variant.rules, ...rules } };
+  return { format: "quorate-variant", version: 2, name, extends: variant, rules };
+}
+
+const ruleDefinitions = { ...requiredRuleDefinitions, ...optionalRuleDefinitions };
+const anyUpgrade = fc
+  .constantFrom(
+    "preVote",
+    "checkQuorum",
+    "higherTermLead",
+    "restartTicks",
+    "answersOldLeader",
+    "readOnly",
+    "earlyRead",
+    "repeatedRead",
+  )
+  .chain((rule) =>
+    fc
+      .shuffledSubarray<unknown>([...ruleDefinitions[rule].values], { minLength: 2, maxLength: 2 })
+      .map(([before, after]) => [{ [rule]: before }, { [rule]: after }] as const),
+  );
+
+relation(
+  "the verdicts of a mixed-version cluster do not depend on which version is the base and which is the override",
+  fc.tuple(anyCase, anyUpgrade, fc.subarray([...memberNames])),
+  async ([{ config, properties }, [before, after], upgraded]) => {
+    const describe = (
+      common: object,
+      exception: object,
+      members: readonly string[],
+    ): RandomModelConfig => ({
+      ...config,
+      variant: extendVariant(config.variant, "mixed", common),
+      scenario: {
+        ...config.scenario,
+        memberOverrides: Object.fromEntries(members.map((name) => [name, exception])),
+      },
+    });
+    const fromOld = describe(before, after, upgraded);
+    const fromNew = describe(
+      after,
+      before,
+      memberNames.filter((name) => !upgraded.includes(name)),
+    );
+    if (tryResolveModel(fromOld)?.scenario.members !== memberNames.length) return 0;
+    return await compare({ config: fromOld, properties }, fromNew);
+  },
+);
+
+relation(
+  "verdicts do not depend on the names of the variant, scenario or members",
+  anyCase,
+  async (given) => {
+    const { variant, scenario } = given.config;
+    // Built-in initial states and the member-replacement scenarios assign roles by position, so
+    // swapping two names there would change the model.
+    const maySwap = scenario.cluster !== undefined && !scenario.extends.startsWith("replace");
+    const targets = scenario.targets ?? memberNames;
+    const config = { ...given.config, scenario: { ...scenario, targets } };
+    let text = JSON.stringify({ ...config.scenario, name: "figure-8 copy" });
+    if (maySwap)
+      text = text.replaceAll(/mn-0|sn-2/g, (name) => (name === "mn-0" ? "sn-2" : "mn-0"));
+    const renamed = {
+      ...config,
+      variant: extendVariant(variant, "mutant:renamed", {}),
+      scenario: JSON.parse(text) as typeof scenario,
+    };
+    return await compare({ ...given, config }, renamed);
+  },
+);
+
+relation(
+  "the result of a user property does not depend on its name",
+  fc.tuple(
+    arbitraryModelConfig,
+    fc.constantFrom("ElectionRounds:mine", "StepDowns:mine", "LinearizableReads2"),
+  ),
+  async ([config, name]) => {
+    const property: UserProperty = {
+      name: "Mine",
+      description: "Always true.",
+      checkState: () => null,
+    };
+    const {
+      results: [a, b],
+    } = await check(
+      { ...config, maxCampaigns: 0 },
+      { properties: [property, { ...property, name }], maxStates },
+    );
+    assert.deepEqual(b, { ...a, property: name });
+    return 1;
+  },
+);
+
+relation(
+  "disabling a reduction changes no verdict",
+  fc.tuple(anyCase, fc.constantFrom(...reductionSwitchNames)),
+  ([given, name]) => compare(given, { ...given.config, noReduction: [name] }),
+);
+
+const faults = {
+  crash: { crashes: 1 },
+  restart: { crashes: 1, restarts: 1 },
+  isolate: { partitions: 1 },
+  heal: { partitions: 1, heals: 1 },
+  resume: { partitions: 1, pauseTicks: 1 },
+  cut: { flapping: ["1--3"], partitions: 0 },
+  lose: { loss: 1 },
+  duplicate: { dup: 1 },
+  propose: { proposals: 1 },
+  transfer: { transfers: 1 },
+  read: { reads: 1 },
+};
+
+relation(
+  "every fault with a budget occurs in some execution",
+  fc.tuple(
+    fc.constantFrom("etcd-3.1.4", "etcd-3.5", "raft-basic"),
+    fc.constantFrom(...scenarioNames),
+    fc.constantFrom(...Object.entries(faults)),
+  ),
+  async ([variant, scenario, [action, options]]) => {
+    const config = { variant, scenario, crashes: 0, ...options };
+    const { explorations } = await check(config, { properties: ["NoPanic"], maxStates: 1000 });
+    assert.ok(explorations.some(({ actions }) => (actions?.[action] ?? 0) > 0));
+    return 1;
+  },
+);
+
+relation(
+  "command-line flags give the same results as the equivalent API call",
+  anyCase,
+  async ({ config, properties }) => {
+    const directory = mkdtempSync(join(tmpdir(), "quorate-metamorphic-"));
+    const save = (name: string, contents: string | object): string => {
+      if (typeof contents === "string") return contents;
+      writeFileSync(join(directory, name), JSON.stringify(contents));
+      return join(directory, name);
+    };
+    try {
+      const { variant, scenario, ...options } = config;
+      const { broken, pauseTicks, electionTick, ...file } = scenario;
+      const { soloCampaigns, ...budgets } = scenario.budgets ?? {};
+      const flags = {
+        ...options,
+        ...budgets,
+        broken,
+        pauseTicks,
+        electionTick,
+        maxStates,
+        scenario: save("scenario.json", { ...file, budgets: { soloCampaigns } }),
+        property: properties,
+      };
+      const { out, err } = await runQuorate(
+        "check",
+        save("variant.json", variant),
+        ...toCliArguments(flags),
+        "--json",
+        "--no-out",
+        "--quiet",
+      );
+      assert.equal(err, "");
+      const report = JSON.parse(out) as CheckReport;
+      const expected = await check(config, { properties, maxStates });
+      // A scope's name lists the faults that flags added to the scenario file, so the names differ.
+      // The faults themselves must be the same.
+      const describe = ({ results, explorations, checks }: Omit<typeof expected, "traces">) => [
+        [...results, ...explorations].map((entry) => ({ ...entry, scope: null })),
+        checks.map(({ assumptions: { faults, bounds } }) => [faults, bounds]),
+      ];
+      assert.deepEqual(describe(report), describe(expected));
+      return expected.results.length;
+    } finally {
+      rmSync(directory, { recursive: true });
+    }
+  },
+);

@@ -1,0 +1,22 @@
+/** Runs each row of the README's table "How far the fix goes". */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+
+import { repositoryRoot } from "../../../support/repository.ts";
+import { runQuorate } from "../../cli/in-process.ts";
+
+const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8");
+const rows = [...readme.matchAll(/^\| [^|]+ \| `(etcd-[^`]+)` \| (holds|violated) \|$/gm)];
+
+test("the README has the table", () => assert.ok(rows.length >= 5));
+
+for (const [, args = "", verdict] of rows) {
+  test(`EventuallyStableLeader of ${args}: ${verdict}`, async () => {
+    const options = ["--property", "EventuallyStableLeader", "--max-seconds", "1h", "--quiet"];
+    const { code, out } = await runQuorate("check", ...args.split(" "), ...options);
+    assert.equal(code, verdict === "holds" ? 0 : 1, out);
+  });
+}

@@ -1,0 +1,54 @@
+/** Compares the results of the built-in variants after a rejoin with reviewed ones. */
+
+import test from "node:test";
+
+import { combineVerdicts, isSafetyResult } from "../../../../checker/check/expectations.ts";
+import { etcdVariants } from "../../../../model/cluster/variants.ts";
+import { check } from "../../../support/api.ts";
+import { assertMatchesGolden } from "../../../traces/golden.ts";
+
+const properties = [
+  "EventuallyStableLeader",
+  "StableLeaderReachable",
+  "ElectionRounds",
+  "StepDowns",
+  "TimeToStableLeader",
+];
+
+/**
+ * The variants of 3.5 and 3.6 with non-default options, and those of 3.7, are omitted, because they
+ * give the same results as their older counterparts.
+ */
+const models = [
+  ...etcdVariants
+    .filter(({ name }) => !/^etcd-3\.(?:[56].|7)/.test(name))
+    .map(({ name }) => ({ variant: name, electionTick: 5 })),
+  ...[3, 4].map((electionTick) => ({ variant: "etcd-3.1.4", electionTick })),
+  ...[3, 4, 6, 10].map((electionTick) => ({ variant: "etcd-3.4+prevote", electionTick })),
+];
+
+test("the verdicts, worst cases and recovery times of the variants are as reviewed", async () => {
+  const rows: unknown[][] = [
+    ["variant", "electionTick", "safety", ...properties, "mean s", "p99 s"],
+  ];
+  for (const model of models) {
+    const { results } = await check(
+      { ...model, scenario: "rejoin" },
+      { properties: ["safety", ...properties, "RecoveryTime"] },
+    );
+    const { meanTicks, p99Ticks, tickMs } = results.at(-1)!.recovery!;
+    rows.push([
+      model.variant,
+      model.electionTick,
+      combineVerdicts(results.filter(isSafetyResult)),
+      ...results
+        .filter(({ property }) => properties.includes(property))
+        .map(
+          ({ verdict, worst, upperBound }) =>
+            worst ?? (upperBound === undefined ? verdict : `<=${upperBound}`),
+        ),
+      ...[meanTicks, p99Ticks].map((ticks) => ((ticks! * tickMs) / 1000).toFixed(2)),
+    ]);
+  }
+  assertMatchesGolden("variants.csv", rows.map((row) => `${row.join()}\n`).join(""));
+});

@@ -1,0 +1,67 @@
+/** Tests GitHub Actions annotations by parsing the output as the Actions runner does. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
+import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
+
+const result = (overrides: Partial<PropertyResult>): PropertyResult => ({
+  variant: "mine",
+  scope: "rejoin",
+  property: "ElectionSafety",
+  verdict: "holds",
+  ...overrides,
+});
+
+interface Annotation {
+  readonly level: string;
+  readonly properties: ReadonlyMap<string, string>;
+  readonly message: string;
+}
+
+/** Parses a line as the GitHub Actions runner does (actions/toolkit, workflow commands). */
+function parseAnnotation(line: string): Annotation {
+  const match = /^::(\w+)(?: (.*?))?::(.*)$/.exec(line);
+  assert.ok(match !== null, line);
+  const [, level = "", properties = "", message = ""] = match;
+  const data = (text: string): string =>
+    text.replaceAll("%0D", "\r").replaceAll("%0A", "\n").replaceAll("%25", "%");
+  const property = (text: string): string =>
+    data(text.replaceAll("%3A", ":").replaceAll("%2C", ","));
+  const pairs = properties.split(",").map((pair): [string, string] => {
+    const separator = pair.indexOf("=");
+    return [pair.slice(0, separator), property(pair.slice(separator + 1))];
+  });
+  return { level, properties: new Map(pairs), message: data(message) };
+}
+
+test("annotates unexpected verdicts and escapes workflow commands", () => {
+  const reason = "50 % of it, a\r\n::error::made up";
+  const report: CheckReport = {
+    format: "quorate-report",
+    version: 2,
+    checks: [],
+    explorations: [],
+    results: [
+      result({}),
+      result({ variant: "a:b,c", verdict: "violated", reason, depth: 7, trace: "t.json" }),
+      result({ property: "NoPanic", verdict: "unknown" }),
+      result({ property: "LogMatching", verdict: "violated", expected: "violated" }),
+      result({ property: "TermMonotonic", expected: "violated" }),
+    ],
+  };
+  const lines = formatGithubAnnotations(report).split("\n").map(parseAnnotation);
+  assert.deepEqual(
+    lines.map(({ level }) => level),
+    ["error", "warning", "error", "notice"],
+  );
+  const [first, , third, summary] = lines;
+  assert.equal(first?.properties.get("title"), "quorate: ElectionSafety violated (a:b,c, rejoin)");
+  assert.equal(first?.message, `ElectionSafety: violated\n${reason}\ntrace: t.json`);
+  assert.equal(third?.message, "TermMonotonic: holds\nexpected verdict: violated");
+  assert.equal(
+    summary?.message,
+    "Properties: 2 violated, 1 unknown, 2 hold. Unexpected verdicts: 3.",
+  );
+});

@@ -1,0 +1,350 @@
+/** Tests the exit codes, error messages and JSON output of the CLI. */
+
+import assert from "node:assert/strict";
+import { readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import type { CheckReport } from "../../../traces/format/documents.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { runQuorate } from "./in-process.ts";
+import { bundledInputs, spawnQuorate } from "./sweep/processes.ts";
+import { fastTest, slowTest } from "../../support/suite.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+
+fastTest("an invalid argument prints one error and exits with 2", async () => {
+  const cases = [
+    [["check", "prevote3"], /unknown variant "prevote3"\. Known values: etcd-3\.1\.4/],
+    [["check", "etcd-3.4", "--scenario", "dawn"], /unknown scenario "dawn"\. Known values: rejoin/],
+    [
+      ["check", "etcd-3.4", "--property", "Luck"],
+      /unknown property "Luck"\. Known values: safety, liveness, ElectionSafety/,
+    ],
+    [
+      ["check", "etcd-3.4", "--scenario", "figure-8", "--members", "2"],
+      /--members 2: scenario figure-8 requires 3 to 7 members/,
+    ],
+    [["check", "etcd-3.4", "--expect", "ElectionSafety=maybe"], /expected NAME=VERDICT/],
+    [["list", "colors"], /unknown topic "colors"/],
+    [["replay", "nowhere.json"], /nowhere\.json: cannot be read/],
+    [
+      ["check", "etcd-3.4", "--delay", "soon"],
+      /--delay: expected a number of ticks, "sync" or "async", got "soon"/,
+    ],
+    [
+      ["check", "etcd-3.4", "--max-seconds", "soon"],
+      /'soon' is invalid\. Expected a positive duration, such as 90s/,
+    ],
+    [["check", "--property", "RecoveryTime:3"], /expected a positive duration with a unit/],
+    [["check", "--max-states", "0"], /--max-states: expected a positive integer/],
+    [["check", "etcd-3.4", "3.4"], /two variants are named etcd-3\.4/],
+    [["sweep"], /expected either a plan file or --worker/],
+    [
+      ["check", "etcd-3.4", "--election-timeout", "200ms"],
+      /--election-timeout 200ms: expected at least two heartbeat/,
+    ],
+  ] as const;
+  for (const [args, expected] of cases) {
+    const { code, out, err } = await runQuorate(...args);
+    assert.equal(code, 2, args.join(" "));
+    assert.equal(out, "");
+    assert.match(err, expected);
+  }
+  const [[args, expected]] = cases;
+  const child = spawnQuorate(args);
+  assert.equal(await child.ended, 2);
+  assert.equal(child.out(), "");
+  assert.match(child.err(), expected);
+});
+
+fastTest("accepts durations with units, and an etcd version as a variant", async () => {
+  const checkWith = (variant: string, timeout: string) =>
+    runQuorate(
+      "check",
+      variant,
+      "--property",
+      "RecoveryTime",
+      "--heartbeat-interval",
+      "100ms",
+      "--election-timeout",
+      timeout,
+    );
+  const [byRelease, byName] = [
+    await checkWith("3.5.9", "0.5s"),
+    await checkWith("etcd-3.5", "500"),
+  ];
+  assert.equal(byRelease.code, 0, byRelease.err);
+  assert.equal(byRelease.out.replaceAll("etcd-3.5.9", "etcd-3.5"), byName.out);
+  assert.match(byName.out, /election\s+timeout\s+5\s+ticks\s+of\s+100\s+ms/);
+  for (const name of ["2.3", "etcd-3.8", "3.10.1"])
+    assert.equal((await runQuorate("check", name)).code, 2, name);
+});
+
+fastTest("a repeated list option accumulates its values", async () => {
+  const checkWith = async (...broken: readonly string[]) => {
+    const { code, out } = await runQuorate(
+      "check",
+      "etcd-3.4",
+      "--scenario",
+      "leader-crash",
+      "--crashes",
+      "0",
+      "--proposals",
+      "0",
+      "--election-tick",
+      "3",
+      "--network",
+      "sync",
+      "--property",
+      "StepDowns",
+      "--format",
+      "json",
+      ...broken,
+    );
+    return [code, (JSON.parse(out) as CheckReport).explorations[0]?.states];
+  };
+  const both = await checkWith("--broken", "mn-0--sn-2,mn-1--sn-2");
+  assert.deepEqual(await checkWith("--broken", "mn-0--sn-2", "--broken", "mn-1--sn-2"), both);
+  assert.notDeepEqual(await checkWith("--broken", "mn-1--sn-2"), both);
+});
+
+fastTest("help lists the commands and documents the exit codes", async () => {
+  const { code, out } = await runQuorate("--help");
+  assert.equal(code, 0);
+  assert.deepEqual(
+    [...out.slice(0, out.indexOf("Examples:")).matchAll(/^ {2}(\w+)/gm)].map(([, name]) => name),
+    ["incident", "check", "validate", "replay", "export", "sweep", "list", "help"],
+  );
+  assert.match(out, /Exit codes: 0 /);
+  assert.deepEqual(
+    out.split("\n").filter((line) => line.length > 80),
+    [],
+  );
+});
+
+fastTest("loads no log parser and no HTML renderer until a command needs them", () => {
+  const loaded = new Set(["checker/cli/main.ts"]);
+  for (const file of loaded) {
+    for (const { path, kind, external } of bundledInputs[file]!.imports)
+      if (kind === "import-statement" && external !== true) loaded.add(path);
+  }
+  assert.ok(loaded.has("checker/explore/bfs.ts"));
+  assert.deepEqual(
+    [...loaded].filter((file) => /^traces\/(logs|render\/html)\/|preact/.test(file)),
+    [],
+  );
+});
+
+slowTest(
+  "a JSON report matches its schema and is deterministic apart from its timings",
+  async () => {
+    const args = [
+      "check",
+      "etcd-3.4",
+      "--max-entries",
+      "1",
+      "--property",
+      "safety",
+      "--no-out",
+      "--format",
+      "json",
+      "--quiet",
+    ];
+    const [first, second] = [await runQuorate(...args), spawnQuorate(args)];
+    assert.equal(first.code, 0);
+    assert.equal(await second.ended, 0);
+    const report = parseQuorateDocument("quorate-report", first.out);
+    assert.ok(report.ok, report.ok ? "" : report.error);
+    const withoutRun = (text: string): unknown => ({
+      ...(JSON.parse(text) as object),
+      run: null,
+      $schema: null,
+    });
+    assert.deepEqual(withoutRun(first.out), withoutRun(second.out()));
+    assert.ok(report.value.results.every(({ verdict }) => verdict === "holds"));
+    assert.deepEqual(
+      report.value.explorations.map(({ scope, method }) => [scope, method]),
+      [
+        ["any network, 1 entry", "random-schedules"],
+        ["any network, 1 entry", "term-by-term"],
+        ["rejoin, sync", "exact-invariants"],
+      ],
+    );
+    assert.ok(report.value.explorations.every(({ stopReason }) => stopReason === null));
+    assert.ok(report.value.explorations.at(-1)!.states > 1000);
+  },
+);
+
+fastTest(
+  "a violation exits with 1 and saves a trace that replays only if it is unmodified",
+  async (context) => {
+    const out = createTempDirectory(context);
+    const args = [
+      "check",
+      "etcd-3.1.4",
+      "--network",
+      "sync",
+      "--property",
+      "ElectionRounds:3",
+      "--out",
+      out,
+    ];
+    assert.equal((await runQuorate(...args, "--quiet")).code, 1);
+    assert.equal(
+      (await runQuorate(...args, "--quiet", "--expect", "ElectionRounds:3=violated")).code,
+      0,
+    );
+    const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
+    assert.deepEqual(others, [], "no temporary file should remain");
+    const path = join(out, name);
+    const trace = parseQuorateDocument("quorate-trace", readFileSync(path, "utf8"));
+    assert.ok(trace.ok);
+    assert.match(
+      (await runQuorate("replay", path)).out,
+      /every state, message and log line matches/,
+    );
+    const copy = join(out, "copy.json");
+    assert.equal((await runQuorate("export", path, "--to", "json", "--out", copy)).out, "");
+    assert.equal(readFileSync(copy, "utf8"), readFileSync(path, "utf8"));
+    assert.match(
+      (await runQuorate("export", path, "--to", "log")).out,
+      /8296553e8d2c027d became candidate at term 153/,
+    );
+    const edited = {
+      ...trace.value,
+      steps: trace.value.steps.map((step) => ({ ...step, hash: "0".repeat(12) })),
+    };
+    writeFileSync(path, JSON.stringify(edited));
+    const rejected = await runQuorate("replay", path);
+    assert.equal(rejected.code, 1);
+    assert.match(rejected.out, /steps\[0\]\.hash/);
+    writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
+    assert.match((await runQuorate("replay", path)).out, /: 4 election rounds were started\n$/);
+    writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-3.5.9" }));
+    assert.match((await runQuorate("replay", path)).out, /rules do not match the variant/);
+    writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-library" }));
+    assert.match((await runQuorate("replay", path)).out, /name was not checked/);
+    const claim = { ...trace.value.claim, step: 0 };
+    writeFileSync(path, JSON.stringify({ ...trace.value, claim }));
+    const exported = await runQuorate("export", path, "--to", "log");
+    assert.deepEqual([exported.code, exported.out], [2, ""]);
+    assert.match(exported.err, /: claim\.step: recorded 0, computed \d+\.\n$/);
+  },
+);
+
+slowTest("reports worst cases and saves lassos as traces", async (context) => {
+  const out = createTempDirectory(context);
+  const properties = [
+    "--property",
+    "EventuallyStableLeader,StableLeaderReachable,StepDowns,TimeToStableLeader:10",
+  ];
+  const base = ["check", "--network", "sync", "--format", "json", "--quiet", "--out", out];
+  const verdictsOf = async (variant: string): Promise<unknown> => {
+    const report = parseQuorateDocument(
+      "quorate-report",
+      (await runQuorate(...base, variant, ...properties)).out,
+    );
+    assert.ok(report.ok, report.ok ? "" : report.error);
+    return report.value.results.map(({ property, verdict, worst }) => [
+      property,
+      verdict,
+      worst ?? null,
+    ]);
+  };
+  assert.deepEqual(await verdictsOf("etcd-3.1.4"), [
+    ["EventuallyStableLeader", "violated", null],
+    ["StableLeaderReachable", "holds", null],
+    ["StepDowns", "violated", "unbounded"],
+    ["TimeToStableLeader:10", "violated", "unbounded"],
+  ]);
+  assert.deepEqual(await verdictsOf("etcd-3.4+prevote"), [
+    ["EventuallyStableLeader", "holds", null],
+    ["StableLeaderReachable", "holds", null],
+    ["StepDowns", "holds", 1],
+    ["TimeToStableLeader:10", "holds", 10],
+  ]);
+  const lassos = readdirSync(out).filter(
+    (name) => name.startsWith("etcd-3.1.4.") && name.endsWith(".json"),
+  );
+  for (const name of lassos) {
+    const replayed = await runQuorate("replay", join(out, name));
+    assert.equal(replayed.code, 0, replayed.out);
+    assert.match(replayed.out, /two iterations of the cycle/);
+  }
+});
+
+fastTest("an incomplete search reports unknown and exits with 3", async () => {
+  const args = [
+    "check",
+    "etcd-3.5",
+    "--scenario",
+    "rejoin",
+    "--delay",
+    "0",
+    "--skew",
+    "3",
+    "--max-states",
+    "5000",
+    "--format",
+    "json",
+    "--quiet",
+  ];
+  const { code, out } = await runQuorate(
+    ...args,
+    "--property",
+    "safety,EventuallyStableLeader,ElectionRounds",
+  );
+  assert.equal(code, 3);
+  const report = parseQuorateDocument("quorate-report", out);
+  assert.ok(report.ok);
+  assert.deepEqual([...new Set(report.value.results.map(({ verdict }) => verdict))], ["unknown"]);
+  const exploration = report.value.explorations.find(({ method }) => method === "exact-progress");
+  assert.equal(exploration?.stopReason, "states");
+  assert.ok((exploration.frontier ?? 0) > 0);
+});
+
+/**
+ * A property that writes to standard error once the search is under way, so that the test knows
+ * when to send SIGINT. The full search takes minutes, so it cannot finish first.
+ */
+const signalingProperty = `let calls = 0;
+const checkState = () => ((calls += 1) === 500 ? (process.stderr.write("started"), null) : null);
+export const property = { name: "SignalsStart", description: "Always holds.", checkState };
+`;
+
+fastTest("Ctrl-C prints a partial report", async (context) => {
+  const path = join(createTempDirectory(context), "signals-start.mjs");
+  writeFileSync(path, signalingProperty);
+  const args = [
+    "check",
+    "etcd-3.1.4+prevote",
+    "--delay",
+    "0",
+    "--property",
+    path,
+    "--format",
+    "json",
+  ];
+  const { child, ended, out } = spawnQuorate(args);
+  child.stderr?.once("data", () => child.kill("SIGINT"));
+  assert.equal(await ended, 3);
+  assert.match(out(), /"stopReason": "interrupted"/);
+});
+
+fastTest("checks a valid variant file and rejects an invalid one", async (context) => {
+  const path = join(createTempDirectory(context), "mine.json");
+  const document = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
+  writeFileSync(path, JSON.stringify({ ...document, rules: { preVote: true } }));
+  const { code, out } = await runQuorate(
+    "check",
+    path,
+    "--network",
+    "sync",
+    "--property",
+    "TimeToStableLeader:10",
+  );
+  assert.equal(code, 0, out);
+  writeFileSync(path, JSON.stringify({ ...document, rules: { prevote: true } }));
+  const rejected = await runQuorate("check", path);
+  assert.equal(rejected.code, 2);
+  assert.match(rejected.err, /mine\.json: .*prevote/);
+});

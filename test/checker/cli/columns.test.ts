@@ -1,0 +1,89 @@
+/** Tests `quorate check` with several variants, which the report prints as columns. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { formatFields } from "../../../checker/cli/output/bounds.ts";
+import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { runQuorate } from "./in-process.ts";
+
+const runCheck = (args: string) =>
+  runQuorate("check", ...`${args} --election-tick 3 --quiet`.split(" "));
+
+async function readReport(args: string) {
+  const { code, out } = await runCheck(`${args} --json`);
+  return { code, ...unwrapOrThrowUsageError(parseQuorateDocument("quorate-report", out)) };
+}
+
+test("several variants get the same verdicts and exit code as checking each", async () => {
+  const variants = ["etcd-3.5", "etcd-3.4", "mutant:minority-quorum"];
+  const options = "--scenario rejoin --property safety,EventuallyStableLeader";
+  const separate = [];
+  for (const variant of variants) separate.push(await readReport(`${variant} ${options}`));
+  assert.deepEqual(
+    separate.map(({ code }) => code),
+    [0, 1, 1],
+  );
+  const together = await readReport(`${variants.join(" ")} ${options}`);
+  assert.equal(together.code, 1);
+  for (const field of ["results", "checks", "explorations"] as const)
+    assert.deepEqual(
+      together[field],
+      separate.flatMap((report): readonly object[] => report[field]),
+    );
+});
+
+test("prints one row per property and scope, and one column per variant", async () => {
+  const { out } = await runCheck(
+    "etcd-3.4 etcd-3.5 --scenario rejoin --property safety,EventuallyStableLeader,ElectionRounds",
+  );
+  assert.deepEqual(out.split("\n").slice(0, 4), [
+    "Property                Scope         etcd-3.4             etcd-3.5",
+    "Safety (10 invariants)  rejoin, sync  holds                holds",
+    "EventuallyStableLeader  rejoin, sync  violated             holds",
+    "ElectionRounds          rejoin, sync  violated, unbounded  holds, at most 1",
+  ]);
+  assert.match(out, /^In etcd-3\.4:\nCounterexample/m);
+});
+
+test("exits with 3 and gives the reason when a verdict is vacuous", async () => {
+  const { code, out } = await runCheck(
+    "etcd-3.5 etcd-3.6 --scenario bootstrap --crashes 0 --broken 1--2,1--3,2--3 --property ElectionSafety",
+  );
+  assert.equal(code, 3);
+  assert.match(
+    out,
+    /^ElectionSafety +bootstrap, sync, crashes 0, broken links +vacuous +vacuous$/m,
+  );
+  assert.match(out, /^ElectionSafety in etcd-3\.6: no \w+/m);
+});
+
+test("prints the livelock that violates a limit", async () => {
+  const { code, out } = await runCheck(
+    "etcd-3.5 --scenario bootstrap --members 2 --crashes 0 --broken 1--2 --property StepDowns:0",
+  );
+  assert.equal(code, 1);
+  assert.match(out, /^Counterexample for EventuallyStableLeader/m);
+});
+
+test("a variant for which every property is vacuous fails the check beside one that passes", async () => {
+  const args =
+    "mutant:minority-quorum etcd-3.5 --scenario bootstrap --crashes 0 --broken 1--2,1--3,2--3 --property TermMonotonic";
+  const { code, results } = await readReport(args);
+  assert.deepEqual([code, ...results.map(({ verdict }) => verdict)], [3, "holds", "vacuous"]);
+  assert.match((await runCheck(`${args} --format github`)).out, /^::warning /);
+  assert.match((await runCheck(`${args} --format junit`)).out, /tests="2" failures="1"/);
+});
+
+test("a field that differs between variants is printed once per value", () => {
+  const lines = formatFields([
+    { label: "a", fields: { Bounds: "3 members", Faults: "up to 1 crash", Note: "" } },
+    { label: "b", fields: { Bounds: "3 members", Faults: "", Note: "" } },
+  ]);
+  assert.deepEqual(lines, [
+    "  Bounds      3 members",
+    "  Faults      a: up to 1 crash",
+    "              b: none",
+  ]);
+});

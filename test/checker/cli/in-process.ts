@@ -1,0 +1,32 @@
+/** Runs the command line in the test process, which is much faster than spawning it. */
+
+process.env["NO_COLOR"] = "1";
+const { runCli: main } = await import("../../../checker/cli/main.ts");
+
+/** The exit code, standard output and standard error of a command. */
+export interface CommandOutput {
+  readonly code: number;
+  readonly out: string;
+  readonly err: string;
+}
+
+/**
+ * Runs a command and captures its output. Progress messages are not captured. Pass `--quiet` to
+ * suppress them.
+ */
+export async function runQuorate(...args: readonly string[]): Promise<CommandOutput> {
+  const output = { out: "", err: "" };
+  // Tests must not write traces into the working directory.
+  const savesByDefault = args[0] === "check" && !args.includes("--out");
+  const defaults = savesByDefault ? ["--no-out"] : [];
+  // Starting a worker takes longer than most searches in tests.
+  if (args[0] === "check" && !args.includes("--jobs")) defaults.push("--jobs", "1");
+  // A verdict must not depend on the speed of the machine.
+  const hasTimeLimit = ["check", "incident", "validate"].includes(args[0] ?? "");
+  if (hasTimeLimit && !args.includes("--max-seconds")) defaults.push("--max-seconds", "1h");
+  const code = await main([...args, ...defaults], {
+    out: (line) => (output.out += `${line}\n`),
+    err: (text) => (output.err += text),
+  });
+  return { code, ...output };
+}

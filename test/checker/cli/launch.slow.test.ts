@@ -1,0 +1,46 @@
+/** Tests the launcher of the npm scripts, in a copy of the checkout. */
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { cpSync, mkdirSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+
+import { repositoryRoot } from "../../support/repository.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+
+test("an edit takes effect in the next command, and a stack trace names its source line", (t) => {
+  const root = createTempDirectory(t);
+  for (const name of [".ci", "model", "checker", "traces", "package.json", "tsconfig.json"])
+    cpSync(join(repositoryRoot, name), join(root, name), { recursive: true });
+  mkdirSync(join(root, "node_modules"));
+  for (const name of readdirSync(join(repositoryRoot, "node_modules"))) {
+    if (name.startsWith(".")) continue;
+    symlinkSync(join(repositoryRoot, "node_modules", name), join(root, "node_modules", name));
+  }
+  const check = (...options: string[]) =>
+    spawnSync(
+      process.execPath,
+      ["checker/cli/launch.js", "check", "etcd-3.5", "--property", "ElectionRounds", ...options],
+      { cwd: root, encoding: "utf8" },
+    );
+  assert.equal(check().status, 0);
+
+  const file = join(root, "model/raft/timers.ts");
+  const lines = readFileSync(file, "utf8").split("\n");
+  const index = lines.findIndex((line) => line.startsWith("function tickElection"));
+  assert.notEqual(index, -1);
+  const edit = (code: string) =>
+    writeFileSync(file, lines.toSpliced(index + 1, 0, code).join("\n"));
+  edit('throw new Error("edited");');
+  for (const jobs of ["1", "2"]) {
+    const { status, stderr } = check("--jobs", jobs);
+    assert.equal(status, 70);
+    assert.match(stderr, new RegExp(`Error: edited\\n.*model.raft.timers\\.ts:${index + 2}:`));
+  }
+
+  edit("const = 1;");
+  const { status, stderr } = check();
+  assert.equal(status, 2);
+  assert.match(stderr, new RegExp(`model/raft/timers\\.ts:${index + 2}:`));
+});

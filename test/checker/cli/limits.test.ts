@@ -1,0 +1,62 @@
+/** Tests the search limits and how incomplete searches are reported. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { check } from "../../../checker/check/check.ts";
+import { methodOrder, planRuns } from "../../../checker/check/order.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { buildCheckReport } from "../../../checker/check/results.ts";
+import { formatScopeBounds } from "../../../checker/cli/output/bounds.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { buildModelSetup, checkSetup } from "../../support/model.ts";
+
+/** Creates a clock that advances by `ms` each time it is read. */
+function createSteppingClock(ms: number): () => number {
+  let now = 0;
+  return () => {
+    now += ms;
+    return now;
+  };
+}
+
+test("all searches in one check share a single time limit", async () => {
+  const nowMs = createSteppingClock(10);
+  const startMs = nowMs();
+  const context = new Budget({ deadlineMs: startMs + 2000, nowMs });
+  const setup = buildModelSetup("etcd-3.4", { searchConfig: { delay: 2, loss: 1, por: false } });
+  const { explorations } = await checkSetup(
+    setup,
+    ["ElectionRounds", "safety", "StepDowns:9"],
+    context,
+  );
+  assert.ok(nowMs() - startMs < 3000);
+  assert.ok(explorations.length >= 3);
+  for (const { stopReason, states } of explorations)
+    assert.ok(stopReason === "time" && states > 1, `${stopReason} after ${states} states`);
+});
+
+test("the report lists a proof that ran out of time, and does not call its scope complete", async () => {
+  const questions = resolveQuestions("etcd-3.4+prevote", { scenario: "rejoin", members: 5 });
+  const budget = new Budget({ deadlineMs: 200, nowMs: createSteppingClock(10) });
+  const report = buildCheckReport([await check(questions, budget)]);
+  const text = formatScopeBounds(report).flat().join(" ").replaceAll(/\s+/g, " ");
+  assert.match(text, /proof without tick counters, stopped \(time\);.* incomplete/);
+});
+
+test("methods that use all of their time leave some for every later method", async (context) => {
+  let nowMs = 0;
+  const shares: number[] = [];
+  for (const { method } of methodOrder) {
+    context.mock.method(method, "run", (_question: unknown, { remainingMs }: Budget) => {
+      shares.push(remainingMs);
+      nowMs += remainingMs;
+      return Promise.resolve({ findings: [], searches: [] });
+    });
+  }
+  const questions = resolveQuestions("etcd-3.6", { proposals: 2, crashes: 1, restarts: 1 });
+  await check(questions, new Budget({ deadlineMs: 30_000, nowMs: () => nowMs }));
+  assert.equal(shares.length, questions.flatMap(planRuns).length);
+  assert.ok(Math.min(...shares) > 300, shares.join());
+  assert.equal(Math.round(nowMs), 30_000);
+});

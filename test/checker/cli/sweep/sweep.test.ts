@@ -1,0 +1,302 @@
+/** Tests sweep plans, the result cache, and failures of worker threads. */
+
+import assert from "node:assert/strict";
+import { readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { expandSweepPlan, readSweepPlan } from "../../../../checker/cli/sweep/plan.ts";
+import { validateJobOutcome } from "../../../../checker/cli/sweep/queue.ts";
+import { openResultCache } from "../../../../checker/cli/sweep/store.ts";
+import type { SweepReport, SweepPlan } from "../../../../traces/format/sweep.ts";
+import { parseQuorateDocument } from "../../../../traces/format/read.ts";
+import { check } from "../../../support/api.ts";
+import { repositoryRoot } from "../../../support/repository.ts";
+import { runQuorate } from "../in-process.ts";
+import { createTempDirectory } from "../../../support/temp-directory.ts";
+import { buildCheckReport } from "../../../../checker/check/results.ts";
+import { WorkerPool } from "../../../../checker/check/threads/worker-pool.ts";
+import { runSweepJob } from "../../../../checker/cli/sweep/executor.ts";
+import { fastTest, slowTest } from "../../../support/suite.ts";
+
+slowTest(
+  "a sweep returns the same results as the equivalent commands, and runs only uncached jobs",
+  async (context) => {
+    const directory = createTempDirectory(context);
+    const runSweep = async (matrix: object): Promise<SweepReport> => {
+      const path = join(directory, "plan.json");
+      const head = {
+        format: "quorate-sweep-plan",
+        version: 2,
+        name: "tiny",
+        limits: { maxStates: 500 },
+      };
+      writeFileSync(
+        path,
+        JSON.stringify({
+          ...head,
+          matrix: { variant: ["etcd-3.4"], scenario: ["rejoin"], delay: ["sync"], ...matrix },
+        }),
+      );
+      const { code, out, err } = await runQuorate(
+        "sweep",
+        path,
+        "--store",
+        join(directory, "store"),
+        "--format",
+        "json",
+        "--quiet",
+        "--jobs",
+        "1",
+      );
+      assert.equal(code, 3, `the searches should hit the state limit: ${err}`);
+      const read = parseQuorateDocument("quorate-sweep", out);
+      assert.ok(read.ok, read.ok ? "" : read.error);
+      return read.value;
+    };
+    const first = await runSweep({
+      electionTick: [3],
+      property: ["liveness", "RecoveryTime", "safety"],
+    });
+    assert.equal(first.run?.["uncachedJobs"], 3);
+    for (const { command, result } of first.cells) {
+      const { out } = await runQuorate(...command.split(" "), "--format", "json");
+      const printed = JSON.parse(out) as object;
+      assert.deepEqual(
+        { ...result, run: null, $schema: null },
+        { ...printed, run: null, $schema: null },
+        command,
+      );
+    }
+    const second = await runSweep({ electionTick: [3, 4], property: ["liveness"] });
+    assert.equal(second.run?.["uncachedJobs"], 1);
+    assert.deepEqual(second.cells[0], first.cells[0]);
+  },
+);
+
+const createPlan = (overrides: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan => ({
+  format: "quorate-sweep-plan",
+  version: 2,
+  name: "test",
+  ...overrides,
+});
+
+/** Returns a cheap job, and the report that running it gives. */
+async function createFinishedJob() {
+  const matrix = { variant: ["etcd-3.5"], electionTick: [2], property: ["RecoveryTime"] };
+  const [cell] = expandSweepPlan(createPlan({ matrix }), repositoryRoot);
+  const checked = await check(
+    { variant: "etcd-3.5", electionTick: 2 },
+    { properties: matrix.property },
+  );
+  return { cell: cell!, result: buildCheckReport([checked]) };
+}
+
+fastTest("the result cache does not reuse a corrupt or timed-out result", async (context) => {
+  const directory = createTempDirectory(context);
+  const store = openResultCache(directory, "rules");
+  const { cell, result } = await createFinishedJob();
+  store.put(cell.id, result);
+  assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(result)));
+  assert.equal(
+    openResultCache(directory, "others").get(cell.id),
+    null,
+    "a cache for another version of the source code should not return the result",
+  );
+  const [file = ""] = readdirSync(join(directory, "rules"));
+  writeFileSync(join(directory, "rules", file), JSON.stringify(result).slice(0, 300));
+  assert.equal(store.get(cell.id), null);
+  const explorations = [{ ...result.explorations[0]!, stopReason: "time" as const }];
+  store.put("other", { ...result, explorations });
+  assert.deepEqual(
+    readdirSync(join(directory, "rules")),
+    [file],
+    "the result should not be stored",
+  );
+  assert.throws(
+    () => openResultCache("/dev/null/x", "rules").put(cell.id, result),
+    /cannot be written .* Choose a writable directory/,
+  );
+});
+
+fastTest("rejects a result from Redis that is invalid or belongs to another variant", async () => {
+  const { cell, result } = await createFinishedJob();
+  assert.deepEqual(validateJobOutcome(cell, { result }).result, JSON.parse(JSON.stringify(result)));
+  const foreign = { ...result, results: [{ ...result.results[0], variant: "raft-basic" }] };
+  for (const returned of [
+    null,
+    7,
+    "x",
+    {},
+    { result: "x" },
+    { result: { ...result, results: "x" } },
+    { result: { ...result, results: [] } },
+    { result: foreign },
+  ]) {
+    const { result: read, error } = validateJobOutcome(cell, returned);
+    assert.deepEqual([read, typeof error], [null, "string"], JSON.stringify(returned));
+  }
+});
+
+slowTest("a thread that dies fails only its own job", async (context) => {
+  const { cell, result } = await createFinishedJob();
+  const pool = new WorkerPool(1, new AbortController().signal);
+  context.after(() => pool.close());
+  // A job without a model makes the thread throw an uncaught TypeError.
+  const malformed = { ...cell, questions: [{ ...cell.questions[0]!, setup: null as never }] };
+  const [failed, next] = await Promise.all([runSweepJob(pool, malformed), runSweepJob(pool, cell)]);
+  assert.deepEqual([failed.result, failed.isUsageError], [null, false]);
+  assert.deepEqual(next.result, result);
+});
+
+slowTest("the table of a sweep shows that a bound is violated", async (context) => {
+  const directory = createTempDirectory(context);
+  const path = join(directory, "plan.json");
+  const property = ["TimeToStableLeader:2,ElectionRounds"];
+  writeFileSync(
+    path,
+    JSON.stringify(createPlan({ matrix: { variant: ["etcd-3.5"], electionTick: [3], property } })),
+  );
+  const { code, out } = await runQuorate("sweep", path, "--store", directory, "--format", "csv");
+  assert.equal(code, 1);
+  assert.match(out, /^TimeToStableLeader:2,ElectionRounds,states\n"violated, up to 6",1,\d+\n$/);
+});
+
+/* Plan expansion. */
+
+const commandsOf = (plan: SweepPlan): readonly string[] =>
+  expandSweepPlan(plan, repositoryRoot).map(({ command }) => command);
+
+fastTest("expands a matrix in order, with inclusive ranges", () => {
+  assert.deepEqual(
+    commandsOf(
+      createPlan({
+        matrix: { variant: ["etcd-3.4", "etcd-3.1.4"], electionTick: ["3..4"], delay: ["sync"] },
+      }),
+    ),
+    [
+      "check etcd-3.4 --election-tick 3 --network sync",
+      "check etcd-3.4 --election-tick 4 --network sync",
+      "check etcd-3.1.4 --election-tick 3 --network sync",
+      "check etcd-3.1.4 --election-tick 4 --network sync",
+    ],
+  );
+});
+
+fastTest("omits excluded cells and appends included ones", () => {
+  const plan = createPlan({
+    matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"], loss: [0, 1] },
+    exclude: [{ electionTick: "4..9", loss: 1 }, { electionTick: [5, 6] }],
+    include: [{ variant: "raft-basic", property: "RecoveryTime", electionTick: 5 }],
+  });
+  assert.deepEqual(commandsOf(plan), [
+    "check etcd-3.4 --election-tick 3 --loss 0",
+    "check etcd-3.4 --election-tick 3 --loss 1",
+    "check etcd-3.4 --election-tick 4 --loss 0",
+    "check raft-basic --property RecoveryTime --election-tick 5",
+  ]);
+});
+
+fastTest("takes a cell's limits from the last matching override", () => {
+  const plan = createPlan({
+    matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"] },
+    limits: { maxStates: 10 },
+    overrides: [
+      { match: { electionTick: [4, 5] }, limits: { maxStates: 20 } },
+      { match: { electionTick: 5 }, limits: { maxSeconds: 1 } },
+    ],
+  });
+  const limits = expandSweepPlan(plan, repositoryRoot).map((cell) => cell.limits);
+  assert.deepEqual(limits, [{ maxStates: 10 }, { maxStates: 20 }, { maxSeconds: 1 }]);
+});
+
+fastTest("gives two cells the same ID only if they are equivalent", () => {
+  const ids = (overrides: object): readonly string[] =>
+    expandSweepPlan(
+      createPlan({
+        matrix: { variant: ["etcd-3.4"], scenario: ["rejoin"], delay: ["sync"], ...overrides },
+      }),
+      repositoryRoot,
+    ).map(({ id }) => id);
+  const changes = [
+    {},
+    { electionTick: [6] },
+    { loss: [1] },
+    { property: ["RecoveryTime"] },
+    { noReduction: ["symmetry"] },
+    { crashes: [1] },
+  ];
+  const all = changes.flatMap(ids);
+  assert.equal(new Set(all).size, all.length);
+  assert.deepEqual(
+    ids({}),
+    ids({ electionTick: [5], heartbeatInterval: [300] }),
+    "explicit defaults should not change the ID",
+  );
+  assert.throws(
+    () => ids({ property: ["RecoveryTime"], delay: [0] }),
+    /RecoveryTime is computed on the synchronous network/,
+  );
+});
+
+fastTest("includes the contents of a variant file in the cell ID", (context) => {
+  const directory = createTempDirectory(context);
+  const path = join(directory, "plan.json");
+  writeFileSync(
+    path,
+    JSON.stringify(createPlan({ matrix: { variant: ["mine.json"], electionTick: [3] } })),
+  );
+  const idWith = (preVote: boolean): string | undefined => {
+    const variant = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
+    writeFileSync(join(directory, "mine.json"), JSON.stringify({ ...variant, rules: { preVote } }));
+    return readSweepPlan(path).cells[0]?.id;
+  };
+  assert.notEqual(idWith(true), idWith(false));
+});
+
+fastTest("reports the location of an error in a plan", () => {
+  const plan = createPlan({ matrix: { variant: ["etcd-3.4"] } });
+  const cases: readonly (readonly [unknown, RegExp])[] = [
+    [{ ...plan, matrix: { variant: ["etcd-9"] } }, /unknown variant "etcd-9"/],
+    [{ ...plan, matrix: { electionTick: [3] } }, /matrix: missing required field "variant"/],
+    [
+      { ...plan, matrix: { variant: [] } },
+      /matrix\.variant: expected a non-empty array, got an empty array/,
+    ],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], electiontick: [3] } },
+      /unknown field "electiontick"; did you mean "electionTick"/,
+    ],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], electionTick: ["20..3"] } },
+      /"20\.\.3": the end of a range/,
+    ],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], electionTick: ["3.."] } },
+      /or a range such as "3\.\.20"/,
+    ],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], noReduction: ["symmetry,luck"] } },
+      /--no-reduction\[1\]: expected .*"partial-order"/,
+    ],
+    [{ ...plan, matrix: { variant: ["etcd-3.4"], property: ["Luck"] } }, /unknown property "Luck"/],
+    [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cells/],
+    [
+      {
+        ...plan,
+        matrix: { ...plan.matrix, capacity: ["1..1000"], heartbeatInterval: ["1..1000"] },
+      },
+      /1,000,000 cells exceed the limit of 100,000/,
+    ],
+    [{ ...plan, format: "quorate-sweep" }, /expected "quorate-sweep-plan", got "quorate-sweep"/],
+  ];
+  const errorOf = (document: unknown): string => {
+    const read = parseQuorateDocument("quorate-sweep-plan", JSON.stringify(document));
+    if (!read.ok) return read.error;
+    try {
+      return `no error; the plan has ${expandSweepPlan(read.value, repositoryRoot).length} cells`;
+    } catch (error) {
+      return String(error);
+    }
+  };
+  for (const [invalid, expected] of cases) assert.match(errorOf(invalid), expected);
+});

@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { check } from "../../../support/api.ts";
+
+test("reports progress properties as unknown when an incomplete search finds no violation", async () => {
+  const properties = [
+    "EventuallyStableLeader",
+    "StableLeaderReachable",
+    "EventuallyFollowed",
+    "EventuallyCaughtUp",
+    "ElectionRounds",
+    "StepDowns",
+    "TimeToStableLeader",
+    "TimeToStableLeader:99",
+  ];
+  const { results } = await check({ variant: "etcd-3.5" }, { properties, maxStates: 100 });
+  assert.equal(results.length, properties.length);
+  for (const { property, verdict, worst } of results)
+    assert.deepEqual([verdict, worst], ["unknown", undefined], property);
+});

@@ -1,0 +1,217 @@
+/** Tests the proof from any state against broken rules, the exact search and concrete executions. */
+
+import assert from "node:assert/strict";
+
+import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
+import { resolveQuestions } from "../../../../checker/check/questions.ts";
+import { Budget } from "../../../../checker/explore/budget.ts";
+import { buildModel } from "../../../../checker/check/options/setup.ts";
+import { isAnyStateProofApplicable } from "../../../../checker/methods/proofs/any-state/applicability.ts";
+import { proveFromAnyState } from "../../../../checker/methods/proofs/any-state/prove.ts";
+import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
+import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
+import { getScenarioClusterSettings } from "../../../../model/cluster/scenarios.ts";
+import { noNode } from "../../../../model/raft/ids.ts";
+import type { RaftStepResult } from "../../../../model/raft/inputs.ts";
+import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
+import type { Message } from "../../../../model/raft/message.ts";
+import type { NodeState } from "../../../../model/raft/node.ts";
+import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import type { ScenarioFile } from "../../../../traces/format/documents.ts";
+import type { ModelOptions } from "../../../../traces/format/options.ts";
+import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
+import { fastTest, slowTest } from "../../../support/suite.ts";
+import { runQuorate } from "../../cli/in-process.ts";
+import { auditRandomExecutions } from "./any-state-audit.ts";
+
+async function findFailure(variant: string, members = 3, step = stepNodeUnfrozen) {
+  const setup = buildModel(variant, { members });
+  const rules = { ...setup.variant.rules, ...getScenarioClusterSettings(setup.scenario) };
+  return (await proveFromAnyState({ rules, step }, new Budget())).failure;
+}
+
+fastTest(
+  "proves the releases with PreVote, also with an even size or without CheckQuorum",
+  async () => {
+    assert.equal(await findFailure("etcd-3.4+prevote", 4), null);
+    assert.equal(await findFailure("etcd-3.6+no-check-quorum"), null);
+  },
+);
+
+fastTest("proves no variant that has a livelock or a deadlock", async () => {
+  const bugs = [8243, 8501, 10355].map((issue) => `checker/examples/bugs/etcd-${issue}.json`);
+  for (const variant of ["etcd-3.1.4", "etcd-3.4", "etcd-3.1.4+prevote", ...bugs])
+    assert.notEqual(await findFailure(variant), null, variant);
+});
+
+type Edit = (result: RaftStepResult, before: NodeState, message?: Message) => RaftStepResult;
+
+const withNode = (result: RaftStepResult, fields: Partial<NodeState>): RaftStepResult => ({
+  ...result,
+  node: { ...result.node, ...fields },
+});
+
+const dropMessages =
+  (isDropped: (message: Message, sender: NodeState) => boolean): Edit =>
+  (result) => ({ ...result, sent: result.sent.filter((sent) => !isDropped(sent, result.node)) });
+
+const edits: Readonly<Record<string, Edit>> = {
+  "a pre-vote resets the timer": (result, _, message) =>
+    message?.type === "MsgPreVote" ? withNode(result, { electionElapsed: 0 }) : result,
+  "a heartbeat leaves the timer running": (result, { electionElapsed }, message) =>
+    message?.type === "MsgHeartbeat" ? withNode(result, { electionElapsed }) : result,
+  "a late heartbeat is ignored": (result, before, message) =>
+    message?.type === "MsgHeartbeat" && before.electionElapsed === 2
+      ? { ...result, node: before, sent: [] }
+      : result,
+  "a follower does not record its leader": (result) =>
+    result.node.role === "follower" ? withNode(result, { lead: noNode }) : result,
+  "a pre-candidate never times out": (result, before, message) =>
+    !message && before.role === "preCandidate" ? { ...result, node: before, sent: [] } : result,
+  "heartbeats are not answered": dropMessages(({ type }) => type === "MsgHeartbeatResp"),
+  "a peer that awaits a snapshot gets no heartbeat": dropMessages(({ to }, { progress }) =>
+    progress.some(({ id, state }) => id === to && state === "snapshot"),
+  ),
+  "a peer that has caught up gets no heartbeat": dropMessages(({ to }, { progress, log }) =>
+    progress.some(({ id, match }) => id === to && match === lastIndex(log)),
+  ),
+  "a peer that has answered gets no heartbeat": dropMessages(
+    ({ type, to }, { progress }) =>
+      type === "MsgHeartbeat" && progress.some(({ id, recentActive }) => id === to && recentActive),
+  ),
+  "an early response deposes the leader": (result, { role, electionElapsed }, message) =>
+    role === "leader" && message?.type === "MsgHeartbeatResp" && electionElapsed === 2
+      ? withNode(result, { role: "follower", lead: noNode, progress: [] })
+      : result,
+  "an entry of the current term prevents a pre-vote": dropMessages(
+    ({ type }, { term, log }) => type === "MsgPreVoteResp" && lastTerm(log) === term,
+  ),
+  "an entry of the current term stops the timer": (result, before, message) =>
+    !message && before.role === "follower" && lastTerm(before.log) === before.term
+      ? { ...result, node: before, sent: [] }
+      : result,
+  "a new leader sends no append": dropMessages(({ type }) => type === "MsgApp"),
+  "only lower IDs get a vote": dropMessages(
+    ({ type, from, to }) => type === "MsgVoteResp" && to > from,
+  ),
+};
+
+fastTest("proves no edit that breaks elections or heartbeats", async () => {
+  const proved: string[] = [];
+  for (const [name, edit] of Object.entries(edits)) {
+    const failure = await findFailure("etcd-3.6", 3, (node, input, rules) =>
+      edit(
+        stepNodeUnfrozen(node, input, rules),
+        node,
+        "message" in input ? input.message : undefined,
+      ),
+    );
+    if (failure === null) proved.push(name);
+  }
+  assert.deepEqual(proved, []);
+});
+
+type Members = Partial<NonNullable<ScenarioFile["cluster"]>[number]>[];
+
+const startWith = (...members: Members): ModelOptions => ({
+  scenario: {
+    format: "quorate-scenario",
+    version: 2,
+    name: "test",
+    extends: "rejoin",
+    cluster: members.map((fields, i) => ({ name: `m${i}`, term: 5, log: [], ...fields })),
+  },
+});
+
+fastTest("applies only if every fair execution satisfies the assumptions", () => {
+  const applies = (options: ModelOptions, variant = "etcd-3.6"): boolean =>
+    isAnyStateProofApplicable(buildModel(variant, options));
+  const committed = { log: [{ term: 4, last: 2 }], commit: 2 };
+  const covered: ModelOptions[] = [
+    { delay: 1, loss: 2, dup: 1, transfers: 1 },
+    { delay: 3, electionTick: 10 },
+    { members: 5, crashes: 1, partitions: 1 },
+    { crashes: 3, targets: ["mn-1"] },
+    { scenario: "figure-8", electionTick: 3 },
+    { scenario: "rejoin-far-behind" },
+    startWith(committed, committed, { term: 1 }),
+  ];
+  const declined: ModelOptions[] = [
+    { delay: 1, electionTick: 4 },
+    { delay: 1, skew: 2 },
+    { delay: 0, fairTimeouts: false },
+    { order: "any" },
+    { members: 4, crashes: 1, partitions: 1 },
+    { crashes: 2, restarts: 2 },
+    { broken: ["mn-0--mn-1"] },
+    { flapping: ["mn-0--mn-1"] },
+    { reconfigurations: 1 },
+    { scenario: "replace-dead-member" },
+    { scenario: "checker/examples/lost-disk.json" },
+    { scenario: "checker/examples/leader-down.json", crashes: 1 },
+    // A committed entry can be overwritten, or a term can get a second leader.
+    startWith(committed, {}, {}),
+    startWith(committed, committed, { log: [{ term: 5, last: 1 }] }),
+    startWith({ role: "leader" }, { term: 4 }, { term: 4 }),
+  ];
+  for (const options of covered) assert.ok(applies(options), JSON.stringify(options));
+  for (const options of declined) assert.ok(!applies(options), JSON.stringify(options));
+  assert.ok(!applies({ preVote: true }, "checker/examples/variants/keep-timer.variant.ts"));
+  assert.ok(!applies({ preVote: true }, "mutant:minority-quorum"));
+});
+
+fastTest("only a plain check asks about any state, with the largest covered delay", () => {
+  const findScope = (options: ModelOptions) =>
+    resolveQuestions("etcd-3.6", options).find(({ isFromAnyState }) => isFromAnyState)?.scope;
+  assert.equal(findScope({ members: 5, electionTick: 10 }), "any state, delay 3, 5 members");
+  for (const options of [{ delay: 2 }, { electionTick: 2 }, { scenario: "rejoin" }, { loss: 1 }])
+    assert.equal(findScope(options), undefined, JSON.stringify(options));
+});
+
+fastTest("a check with a delay names the properties that it omits", async () => {
+  const { out } = await runQuorate(
+    ...["check", "etcd-3.6", "--delay", "1", "--max-entries", "1", "--members", "2", "--quiet"],
+  );
+  assert.match(out, /EventuallyStableLeader +any state, delay 1, 2 members +holds/);
+  assert.match(out, /Not\s+checked:\s+ElectionRounds,\s+EventuallyCommitted/);
+});
+
+fastTest("an undecided delay names the election timeout that the proof needs", async () => {
+  const options = "--delay 2 --property EventuallyStableLeader --max-states 10";
+  const { out } = await runQuorate("check", "etcd-3.6", ...options.split(" "));
+  assert.match(out, /needs\s+--election-tick\s+7\s/);
+});
+
+slowTest("the exact search agrees on both sides of the timing inequality", async () => {
+  for (const [electionTick, delay] of [
+    [3, 0],
+    [2, 0],
+    [5, 1],
+    [4, 1],
+  ] as const) {
+    const scenario = "checker/examples/leader-down.json";
+    const setup = buildModel("etcd-3.6", { scenario, electionTick, delay });
+    const question = {
+      scope: "test",
+      setup,
+      anyNetwork: null,
+      properties: [eventuallyStableLeader],
+    };
+    const { findings } = await progressSearch.run(question, new Budget());
+    const expected = isAnyStateProofApplicable(setup) ? "holds" : "violated";
+    assert.equal(deriveVerdict(findings[0]!), expected, `${electionTick} ticks, delay ${delay}`);
+  }
+});
+
+slowTest("every election of a random execution has a counterpart in the proof", (context) => {
+  const { seed, numRuns } = createSeededFastCheckOptions(context, 60);
+  const cases: [string, ModelOptions, down: number][] = [
+    ["etcd-3.6", { delay: 1 }, 0],
+    ["etcd-3.4", { delay: 1 }, 0],
+    ["etcd-3.4+prevote", { delay: 2, electionTick: 7, members: 5 }, 1],
+  ];
+  for (const [variant, options, down] of cases) {
+    const counts = auditRandomExecutions(buildModel(variant, options), down, numRuns, seed);
+    assert.ok(counts.elections > 10 && counts.stable > 10, JSON.stringify(counts));
+  }
+});

@@ -1,0 +1,106 @@
+/**
+ * Kills the leader of a real etcd cluster, and checks what `incident` says about its
+ * logs, and that current servers log their lines in the model's order. No assertion depends on how fast the machine is.
+ */
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import type { TestContext } from "node:test";
+
+import { validateLogsAgainstVariants } from "../../checker/histories/conformance/select-variant.ts";
+import { Budget } from "../../checker/explore/budget.ts";
+import { readLogHistoryOrThrow } from "../checker/histories/helpers.ts";
+import { UnreliableRecordingError } from "../tools/incidents/cluster.ts";
+import { recordIncident } from "../tools/incidents/record.ts";
+import { listMeasuredOutages } from "../tools/incidents/recording.ts";
+import type { IncidentRecording } from "../tools/incidents/recording.ts";
+import { currentReleases } from "../tools/incidents/schedule.ts";
+import type { FaultInjectionSchedule } from "../tools/incidents/schedule.ts";
+import { explainLogs, scoreExplanation } from "../tools/incidents/score.ts";
+
+/**
+ * Records an incident. If the recording is unreliable, retries with twice the election timeout,
+ * which makes the cluster less sensitive to a busy machine.
+ */
+async function recordWithRetries(
+  schedule: FaultInjectionSchedule,
+  context: TestContext,
+): Promise<IncidentRecording> {
+  try {
+    return await recordIncident(schedule);
+  } catch (error) {
+    if (!(error instanceof UnreliableRecordingError) || schedule.electionMs >= 8000) throw error;
+    context.diagnostic(`discarded a run: ${error.message}`);
+    return recordWithRetries({ ...schedule, electionMs: 2 * schedule.electionMs }, context);
+  }
+}
+
+const recordings: Promise<IncidentRecording>[] = [];
+
+/** Also waits for the concurrent recordings, which the analysis of this one's logs would stall. */
+async function recordWithOthers(
+  schedule: FaultInjectionSchedule,
+  context: TestContext,
+): Promise<IncidentRecording> {
+  const recording = recordWithRetries(schedule, context);
+  recordings.push(recording);
+  await recording;
+  await Promise.allSettled(recordings);
+  return recording;
+}
+
+async function checkSuccessor(context: TestContext): Promise<void> {
+  const { truth, logs } = await recordWithOthers(
+    {
+      seed: 1,
+      version: "3.1.12",
+      size: 3,
+      logFormat: "text",
+      electionMs: 2000,
+      preVote: false,
+      faults: [{ kind: "kill", target: "leader" }],
+    },
+    context,
+  );
+  assert.notEqual(truth.leader, null);
+  assert.notEqual(truth.leader, truth.faults[0]!.leaderBefore);
+  assert.notDeepEqual(listMeasuredOutages(truth), []);
+
+  const explanation = await explainLogs(logs);
+  const { leader, statements } = scoreExplanation(explanation, truth);
+  const details = [...truth.journal, JSON.stringify(explanation)].join("\n");
+  assert.deepEqual([leader, statements], ["right", "right"], details);
+  assert.deepEqual(
+    explanation.downtimes.map(({ member }) => member),
+    truth.faults[0]!.members,
+    details,
+  );
+}
+
+async function checkLineOrder(version: string, context: TestContext): Promise<void> {
+  // A leader that is stopped transfers its leadership, and one that is killed causes a timeout.
+  const faults = [
+    { kind: "restart", target: "leader", signal: "SIGTERM", holdMs: 0 },
+    { kind: "kill", target: "leader" },
+  ] as const;
+  const { logs } = await recordWithOthers(
+    { seed: 1, version, size: 3, logFormat: "json", electionMs: 1000, preVote: true, faults },
+    context,
+  );
+  const history = await readLogHistoryOrThrow(...logs);
+  const report = validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
+  const unknownLines = history.sources.flatMap(({ unknown }) => unknown);
+  assert.deepEqual(
+    [report.variant, report.verdict, report.lines.missing, unknownLines],
+    [`etcd-${version.slice(0, 3)}`, "conforming", 0, []],
+    JSON.stringify(report),
+  );
+}
+
+// The clusters mostly wait, so they run at the same time.
+describe("real servers", { concurrency: true }, () => {
+  test("incident names the successor of a killed etcd leader", checkSuccessor);
+  for (const version of currentReleases)
+    test(`etcd ${version} logs the model's lines in its order`, (context) =>
+      checkLineOrder(version, context));
+});

@@ -1,0 +1,96 @@
+/** Tests the comparison of measured rejoins with the model, without starting etcd servers. */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import test from "node:test";
+
+import fc from "fast-check";
+
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+import { compareRuns, predictRecoveryTicks } from "./compare.ts";
+import { runKsTest } from "./ks-test.ts";
+import type { TickDistribution } from "./ks-test.ts";
+import type { RejoinRun } from "./rejoin.ts";
+
+const tickMs = 100;
+
+/** Recovery takes 0.8 s or 1.0 s with equal probability. */
+const distribution: TickDistribution = [
+  [8, 0.5],
+  [10, 0.5],
+];
+
+const run: RejoinRun = {
+  campaigns: 2,
+  elections: 1,
+  stepDowns: 1,
+  timeToStableMs: 900,
+  matchesScenario: true,
+  wasOverloaded: false,
+};
+
+const listDifferences = (...runs: readonly RejoinRun[]): readonly string[] =>
+  compareRuns(runs, distribution, tickMs).differences;
+
+/** Expands a histogram of recovery times in ticks into a sample. */
+const expandHistogram = (counts: Readonly<Record<number, number>>): readonly number[] =>
+  Object.entries(counts).flatMap(([ticks, count]) => Array<number>(count).fill(Number(ticks)));
+
+const createRuns = (counts: Readonly<Record<number, number>>): readonly RejoinRun[] =>
+  expandHistogram(counts).map((ticks) => ({ ...run, timeToStableMs: (ticks - 0.4) * tickMs }));
+
+test("accepts only the runs that the model allows", () => {
+  assert.deepEqual(listDifferences(run, { ...run, timeToStableMs: 750 }), []);
+  for (const change of [{ elections: 0 }, { timeToStableMs: 650 }, { timeToStableMs: 1250 }])
+    assert.equal(listDifferences(run, { ...run, ...change }).length, 1, JSON.stringify(change));
+});
+
+test("with PreVote, rejects any campaign, election or step-down", () => {
+  const quiet = { ...run, campaigns: 0, elections: 0, stepDowns: 0, timeToStableMs: 0 };
+  for (const change of [{ campaigns: 1 }, { elections: 1 }, { stepDowns: 1 }]) {
+    const { differences } = compareRuns([quiet, { ...quiet, ...change }], null, tickMs);
+    assert.equal(differences.length, 1, JSON.stringify(change));
+  }
+});
+
+test("excludes a run that began in another state or on an overloaded machine", () => {
+  for (const change of [{ matchesScenario: false }, { wasOverloaded: true }]) {
+    const runs = [run, { ...run, timeToStableMs: 9000, ...change }];
+    const { comparedRuns, differences } = compareRuns(runs, distribution, tickMs);
+    assert.deepEqual([comparedRuns, differences], [1, []]);
+  }
+});
+
+test("rejects recovery times with the wrong distribution even if each one is possible", () => {
+  const failure = ["the recovery times do not follow the model's distribution"];
+  assert.deepEqual(listDifferences(...createRuns({ 8: 200, 10: 200 })), []);
+  assert.deepEqual(listDifferences(...createRuns({ 8: 180, 10: 220 })), []);
+  assert.deepEqual(listDifferences(...createRuns({ 8: 140, 10: 260 })), failure);
+  assert.deepEqual(listDifferences(...createRuns({ 11: 400 })), failure);
+});
+
+test("does not compare distributions if the sample is small or many runs were overloaded", () => {
+  assert.deepEqual(listDifferences(...createRuns({ 10: 20 })), []);
+  const overloaded = createRuns({ 8: 60 }).map((sample) => ({ ...sample, wasOverloaded: true }));
+  assert.deepEqual(listDifferences(...createRuns({ 10: 400 }), ...overloaded), []);
+});
+
+test("the recovery times recorded on real servers follow the model's distribution", () => {
+  const text = readFileSync(new URL("../../golden/rejoins.json", import.meta.url), "utf8");
+  const { rejoins, ticks } = JSON.parse(text) as { rejoins: number; ticks: Record<number, number> };
+  const sample = expandHistogram(ticks);
+  assert.equal(sample.length, rejoins);
+  const predicted = predictRecoveryTicks("etcd-3.1.4", 5);
+  assert.ok(runKsTest(sample, predicted).passes);
+  const slower = sample.map((count) => count + 1);
+  assert.ok(!runKsTest(slower, predicted).passes, "a shift of one tick should be detected");
+});
+
+test("the Kolmogorov-Smirnov test rarely rejects samples from the model's own distribution", (context) => {
+  const samples = fc.sample(fc.array(fc.constantFrom(8, 10), { minLength: 50, maxLength: 50 }), {
+    ...createSeededFastCheckOptions(context, 1000),
+    unbiased: true,
+  });
+  const rejected = samples.filter((sample) => !runKsTest(sample, distribution).passes);
+  assert.ok(rejected.length <= 20, `${rejected.length} of 1000`);
+});

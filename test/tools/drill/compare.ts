@@ -1,0 +1,136 @@
+/** Compares the rejoins measured on real servers, and the servers' logs, with the model. */
+
+import { join } from "node:path";
+
+import { mean, sumBy } from "es-toolkit";
+
+import { computeRecoveryTimeOdds } from "../../../checker/methods/probability/recovery-time.ts";
+import { buildModelSetup } from "../../support/model.ts";
+import { selectVariantForEtcdVersion } from "../../../traces/logs/history/versions.ts";
+import type { LogValidationReport } from "../../../traces/format/documents.ts";
+import { runQuorate } from "../../checker/cli/in-process.ts";
+import { memberNames } from "./cluster.ts";
+import type { EtcdServerSettings } from "./cluster.ts";
+import { runKsTest } from "./ks-test.ts";
+import type { TickDistribution } from "./ks-test.ts";
+import type { RejoinBatch, RejoinRun } from "./rejoin.ts";
+
+interface Comparison {
+  /** The number of runs that matched the model's scenario on a machine that was not overloaded. */
+  readonly comparedRuns: number;
+  readonly summary: string[];
+  /** The observations that contradict the model. */
+  readonly differences: string[];
+}
+
+/**
+ * The allowed difference between a measured time and the model's prediction, in ticks. A tolerance
+ * is needed because real members do not tick in phase.
+ */
+const toleranceTicks = 1;
+/** The probability below which a measurement is considered to contradict the model. */
+const minProbability = 1e-5;
+/** With fewer runs, the critical value exceeds 0.3 and the test has little power. */
+const minRunsForKsTest = 30;
+/**
+ * The largest fraction of runs that may be excluded because the machine was overloaded. Overload
+ * affects long runs more often than short ones, so excluding more would bias the test.
+ */
+const maxOverloadedFraction = 0.1;
+
+export async function compareRejoinsWithModel(
+  batches: readonly RejoinBatch[],
+  settings: EtcdServerSettings,
+): Promise<Comparison> {
+  const { binary, heartbeatMs, electionMs, preVote } = settings;
+  const variant = selectVariantForEtcdVersion(binary.version, settings);
+  if (variant === null) throw new Error(`etcd ${binary.version} is not modeled`);
+  const distribution = preVote
+    ? null
+    : predictRecoveryTicks(variant, Math.floor(electionMs / heartbeatMs));
+  const runs = batches.flatMap((batch) => batch.runs);
+  const comparison = compareRuns(runs, distribution, heartbeatMs);
+  comparison.summary.unshift(`Servers: etcd ${binary.version}. Model: ${variant}.`);
+  for (const { logDirectory } of batches) {
+    const problem = await findLogProblem(logDirectory, variant);
+    if (problem !== null) comparison.differences.push(`${logDirectory}: ${problem}`);
+  }
+  return comparison;
+}
+
+/** Computes the distribution of the recovery time in the scenario `rejoin`. */
+export function predictRecoveryTicks(variant: string, electionTick: number): TickDistribution {
+  return computeRecoveryTimeOdds(buildModelSetup(variant, { electionTick })).distribution;
+}
+
+/**
+ * Compares measured runs with the model.
+ *
+ * @param distribution - The predicted recovery times, or null for PreVote, with which the model's
+ *   leader is never disturbed (`ElectionRounds:0` and `StepDowns:0` hold in the scenario
+ *   `partition`).
+ */
+export function compareRuns(
+  allRuns: readonly RejoinRun[],
+  distribution: TickDistribution | null,
+  tickMs: number,
+): Comparison {
+  const matching = allRuns.filter((run) => run.matchesScenario);
+  const runs = matching.filter((run) => !run.wasOverloaded);
+  const overloaded = matching.length - runs.length;
+  const summary = [
+    `Compared ${runs.length} of ${allRuns.length} runs ` +
+      `(${allRuns.length - matching.length} began in another state, ${overloaded} were overloaded).`,
+  ];
+  const differences = runs
+    .filter((run) => !isRunPossible(run, distribution, tickMs))
+    .map((run) => `the model does not allow this run: ${JSON.stringify(run)}`);
+  const comparison = { comparedRuns: runs.length, summary, differences };
+  if (runs.length === 0) return comparison;
+
+  const deposed = runs.filter((run) => run.stepDowns > 0).length;
+  summary.push(`The leader stepped down in ${deposed} of them.`);
+  if (distribution === null) return comparison;
+
+  const sample = runs.map((run) => Math.ceil(run.timeToStableMs / tickMs));
+  const predictedMean = sumBy(distribution, ([ticks, probability]) => ticks * probability);
+  summary.push(
+    `Mean recovery time: ${mean(sample).toFixed(2)} ticks (model: ${predictedMean.toFixed(2)}). ` +
+      `Longest: ${Math.max(...sample)} ticks.`,
+  );
+  if (runs.length < minRunsForKsTest || overloaded > maxOverloadedFraction * matching.length) {
+    summary.push(`Comparing distributions needs ${minRunsForKsTest} runs on an idle machine.`);
+    return comparison;
+  }
+  const { difference, criticalValue, passes } = runKsTest(sample, distribution);
+  summary.push(
+    `Kolmogorov-Smirnov distance: ${difference.toFixed(3)} (critical value: ${criticalValue.toFixed(3)}).`,
+  );
+  if (!passes) differences.push("the recovery times do not follow the model's distribution");
+  return comparison;
+}
+
+function isRunPossible(
+  { campaigns, elections, stepDowns, timeToStableMs }: RejoinRun,
+  distribution: TickDistribution | null,
+  tickMs: number,
+): boolean {
+  if (distribution === null) return campaigns === 0 && elections === 0 && stepDowns === 0;
+  const measuredTicks = timeToStableMs / tickMs;
+  const minTicks = distribution[0]![0];
+  const tailProbability = sumBy(distribution, ([ticks, probability]) =>
+    ticks >= measuredTicks - toleranceTicks ? probability : 0,
+  );
+  return (
+    elections > 0 && measuredTicks >= minTicks - toleranceTicks && tailProbability > minProbability
+  );
+}
+
+/** Validates a cluster's logs. Returns null if they identify `variant` and conform to it. */
+async function findLogProblem(logDirectory: string, variant: string): Promise<string | null> {
+  const files = memberNames.map((member) => join(logDirectory, `${member}.log`));
+  const { code, out, err } = await runQuorate("validate", ...files, "--format", "json", "--quiet");
+  if (code !== 0) return `validate exited with ${code}: ${out}${err}`;
+  const inferred = (JSON.parse(out) as LogValidationReport).variant;
+  return inferred === variant ? null : `the logs identify ${inferred}, not ${variant}`;
+}

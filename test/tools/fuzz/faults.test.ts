@@ -1,0 +1,210 @@
+/**
+ * Tests how the CLI process handles full disks, unwritable directories, closed pipes and signals.
+ */
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+
+import { ensureDirectory, writeFileAtomic } from "../../../traces/format/write.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { repositoryRoot } from "../../support/repository.ts";
+import { runQuorate } from "../../checker/cli/in-process.ts";
+import {
+  bundledCliCommand,
+  spawnQuorate,
+  spawnTypeScriptSnippet,
+  pollUntil,
+} from "../../checker/cli/sweep/processes.ts";
+import { toyLassoTrace } from "../../traces/format/toy-traces.ts";
+import { isSlowSuite, slowTest } from "../../support/suite.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+
+const shellQuote = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
+
+interface ProcessResult {
+  readonly status: number | null;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** Runs a bash script in which `$quorate` is the CLI. The timeout only guards against hangs. */
+function bash(script: string): ProcessResult {
+  const options = {
+    cwd: repositoryRoot,
+    encoding: "utf8",
+    timeout: 120_000,
+    env: { ...process.env, CI: "true" },
+  } as const;
+  return spawnSync(
+    "bash",
+    ["-c", script.replaceAll("$quorate", shellQuote(bundledCliCommand))],
+    options,
+  );
+}
+
+/**
+ * The arguments of a check that fails and writes a trace. The caller appends the output directory.
+ */
+const failingCheck = [
+  "check",
+  "mutant:minority-quorum",
+  "--property",
+  "ElectionSafety",
+  "--quiet",
+  "--out",
+] as const;
+
+const writeErrorPattern = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Choose [^\n]+\.\n$/;
+
+test("reports a full disk and leaves no partial file", (context) => {
+  const out = createTempDirectory(context);
+  // Simulate a full disk by limiting the file size and ignoring SIGXFSZ.
+  const limited = bash(`trap '' XFSZ; ulimit -f 1; $quorate ${failingCheck.join(" ")} ${out}`);
+  assert.match(limited.stderr, writeErrorPattern);
+  assert.equal(limited.status, 2);
+  assert.deepEqual(readdirSync(out), []);
+});
+
+// Only Linux has /dev/full.
+if (process.platform === "linux") {
+  test("reports an error if standard output is redirected to a full disk", () => {
+    const { status, stderr } = bash("$quorate list > /dev/full");
+    assert.match(stderr, /^quorate: cannot write to standard output \(ENOSPC[^\n]+\n$/);
+    assert.equal(status, 2);
+  });
+}
+
+test("reports a partial write to standard output", (context) => {
+  const page = join(createTempDirectory(context), "trace.json");
+  const trace = "traces/examples/prevote.trace.json";
+  const truncated = bash(`trap '' XFSZ; ulimit -f 8; $quorate export ${trace} --to json > ${page}`);
+  assert.match(truncated.stderr, /^quorate: cannot write to standard output \(EFBIG[^\n]+\n$/);
+  assert.equal(truncated.status, 2);
+});
+
+test("keeps the exit code when the output pipe is closed", () => {
+  const list = bash("$quorate list | head -0; echo ${PIPESTATUS[0]}");
+  assert.deepEqual([list.stdout, list.stderr], ["0\n", ""]);
+  const incomplete = bash(
+    "$quorate check etcd-3.4 --max-states 50 --quiet | head -0; echo ${PIPESTATUS[0]}",
+  );
+  assert.deepEqual([incomplete.stdout, incomplete.stderr], ["3\n", ""]);
+});
+
+test("writes no colors to a pipe, even if CI is set", () => {
+  const { status, stdout } = bash("$quorate check etcd-3.4 --max-states 50 --quiet");
+  assert.equal(status, 3);
+  assert.ok(!stdout.includes("\u001B"), stdout);
+});
+
+test("writeFileAtomic returns an error if the directory cannot be created", () => {
+  for (const path of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {
+    const written = writeFileAtomic(path, "x.json", "{}");
+    assert.ok(!written.ok);
+    assert.match(
+      written.error,
+      /x\.json: cannot be written \(.+\)\. Choose a writable directory\.$/,
+    );
+  }
+});
+
+test("output directories are created recursively, but not through a dangling symlink", (context) => {
+  const parent = createTempDirectory(context);
+  ensureDirectory(join(parent, "a", "b", "c"));
+  ensureDirectory(join(parent, "a", "b"));
+  assert.deepEqual(readdirSync(join(parent, "a")), ["b"]);
+  symlinkSync(join(parent, "nowhere"), join(parent, "link"));
+  assert.ok(!writeFileAtomic(join(parent, "link"), "x", "x").ok);
+});
+
+test("reports an unwritable output path once", async (context) => {
+  const path = join(createTempDirectory(context), "taken");
+  writeFileSync(path, "kept");
+  for (const out of [path, join(path, "below")]) {
+    const { code, err } = await runQuorate(...failingCheck, out);
+    assert.match(err, writeErrorPattern);
+    assert.equal(code, 2);
+  }
+  assert.equal(readFileSync(path, "utf8"), "kept");
+});
+
+/**
+ * The arguments of a check of two variants. The first variant fails quickly and writes a trace, and
+ * the second runs until it is interrupted. The time limit only guards against a hang.
+ */
+const twoChecks = [
+  "check",
+  "mutant:two-votes-in-one-term",
+  "etcd-3.1.4+prevote",
+  "--property",
+  "ElectionSafety",
+  "--delay",
+  "0",
+  "--max-seconds",
+  "1200",
+  "--quiet",
+];
+
+/** Sends the signal during the second search, once the first trace exists. */
+async function runAndSignal(signal: NodeJS.Signals, out: string): Promise<ProcessResult> {
+  const run = spawnQuorate([...twoChecks, "--out", out]);
+  try {
+    await pollUntil("the first trace", 600, () => listJsonFiles(out).length > 0);
+  } finally {
+    run.child.kill(signal);
+  }
+  return { status: await run.ended, stdout: run.out(), stderr: run.err() };
+}
+
+const listJsonFiles = (out: string): readonly string[] =>
+  readdirSync(out).filter((name) => name.endsWith(".json"));
+
+function assertValidTraces(out: string): void {
+  const names = listJsonFiles(out);
+  assert.notEqual(names.length, 0);
+  for (const name of names) {
+    assert.ok(
+      parseQuorateDocument("quorate-trace", readFileSync(join(out, name), "utf8")).ok,
+      name,
+    );
+  }
+}
+
+for (const signal of ["SIGINT", "SIGTERM"] as const) {
+  slowTest(`${signal} stops a search with a partial report and valid files`, async (context) => {
+    const out = createTempDirectory(context);
+    const { status, stdout, stderr } = await runAndSignal(signal, out);
+    // A violation takes precedence over an unknown verdict.
+    assert.deepEqual([status, stderr], [1, ""]);
+    assert.match(stdout, /the search was\s+interrupted/);
+    assertValidTraces(out);
+  });
+}
+
+slowTest("SIGKILL leaves only valid files", async (context) => {
+  const out = createTempDirectory(context);
+  assert.equal((await runAndSignal("SIGKILL", out)).status, null);
+  assertValidTraces(out);
+});
+
+test("an atomic write is never torn by SIGKILL", async (context) => {
+  const out = createTempDirectory(context);
+  const text = JSON.stringify(toyLassoTrace);
+  const script = `import { writeFileAtomic } from "./traces/format/write.ts"; import { readFileSync } from "node:fs";
+    const text = readFileSync(0, "utf8"); console.log("on");
+    for (;;) writeFileAtomic(${JSON.stringify(out)}, "a.json", text);`;
+  for (const delayRounds of isSlowSuite ? [0, 1, 2, 3, 4] : [1, 4]) {
+    const child = await spawnTypeScriptSnippet(script);
+    child.stdin.end(text);
+    await once(child.stdout, "data");
+    for (let turn = 0; turn < 20 * delayRounds; turn += 1) await new Promise(setImmediate);
+    child.kill("SIGKILL");
+    await once(child, "close");
+    const targets = readdirSync(out).filter((name) => name === "a.json");
+    for (const name of targets) assert.equal(readFileSync(join(out, name), "utf8"), text);
+  }
+});

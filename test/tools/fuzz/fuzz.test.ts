@@ -1,0 +1,104 @@
+/**
+ * Runs a small sample of the cases that `npm run fuzz` generates. Also contains regression tests
+ * for the bugs that the fuzzer has found.
+ */
+
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import test from "node:test";
+
+import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
+import { escapeControlCharacters } from "../../../checker/cli/output/terminal.ts";
+import { UsageError } from "../../../checker/usage-error.ts";
+import { findJsonDepthOrProtoKeyError } from "../../../traces/format/parse-json.ts";
+import { collectLogFindings } from "../../../checker/histories/incident/findings.ts";
+import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
+import {
+  becameFollowerLine,
+  readHistoryFromTexts,
+  sampleMemberId,
+  formatZapLine,
+} from "../../traces/logs/fixtures.ts";
+import { isSlowSuite } from "../../support/suite.ts";
+import { createFuzzRootDirectory, runFuzzCase } from "./run.ts";
+
+const [seed, cases] = [4711, isSlowSuite ? 80 : 30];
+
+test("fuzzed inputs cause no crashes and cannot inject content into the output", async () => {
+  const root = createFuzzRootDirectory();
+  for (let number = 0; number < cases; number += 1) {
+    const failure = await runFuzzCase(seed, number, root);
+    assert.equal(failure, null, `seed ${seed}, case ${number}: ${failure?.violation ?? ""}`);
+  }
+  rmSync(root, { recursive: true });
+});
+
+test("ignores a Raft line whose term is not a safe integer", async () => {
+  const { members } = await readHistoryFromTexts({
+    "a.log": `${becameFollowerLine}\n${sampleMemberId} became leader at term ${"9".repeat(400)}\n${sampleMemberId} became follower at term 9007199254740993\n`,
+  });
+  assert.equal(members[0]?.raft.length, 1);
+});
+
+test("ignores out-of-range numeric fields in log lines", async () => {
+  const history = await readHistoryFromTexts({
+    "a.log": [
+      formatZapLine("1e300", '"logger":"raft",', becameFollowerLine),
+      `{"MESSAGE":"${sampleMemberId} became candidate at term 8","_PID":"-1e308","__REALTIME_TIMESTAMP":"${"9".repeat(30)}"}`,
+      '{"level":"info","ts":1,"msg":"Running: ","args":["etcd","--heartbeat-interval=0","--election-timeout=99999999"]}',
+      formatZapLine("2", '"forward-ticks":1e999,', "skipping initial election tick advance"),
+    ].join("\n"),
+  });
+  const [member] = history.members;
+  assert.deepEqual(
+    member?.raft.map(({ timestamp }) => timestamp),
+    [null, null],
+  );
+  assert.ok(member.processes.every(({ pid }) => pid === null));
+  assert.equal(member.settings.heartbeatMs, null);
+  assert.equal(member.settings.electionMs, null);
+  collectLogFindings(analyzeLogHistory(history));
+});
+
+test("escapes control characters without changing the meaning of JSON", () => {
+  const hostile = "a\u001b]0;x\u0007\u009b31m\u202e\u001b[2J\r\nb";
+  assert.equal(
+    escapeControlCharacters(hostile),
+    "a\\u001b]0;x\\u0007\\u009b31m\\u202e\\u001b[2J\\u000d\nb",
+  );
+  assert.equal(
+    escapeControlCharacters("\u001b[31mred\u001b[39m\ttab\n"),
+    "\u001b[31mred\u001b[39m\ttab\n",
+  );
+  const text = JSON.stringify({ a: "\u007f\u009b\u202e" });
+  assert.deepEqual(JSON.parse(escapeControlCharacters(text)), JSON.parse(text));
+});
+
+test("UsageError escapes line breaks in its message", () => {
+  assert.equal(new UsageError('no "a\r\nb".').message, 'no "a\\r\\nb".');
+});
+
+test("rejects deeply nested JSON and reports the path of the offending value", () => {
+  const nested = (depth: number): unknown =>
+    JSON.parse(`{"x":${"[".repeat(depth)}${"]".repeat(depth)}}`);
+  assert.equal(findJsonDepthOrProtoKeyError(nested(200)), null);
+  assert.match(
+    findJsonDepthOrProtoKeyError(nested(10_000)) ?? "",
+    /^\S+: nested more than 200 levels deep\.$/,
+  );
+});
+
+test("escapes workflow commands in GitHub annotations", () => {
+  const result = {
+    variant: "v\n::error::x",
+    scope: "s",
+    property: "p,a:b",
+    verdict: "violated",
+  };
+  const report = { results: [result], checks: [], explorations: [] } as unknown as Parameters<
+    typeof formatGithubAnnotations
+  >[0];
+  const lines = formatGithubAnnotations(report).split("\n");
+  assert.equal(lines.length, 2);
+  assert.match(lines[0] ?? "", /^::error title=quorate%3A p%2Ca%3Ab violated \(v%0A%3A%3Aerror/);
+});

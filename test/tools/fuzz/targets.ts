@@ -1,0 +1,269 @@
+/**
+ * Defines the fuzz targets. Each pairs an input generator with the command that reads the input.
+ */
+
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+
+import fc from "fast-check";
+
+import { runIncidentCommand } from "../../../checker/cli/commands/incident.ts";
+import { traceExporters, verifyAndExportTrace } from "../../../checker/histories/export-trace.ts";
+import { runReplayCommand, readTraceFile } from "../../../checker/cli/commands/replay.ts";
+import { runValidateLogsCommand } from "../../../checker/cli/commands/validate.ts";
+import { escapeControlCharacters } from "../../../checker/cli/output/terminal.ts";
+import { readScenarioFile, readVariantFile } from "../../../checker/check/options/user-files.ts";
+import type { SeededRandom } from "../../support/random-walks.ts";
+import { readSweepPlan } from "../../../checker/cli/sweep/plan.ts";
+import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
+import { formatJunitReport } from "../../../checker/cli/output/junit.ts";
+import type { CheckReport } from "../../../traces/format/documents.ts";
+import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";
+import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
+import * as seeds from "./seeds.ts";
+import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
+
+/**
+ * Writes an input to `directory` and runs a command on it. Returns a description of the failure, or
+ * null if the command behaved correctly.
+ */
+type FuzzTarget = (random: SeededRandom, directory: string) => Promise<string | null>;
+
+export const fuzzTargets = {
+  log: (random: SeededRandom, directory: string) =>
+    fuzzIncident(
+      writeInput(directory, "mn-0.log", mutateBytes(pickSeedLog(random), random)),
+      random,
+    ),
+  "generated log": (random: SeededRandom, directory: string) =>
+    fuzzIncident(writeInput(directory, "mn-0.log", generateLog(random)), random),
+  "compressed log": (random: SeededRandom, directory: string) =>
+    fuzzIncident(writeInput(directory, "mn-0.log.gz", generateGzipLog(random)), random),
+  "validated log": (random: SeededRandom, directory: string) =>
+    fuzzValidate(
+      writeInput(directory, "mn-0.log", mutateBytes(pickSeedLog(random), random)),
+      random,
+    ),
+  trace: (random: SeededRandom, directory: string) =>
+    fuzzTrace(
+      writeInput(
+        directory,
+        "a.trace.json",
+        mutateDocument(pickRandomElement(random, seeds.fuzzSeedTraces), random),
+      ),
+      random,
+    ),
+  variant: (random: SeededRandom, directory: string) =>
+    fuzzVariantFile(writeInput(directory, "a.json", mutateDocument(seeds.fuzzSeedVariant, random))),
+  scenario: (random: SeededRandom, directory: string) =>
+    fuzzScenarioFile(
+      writeInput(directory, "a.json", mutateDocument(seeds.fuzzSeedScenario, random)),
+    ),
+  plan: (random: SeededRandom, directory: string) =>
+    fuzzSweepPlan(writeInput(directory, "a.json", mutateDocument(seeds.fuzzSeedSweepPlan, random))),
+  report: (random: SeededRandom) => fuzzReport(random),
+} as const satisfies Readonly<Record<string, FuzzTarget>>;
+
+export type FuzzTargetName = keyof typeof fuzzTargets;
+
+function writeInput(directory: string, name: string, content: Buffer | string): string {
+  const path = join(directory, name);
+  writeFileSync(path, content);
+  return path;
+}
+
+const pickSeedLog = (random: SeededRandom): Buffer =>
+  Buffer.from(pickRandomElement(random, seeds.fuzzSeedLogs));
+
+/** Generates log lines in etcd's formats, with extreme or malicious field values. */
+function generateLog(random: SeededRandom): string {
+  const [sample = []] = fc.sample(logLines, { seed: random.below(2 ** 31), numRuns: 1 });
+  return sample.join("\n");
+}
+
+const word = fc.oneof(
+  fc.constantFrom(...injectionStrings),
+  fc.string({ unit: "binary", maxLength: 30 }),
+);
+const number = fc.oneof(
+  fc.nat(9),
+  fc.maxSafeNat().map(String),
+  fc.constantFrom("9".repeat(400), "-1", "0x1", ""),
+);
+const hex = fc.oneof(
+  fc.constantFrom("8296553e8d2c027d", "4bc7141c11bf71da", "0", "f".repeat(16), "f".repeat(17)),
+  word,
+);
+const raftMessage = fc.oneof(
+  fc
+    .tuple(hex, fc.constantFrom("follower", "candidate", "leader", "pre-candidate"), number)
+    .map(([node, role, term]) => `${node} became ${role} at term ${term}`),
+  fc
+    .tuple(hex, hex, number)
+    .map(([node, lead, term]) => `raft.node: ${node} elected leader ${lead} at term ${term}`),
+  fc
+    .tuple(hex, hex, number)
+    .map(
+      ([node, from, term]) =>
+        `${node} [logterm: ${term}, index: ${term}, vote: 0] cast MsgVote for ${from} [logterm: ${term}, index: 1] at term ${term}`,
+    ),
+  fc
+    .tuple(hex, number)
+    .map(
+      ([node, commit]) =>
+        `newRaft ${node} [peers: [${node},${node}], term: ${commit}, commit: ${commit}, applied: 0, lastindex: ${commit}, lastterm: 1]`,
+    ),
+  word,
+);
+const timestamp = fc.oneof(
+  fc.constantFrom("2024-01-01T00:00:00Z", "1.5", "9999999999999", "2024-13-45T99:99:99Z"),
+  word,
+);
+const object = fc
+  .record(
+    {
+      level: word,
+      ts: fc.oneof(timestamp, fc.double()),
+      caller: word,
+      logger: word,
+      msg: raftMessage,
+      log: raftMessage,
+      MESSAGE: raftMessage,
+      args: fc.array(word),
+      "election-timeout": word,
+      name: word,
+      "local-member-id": hex,
+      "local-member-attributes": word,
+    },
+    { requiredKeys: [] },
+  )
+  .map((fields) => JSON.stringify(fields));
+const line = fc.oneof(
+  raftMessage,
+  object,
+  fc.tuple(timestamp, raftMessage).map(([time, text]) => `${time} I | raft: ${text}`),
+  fc
+    .tuple(raftMessage, timestamp)
+    .map(
+      ([text, time]) =>
+        `{"level":"info","ts":${JSON.stringify(time)},"logger":"raft","msg":${JSON.stringify(text)}}`,
+    ),
+  fc.tuple(word, raftMessage).map(([host, text]) => `Mar 13 05:51:08 ${host} etcd[813]: ${text}`),
+  fc.json(),
+);
+const logLines = fc.array(line, { minLength: 1, maxLength: 30 });
+
+function generateGzipLog(random: SeededRandom): Buffer {
+  const zipped = gzipSync(mutateBytes(pickSeedLog(random), random), { level: 1 });
+  return random.below(2) === 0 ? zipped : mutateBytes(zipped, random);
+}
+
+const mutateDocument = (text: string, random: SeededRandom): Buffer | string =>
+  random.below(3) === 0 ? mutateBytes(Buffer.from(text), random) : mutateJson(text, random);
+
+async function fuzzIncident(path: string, random: SeededRandom): Promise<string | null> {
+  const format = pickRandomElement(random, ["text", "text", "json"] as const);
+  const options = { format, member: [], out: false, quiet: true, maxSeconds: 0.02 } as const;
+  const outcome = await captureCommandOutcome((out) => runIncidentCommand([path], options, out));
+  return findCliOutcomeProblem(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
+}
+
+async function fuzzValidate(path: string, random: SeededRandom): Promise<string | null> {
+  const format = pickRandomElement(random, ["text", "json"] as const);
+  const options = {
+    variant: pickRandomElement(random, ["auto", "etcd-3.1.4"]),
+    member: [],
+    format,
+    quiet: true,
+    maxSeconds: 0.05,
+  };
+  const outcome = await captureCommandOutcome((out) =>
+    runValidateLogsCommand([path], options, out),
+  );
+  return findCliOutcomeProblem(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
+}
+
+async function fuzzTrace(path: string, random: SeededRandom): Promise<string | null> {
+  const exporter = traceExporters[random.below(traceExporters.length + 1)];
+  if (exporter === undefined) {
+    return findCliOutcomeProblem(
+      await captureCommandOutcome((out) => runReplayCommand(path, out)),
+      [0, 1],
+      "terminal",
+    );
+  }
+  const { name: to } = exporter;
+  const format = to === "html" ? "html" : "file";
+  return findCliOutcomeProblem(
+    await captureCommandOutcome(async (out) =>
+      out(await verifyAndExportTrace(readTraceFile(path), to, path)),
+    ),
+    [0],
+    format,
+  );
+}
+
+const fuzzVariantFile = async (path: string): Promise<string | null> =>
+  findCliOutcomeProblem(
+    await captureCommandOutcome((out) => out(`read ${readVariantFile(path).name}`)),
+    [0],
+    "terminal",
+  );
+
+const fuzzScenarioFile = async (path: string): Promise<string | null> =>
+  findCliOutcomeProblem(
+    await captureCommandOutcome((out) => out(`read ${readScenarioFile(path).name}`)),
+    [0],
+    "terminal",
+  );
+
+const fuzzSweepPlan = async (path: string): Promise<string | null> =>
+  findCliOutcomeProblem(
+    await captureCommandOutcome((out) => out(`${readSweepPlan(path).cells.length} cells`)),
+    [0],
+    "terminal",
+  );
+
+/**
+ * Checks that every report format escapes untrusted text, which can come from user properties and
+ * file names.
+ */
+async function fuzzReport(random: SeededRandom): Promise<string | null> {
+  const text = (): string =>
+    pickRandomElement(random, injectionStrings) + pickRandomElement(random, injectionStrings);
+  const result = {
+    variant: text(),
+    scope: text(),
+    property: text(),
+    reason: text(),
+    verdict: "violated",
+    trace: text(),
+    depth: 3,
+    notes: [text()],
+  };
+  const report = {
+    format: "quorate-report",
+    version: 2,
+    traceDirectory: text(),
+    checks: [],
+    explorations: [],
+    results: [result],
+  } as unknown as CheckReport;
+  const github = formatGithubAnnotations(report);
+  const rows = github.split(/[\r\n]/);
+  const commands = rows.filter((row) => !/^::(?:error|warning|notice) title=[^,:]*::/.test(row));
+  if (commands.length > 0)
+    return `the report contains an injected workflow command: ${JSON.stringify(commands)}`;
+  const xml = findCliOutcomeProblem(
+    { exit: 0, out: escapeControlCharacters(formatJunitReport(report)), error: "" },
+    [0],
+    "xml",
+  );
+  const plain = {
+    exit: 0,
+    out: escapeControlCharacters(formatCheckReport(report, [], false).join("\n")),
+    error: "",
+  };
+  return xml ?? findCliOutcomeProblem(plain, [0], "terminal");
+}
