@@ -6,7 +6,7 @@
  * file.
  */
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { run } from "node:test";
@@ -14,16 +14,9 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
 import { printTestResults } from "./support/reporter.ts";
+import { suiteOf } from "./support/test-files.ts";
 
 const testDirectory = fileURLToPath(new URL(".", import.meta.url));
-
-/** Returns the suites to which a test file belongs, given its path relative to this directory. */
-function listSuites(file: string): readonly string[] {
-  if (file.startsWith("integration")) return ["integration"];
-  if (file.endsWith(".slow.test.ts")) return ["slow"];
-  const hasSlowCases = readFileSync(join(testDirectory, file), "utf8").includes("support/suite.ts");
-  return hasSlowCases ? ["fast", "slow"] : ["fast"];
-}
 
 /** Writes the entry point of one test process and returns its path. */
 function writeShard(directory: string, index: number, files: readonly string[]): string {
@@ -43,7 +36,7 @@ const {
 });
 
 const files = readdirSync(testDirectory, { recursive: true, encoding: "utf8" })
-  .filter((file) => file.endsWith(".test.ts") && listSuites(file).includes(suite))
+  .filter((file) => suiteOf(file) === suite)
   .filter((file) => filters.length === 0 || filters.some((text) => `test/${file}`.includes(text)))
   .sort();
 if (files.length === 0) {
@@ -51,7 +44,6 @@ if (files.length === 0) {
   process.exit(2);
 }
 
-process.env["QUORATE_SUITE"] = suite;
 // Integration tests run one at a time, because real servers miss heartbeats under CPU contention.
 const concurrency = suite === "integration" ? 1 : Math.min(availableParallelism(), files.length, 8);
 const groups =

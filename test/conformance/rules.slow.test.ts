@@ -21,7 +21,7 @@ import { deriveRulesFromRecordingHeader, replayTrace } from "./replay.ts";
 /** The server implements these rules, so no recording of the library exercises them. */
 const serverRules: readonly string[] = ["restartTicks", "repeatedRead"];
 
-const comparedWithLibrary = "integration/etcd-raft/differences.test.ts covers it";
+const comparedWithLibrary = "integration/etcd-raft/differences.integration.test.ts covers it";
 
 /** The rule values that no recording contradicts, each with the reason. */
 const exceptions: Readonly<Record<string, string>> = {

@@ -3,40 +3,6 @@
  * bound prevents the search from reaching its violation.
  */
 
-import assert from "node:assert/strict";
-import test from "node:test";
+import { testTightBounds } from "./bounds.support.ts";
 
-import { Budget } from "../../../checker/explore/budget.ts";
-import { buildModelSetup } from "../../support/model.ts";
-import { findInvariant } from "../../../checker/properties/properties.ts";
-import { mutantVariants } from "../../../model/cluster/variants.ts";
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { isSlowSuite } from "../../support/suite.ts";
-import { searchInvariants } from "../../../checker/methods/exhaustive/invariant-search.ts";
-import { deriveVerdict } from "../../../checker/properties/evidence.ts";
-
-const tightBounds: readonly SearchConfigOverrides[] = [
-  { maxCampaigns: 0 },
-  { maxCampaigns: 1 },
-  { capacity: 1 },
-  { termNormalization: false, maxCampaigns: 1 },
-];
-
-for (const mutant of mutantVariants) {
-  test(`the invariant that ${mutant.name} violates is never reported as holding under a tight bound`, async () => {
-    const property = findInvariant(mutant.caughtBy);
-    assert.ok(property !== null);
-    for (const searchConfig of tightBounds) {
-      const setup = buildModelSetup(mutant, {
-        scenario: mutant.scenario,
-        searchConfig: { countedStepDowns: 1, ...searchConfig },
-      });
-      const run = new Budget({
-        maxStates: isSlowSuite ? 20_000 : 1_000,
-      });
-      const { findings, searches } = await searchInvariants(setup, [property], run);
-      const label = `${JSON.stringify(searchConfig)}: ${searches[0]!.states} states`;
-      assert.notEqual(deriveVerdict(findings[0]!), "holds", label);
-    }
-  });
-}
+testTightBounds(1_000);

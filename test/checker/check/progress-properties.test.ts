@@ -1,40 +1,21 @@
 /** Tests EventuallyCommitted, a user's `eventually`, lost snapshots and fair timeouts. */
 
 import assert from "node:assert/strict";
+import test from "node:test";
 
 import { replay } from "../../../checker/api.ts";
 import type { ModelConfig, UserProperty, VariantModule } from "../../../checker/api.ts";
-import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { explainUnfairTimeouts } from "../../../checker/check/fair-timeouts.ts";
 import { buildModel, resolveVariant } from "../../../checker/check/options/setup.ts";
 import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
-import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import type { ScenarioFile } from "../../../traces/format/documents.ts";
 import { check } from "../../support/api.ts";
-import { fastTest, slowTest } from "../../support/suite.ts";
-
-const healthy = {
-  scenario: "leader-crash",
-  electionTick: 3,
-  crashes: 0,
-  restarts: 0,
-  proposals: 0,
-};
-
-const listVerdicts = async (config: ModelConfig, ...properties: (string | UserProperty)[]) =>
-  (await check(config, { properties })).results.map(({ verdict }) => verdict);
-
-const neverCommits: VariantModule = {
-  extends: "etcd-3.5",
-  step(node, input, rules, base) {
-    const result = base(node, input, rules);
-    const sent = result.sent.map((message) => ({
-      ...message,
-      commit: message.commit > node.commit ? node.commit : message.commit,
-    }));
-    return { ...result, node: { ...result.node, commit: node.commit }, sent };
-  },
-};
+import {
+  defineEventually,
+  healthy,
+  listVerdicts,
+  testEventuallyCommitted,
+} from "./progress-properties.support.ts";
 
 const neverForwardsWrites: VariantModule = {
   extends: "etcd-3.5",
@@ -52,24 +33,12 @@ const neverRecordsLeader: VariantModule = {
   },
 };
 
-for (const [test, name, variant] of [
-  [slowTest, "never commits", neverCommits],
-  [fastTest, "drops a follower's write", neverForwardsWrites],
-  [fastTest, "never records the leader", neverRecordsLeader],
-] as const) {
-  test(`EventuallyCommitted is violated by a variant that ${name}, and the trace shows the write`, async () => {
-    const { traces } = await check(
-      { variant, ...healthy },
-      { properties: ["EventuallyCommitted"] },
-    );
-    const trace = traces["EventuallyCommitted"]!;
-    assert.equal(trace.claim.kind, "lasso");
-    assert.equal(trace.steps.filter(({ action }) => action.kind === "propose").length, 1);
-    assert.ok(replay(trace, null, variant).ok);
-  });
-}
+testEventuallyCommitted([
+  ["drops a follower's write", neverForwardsWrites],
+  ["never records the leader", neverRecordsLeader],
+]);
 
-fastTest("EventuallyCommitted exempts a member that is not connected to the leader", async () => {
+test("EventuallyCommitted exempts a member that is not connected to the leader", async () => {
   const config = { variant: "etcd-3.5", ...healthy, broken: ["mn-0->sn-2"] };
   assert.deepEqual(await listVerdicts(config, "EventuallyCommitted"), ["holds"]);
 });
@@ -87,7 +56,7 @@ const defineCluster = (...members: Partial<NonNullable<ScenarioFile["cluster"]>[
 
 const down = { condition: "down" } as const;
 
-fastTest("no limit holds without a stable leader, whichever method decides", async () => {
+test("no limit holds without a stable leader, whichever method decides", async () => {
   const limits = ["ElectionRounds", "ElectionRounds:1", "StepDowns", "StepDowns:0"];
   const properties = [...limits, "TimeToStableLeader:9", "EventuallyCommitted"];
   const lone = { variant: "etcd-3.5", scenario: defineCluster({}, down), electionTick: 10 };
@@ -105,13 +74,7 @@ fastTest("no limit holds without a stable leader, whichever method decides", asy
   assert.deepEqual(await listVerdicts(timeless, "ElectionRounds:1"), ["unknown"]);
 });
 
-slowTest("a limit does not hold in the deadlock of etcd 3.1's PreVote", async () => {
-  const config = { variant: "etcd-3.1.4+prevote", members: 5 };
-  const verdicts = await listVerdicts(config, "ElectionRounds:1", "EventuallyCommitted");
-  assert.deepEqual(verdicts, ["violated", "violated"]);
-});
-
-fastTest("a leader commits an entry that its followers already hold", async () => {
+test("a leader commits an entry that its followers already hold", async () => {
   const log = [{ term: 1, last: 11 }];
   const follower = { log, commit: 10 };
   const scenario = defineCluster({ ...follower, role: "leader" }, follower, follower);
@@ -119,7 +82,7 @@ fastTest("a leader commits an entry that its followers already hold", async () =
     assert.deepEqual(await listVerdicts({ variant, scenario }, "EventuallyCommitted"), ["holds"]);
 });
 
-fastTest("a scenario may name its default properties", async () => {
+test("a scenario may name its default properties", async () => {
   const checkDefaults = (...properties: string[]) =>
     check({ variant: "etcd-3.5", scenario: { ...defineCluster({}, {}), properties } });
   const { results } = await checkDefaults("StepDowns:0");
@@ -127,14 +90,7 @@ fastTest("a scenario may name its default properties", async () => {
   await assert.rejects(checkDefaults("Nonsense"), /properties: "Nonsense"/);
 });
 
-slowTest("etcd 3.6 passes the default check of every built-in scenario", async () => {
-  for (const scenario of scenarioNames) {
-    const { results } = await check({ variant: "etcd-3.6", scenario });
-    assert.equal(computeCheckExitCode(results), 0, scenario);
-  }
-});
-
-fastTest("a cycle in which no time passes is a gap, for a proof as well", async () => {
+test("a cycle in which no time passes is a gap, for a proof as well", async () => {
   // The leader answers every response with another heartbeat.
   const variant: VariantModule = {
     extends: "etcd-3.5",
@@ -151,29 +107,20 @@ fastTest("a cycle in which no time passes is a gap, for a proof as well", async 
   assert.match(results[0]!.reason!, /time can stop forever/);
 });
 
-fastTest(
-  "a lasso without a majority of running members is not blamed on the protocol",
-  async () => {
-    const config = { variant: "etcd-3.5", ...healthy, crashes: 2, targets: ["1", "2"] };
-    const { results } = await check(config, { properties: ["EventuallyStableLeader"] });
-    assert.match(results[0]!.notes!.join(), /^2 of 3 members stay down or isolated/);
-  },
-);
+test("a lasso without a majority of running members is not blamed on the protocol", async () => {
+  const config = { variant: "etcd-3.5", ...healthy, crashes: 2, targets: ["1", "2"] };
+  const { results } = await check(config, { properties: ["EventuallyStableLeader"] });
+  assert.match(results[0]!.notes!.join(), /^2 of 3 members stay down or isolated/);
+});
 
-fastTest("a search that has not started reports neither its size nor an empty trace", async () => {
+test("a search that has not started reports neither its size nor an empty trace", async () => {
   const config = { variant: "etcd-3.5", ...healthy };
   const { results, traces } = await check(config, { properties: ["ElectionRounds"], maxStates: 1 });
   assert.equal(results[0]!.reason, "the search reached --max-states");
   assert.deepEqual(traces, {});
 });
 
-const defineEventually = (eventually: NonNullable<UserProperty["eventually"]>): UserProperty => ({
-  name: "Custom",
-  description: "A condition is eventually true.",
-  eventually,
-});
-
-fastTest("a user's eventually must become true again from every state", async () => {
+test("a user's eventually must become true again from every state", async () => {
   const config = { variant: "etcd-3.5", ...healthy, proposals: 1 };
   const agrees = defineEventually(({ members }) =>
     members.every(({ commit }) => commit === members[0]!.index),
@@ -185,7 +132,7 @@ fastTest("a user's eventually must become true again from every state", async ()
   assert.ok(!replay(trace, agrees).ok);
 });
 
-fastTest("no member has to restart, even if all are down", async () => {
+test("no member has to restart, even if all are down", async () => {
   const scenario = defineCluster({}, down);
   const config = { variant: "etcd-3.5", scenario, crashes: 1, restarts: 2, targets: ["a", "b"] };
   const someoneUp = defineEventually(({ members }) => members.some(({ up }) => up));
@@ -199,7 +146,7 @@ fastTest("no member has to restart, even if all are down", async () => {
   );
 });
 
-fastTest("time passes although the leader ignores the report of a failed snapshot", async () => {
+test("time passes although the leader ignores the report of a failed snapshot", async () => {
   const variant: VariantModule = {
     extends: "etcd-3.5",
     step: (node, input, rules, base) =>
@@ -214,17 +161,6 @@ fastTest("time passes although the leader ignores the report of a failed snapsho
     { properties: ["EventuallyCaughtUp"] },
   );
   assert.equal(traces["EventuallyCaughtUp"]?.claim.kind, "lasso");
-});
-
-slowTest("a user's eventually is judged by concrete indexes, and can find a livelock", async () => {
-  const hasRealIndex = defineEventually(({ members }) => members[0]!.commit === 2603551);
-  assert.deepEqual(await listVerdicts({ variant: "etcd-3.5", ...healthy }, hasRealIndex), [
-    "holds",
-  ]);
-  const catchesUp = defineEventually(({ members }) => members[1]!.index === members[0]!.index);
-  assert.deepEqual(await listVerdicts({ variant: "etcd-3.4", electionTick: 3 }, catchesUp), [
-    "violated",
-  ]);
 });
 
 /** One member campaigns forever, because its only peer is down. */
@@ -243,7 +179,7 @@ const loneCandidate = {
   },
 } as const;
 
-fastTest("a cycle with growing terms violates only a condition that stays false", async () => {
+test("a cycle with growing terms violates only a condition that stays false", async () => {
   const conditions: NonNullable<UserProperty["eventually"]>[] = [
     ({ members }) => members[0]!.term % 1000 === 0,
     ({ members }) => members[0]!.term > 1e9,
@@ -256,30 +192,22 @@ fastTest("a cycle with growing terms violates only a condition that stays false"
   assert.deepEqual(verdicts, ["unknown", "unknown", "violated", "violated"]);
 });
 
-fastTest(
-  "a user's invariant holds only within a bound on campaigns that the user chose",
-  async () => {
-    const checkTermsBelow = async (limit: number, options = {}) => {
-      const property: UserProperty = {
-        name: "LowTerm",
-        description: "",
-        checkState: ({ members }) => (members[0]!.term < limit ? null : "the term is high"),
-      };
-      const config = { ...loneCandidate, ...options };
-      return (await check(config, { properties: [property], maxStates: 500 })).results[0]!;
+test("a user's invariant holds only within a bound on campaigns that the user chose", async () => {
+  const checkTermsBelow = async (limit: number, options = {}) => {
+    const property: UserProperty = {
+      name: "LowTerm",
+      description: "",
+      checkState: ({ members }) => (members[0]!.term < limit ? null : "the term is high"),
     };
-    assert.equal((await checkTermsBelow(20)).verdict, "violated");
-    assert.equal((await checkTermsBelow(20, { maxCampaigns: 4 })).verdict, "holds");
-    assert.equal((await checkTermsBelow(20, { preVote: true })).verdict, "holds");
-    const { verdict, notes } = await checkTermsBelow(1e6, { noReduction: ["term-normalization"] });
-    assert.equal(verdict, "unknown");
-    assert.match(notes!.join(), /no violation was found within \d\d+ campaigns/);
-  },
-);
-
-slowTest("a member catches up although its snapshot or its response is lost", async () => {
-  const config = { variant: "etcd-3.6", scenario: "rejoin-far-behind", electionTick: 3, loss: 1 };
-  assert.deepEqual(await listVerdicts(config, "EventuallyCaughtUp"), ["holds"]);
+    const config = { ...loneCandidate, ...options };
+    return (await check(config, { properties: [property], maxStates: 500 })).results[0]!;
+  };
+  assert.equal((await checkTermsBelow(20)).verdict, "violated");
+  assert.equal((await checkTermsBelow(20, { maxCampaigns: 4 })).verdict, "holds");
+  assert.equal((await checkTermsBelow(20, { preVote: true })).verdict, "holds");
+  const { verdict, notes } = await checkTermsBelow(1e6, { noReduction: ["term-normalization"] });
+  assert.equal(verdict, "unknown");
+  assert.match(notes!.join(), /no violation was found within \d\d+ campaigns/);
 });
 
 const afterLeaderCrash = {
@@ -297,27 +225,24 @@ const afterLeaderCrash = {
   })),
 } as const;
 
-fastTest(
-  "with delayed messages, split votes are a counterexample only without fair timeouts",
-  async () => {
-    const config = { variant: "etcd-3.4", scenario: afterLeaderCrash, delay: 1 };
-    const properties = ["EventuallyStableLeader", "ElectionRounds"];
-    const fair = await check(config, { properties });
-    assert.deepEqual(
-      fair.results.map(({ verdict }) => verdict),
-      ["holds", "holds"],
-    );
-    const { worst, withOneCollision } = fair.results[1]!;
-    assert.deepEqual([worst, withOneCollision], [1, 3]);
-    assert.match(fair.checks[0]!.assumptions.fairness!, /--no-fair-timeouts/);
+test("with delayed messages, split votes are a counterexample only without fair timeouts", async () => {
+  const config = { variant: "etcd-3.4", scenario: afterLeaderCrash, delay: 1 };
+  const properties = ["EventuallyStableLeader", "ElectionRounds"];
+  const fair = await check(config, { properties });
+  assert.deepEqual(
+    fair.results.map(({ verdict }) => verdict),
+    ["holds", "holds"],
+  );
+  const { worst, withOneCollision } = fair.results[1]!;
+  assert.deepEqual([worst, withOneCollision], [1, 3]);
+  assert.match(fair.checks[0]!.assumptions.fairness!, /--no-fair-timeouts/);
 
-    const unfair = await check({ ...config, fairTimeouts: false }, { properties });
-    const lasso = unfair.traces["EventuallyStableLeader"]!;
-    assert.ok(replay(lasso).ok);
-    const { fairTimeouts, ...network } = lasso.network;
-    assert.match(JSON.stringify(replay({ ...lasso, network })), /collision/);
-  },
-);
+  const unfair = await check({ ...config, fairTimeouts: false }, { properties });
+  const lasso = unfair.traces["EventuallyStableLeader"]!;
+  assert.ok(replay(lasso).ok);
+  const { fairTimeouts, ...network } = lasso.network;
+  assert.match(JSON.stringify(replay({ ...lasso, network })), /collision/);
+});
 
 const fixTimeoutOf = (...roles: string[]): VariantModule => ({
   extends: "etcd-3.5",
@@ -328,7 +253,7 @@ const fixTimeoutOf = (...roles: string[]): VariantModule => ({
   },
 });
 
-fastTest("timeouts are fair only if they are random and can outlast a round trip", () => {
+test("timeouts are fair only if they are random and can outlast a round trip", () => {
   const load = (variant: VariantModule) =>
     loadVariantModuleObject(variant, (base) => resolveVariant(base).rules);
   const explain = (variant: VariantModule | string, options: { delay: number }) =>
@@ -342,7 +267,7 @@ fastTest("timeouts are fair only if they are random and can outlast a round trip
     assert.match(explain(fixTimeoutOf(role), { delay: 0 })!, /not random/);
 });
 
-fastTest("a module without random timeouts can split the vote forever", async () => {
+test("a module without random timeouts can split the vote forever", async () => {
   const variant = fixTimeoutOf("follower", "preCandidate", "candidate");
   const { results, traces, checks } = await check(
     { variant, scenario: afterLeaderCrash, delay: 1 },
@@ -353,7 +278,7 @@ fastTest("a module without random timeouts can split the vote forever", async ()
   assert.ok(replay(traces["EventuallyStableLeader"]!, null, variant).ok);
 });
 
-fastTest("--no-fair-timeouts is an error if it has no effect", async () => {
+test("--no-fair-timeouts is an error if it has no effect", async () => {
   const config = { variant: "etcd-3.5", fairTimeouts: false };
   await assert.rejects(check(config), /only with --delay/);
   await assert.rejects(check({ ...config, delay: 0 }, { properties: ["safety"] }), /no effect/);

@@ -4,13 +4,13 @@
  */
 
 import assert from "node:assert/strict";
+import test from "node:test";
 
 import { replay } from "../../../checker/api.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { silentProgressReporter } from "../../../checker/explore/progress-reporter.ts";
 import { check } from "../../support/api.ts";
 import { buildModelSetup } from "../../support/model.ts";
-import { fastTest, slowTest } from "../../support/suite.ts";
 import { exploreStateGraph } from "../../../checker/methods/exhaustive/finished-search.ts";
 import { continueWithFixedTimeouts } from "../../../checker/methods/exhaustive/progress-continuation.ts";
 import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
@@ -18,25 +18,7 @@ import { searchProgress } from "../../../checker/methods/exhaustive/progress-sea
 import { findProgressProperty } from "../../../checker/properties/properties.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 
-slowTest("the liveness search stops at the first lasso", async () => {
-  const { findings, searches } = await searchProgress(
-    buildModelSetup("etcd-3.1.4", {
-      electionTick: 8,
-      searchConfig: { delay: "sync", abstraction: "progress" },
-    }),
-    [findProgressProperty("EventuallyStableLeader")!],
-    new Budget(),
-  );
-  assert.deepEqual(
-    searches.map(({ frontier, stopReason }) => [frontier! > 0, stopReason]),
-    [[true, null]],
-  );
-  const { trace } = findings[0]!;
-  assert.equal(trace?.claim.kind, "lasso");
-  assert.ok(replay(trace).ok);
-});
-
-fastTest("a restart that the budget still allows need not happen", async () => {
+test("a restart that the budget still allows need not happen", async () => {
   const { results, traces } = await check(
     { variant: "etcd-3.5", scenario: "leader-crash", electionTick: 3, proposals: 0 },
     { properties: ["EventuallyStableLeader", "TimeToStableLeader"] },
@@ -48,7 +30,7 @@ fastTest("a restart that the budget still allows need not happen", async () => {
   assert.ok(replay(traces["TimeToStableLeader"]!).ok);
 });
 
-fastTest("the cycle of a counterexample shows the leader being lost", async () => {
+test("the cycle of a counterexample shows the leader being lost", async () => {
   const { traces } = await check(
     {
       variant: "etcd-3.5",
@@ -71,7 +53,7 @@ fastTest("the cycle of a counterexample shows the leader being lost", async () =
 });
 
 for (const reason of ["time", "interrupted"]) {
-  fastTest(`reports unknown if the final analysis is stopped (${reason})`, async () => {
+  test(`reports unknown if the final analysis is stopped (${reason})`, async () => {
     const setup = buildModelSetup("etcd-3.4+prevote", {
       scenario: "partition",
       electionTick: 4,
@@ -94,7 +76,7 @@ for (const reason of ["time", "interrupted"]) {
   });
 }
 
-fastTest("a scope is not complete if only a stricter network was searched", async () => {
+test("a scope is not complete if only a stricter network was searched", async () => {
   const { checks, results, explorations } = await check(
     { variant: "etcd-3.4", electionTick: 3, loss: 1, noReduction: ["symmetry"] },
     { properties: ["EventuallyStableLeader"] },
@@ -106,7 +88,7 @@ fastTest("a scope is not complete if only a stricter network was searched", asyn
   assert.deepEqual([results[0]?.verdict, checks[0]?.complete], ["violated", false]);
 });
 
-fastTest("the continuation finds nothing if there is no state to continue from", async () => {
+test("the continuation finds nothing if there is no state to continue from", async () => {
   const setup = buildModelSetup("etcd-3.5", { scenario: "partition" });
   const cluster = createTransitionSystemForSetup(setup);
   // Each of these states has a leader.

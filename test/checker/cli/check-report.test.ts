@@ -6,16 +6,16 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import test from "node:test";
 
 import { exportTrace, parseTrace, replay } from "../../../checker/api.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { check } from "../../support/api.ts";
-import { fastTest, slowTest } from "../../support/suite.ts";
 import { runQuorate } from "./in-process.ts";
 
-fastTest("prints and saves the etcd 3.1.4 livelock when run with the defaults", async (context) => {
+test("prints and saves the etcd 3.1.4 livelock when run with the defaults", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
   const { code, out } = await runQuorate(
@@ -60,7 +60,7 @@ fastTest("prints and saves the etcd 3.1.4 livelock when run with the defaults", 
   for (const name of files) assert.ok(out.includes(join(directory, name)), name);
 });
 
-fastTest("reports the bounds of an incomplete search in every output format", async () => {
+test("reports the bounds of an incomplete search in every output format", async () => {
   const args = [
     "check",
     "etcd-3.5",
@@ -97,7 +97,7 @@ fastTest("reports the bounds of an incomplete search in every output format", as
   assert.equal(summary.scope, "partition, sync, loss 2, 5 members");
 });
 
-fastTest("shows a cycle of failed elections when no stable leader is reachable", async () => {
+test("shows a cycle of failed elections when no stable leader is reachable", async () => {
   const config = { variant: "etcd-3.5", electionTick: 2, broken: ["1--2", "1--3", "2--3"] };
   const { traces } = await check(config, { properties: ["StableLeaderReachable"] });
   const trace = traces["StableLeaderReachable"];
@@ -106,7 +106,7 @@ fastTest("shows a cycle of failed elections when no stable leader is reachable",
   assert.match(formatCounterexample(trace).join("\n"), /Cycle [^]*requests pre-votes/);
 });
 
-fastTest("prints the report even if the traces cannot be saved", async () => {
+test("prints the report even if the traces cannot be saved", async () => {
   const args = ["--property", "ElectionRounds:0", "--out", "package.json/traces", "--quiet"];
   const { code, out, err } = await runQuorate("check", ...args);
   assert.equal(code, 2);
@@ -114,26 +114,7 @@ fastTest("prints the report even if the traces cannot be saved", async () => {
   assert.match(err, /cannot be written/);
 });
 
-slowTest("worker threads produce the same report as the main thread", async () => {
-  const args = [
-    "check",
-    "etcd-3.4",
-    "etcd-3.5",
-    "--scenario",
-    "rejoin",
-    "--election-tick",
-    "3",
-    "--property",
-    "ElectionSafety,EventuallyStableLeader,ElectionRounds",
-    "--verbose",
-    "--quiet",
-  ];
-  const parallel = await runQuorate(...args, "--jobs", "2");
-  assert.equal(parallel.code, 1);
-  assert.deepEqual(parallel, await runQuorate(...args, "--jobs", "1"));
-});
-
-fastTest("replay ignores the wording of a claim, and rejects an edited value", async () => {
+test("replay ignores the wording of a claim, and rejects an edited value", async () => {
   const read = (name: string) =>
     parseTrace(
       readFileSync(new URL(`../../../traces/examples/${name}.trace.json`, import.meta.url), "utf8"),

@@ -3,15 +3,15 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import test from "node:test";
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { runQuorate } from "./in-process.ts";
 import { bundledInputs, spawnQuorate } from "./sweep/processes.ts";
-import { fastTest, slowTest } from "../../support/suite.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 
-fastTest("an invalid argument prints one error and exits with 2", async () => {
+test("an invalid argument prints one error and exits with 2", async () => {
   const cases = [
     [["check", "prevote3"], /unknown variant "prevote3"\. Known values: etcd-3\.1\.4/],
     [["check", "etcd-3.4", "--scenario", "dawn"], /unknown scenario "dawn"\. Known values: rejoin/],
@@ -56,7 +56,7 @@ fastTest("an invalid argument prints one error and exits with 2", async () => {
   assert.match(child.err(), expected);
 });
 
-fastTest("accepts durations with units, and an etcd version as a variant", async () => {
+test("accepts durations with units, and an etcd version as a variant", async () => {
   const checkWith = (variant: string, timeout: string) =>
     runQuorate(
       "check",
@@ -79,7 +79,7 @@ fastTest("accepts durations with units, and an etcd version as a variant", async
     assert.equal((await runQuorate("check", name)).code, 2, name);
 });
 
-fastTest("a repeated list option accumulates its values", async () => {
+test("a repeated list option accumulates its values", async () => {
   const checkWith = async (...broken: readonly string[]) => {
     const { code, out } = await runQuorate(
       "check",
@@ -107,7 +107,7 @@ fastTest("a repeated list option accumulates its values", async () => {
   assert.notDeepEqual(await checkWith("--broken", "mn-1--sn-2"), both);
 });
 
-fastTest("help lists the commands and documents the exit codes", async () => {
+test("help lists the commands and documents the exit codes", async () => {
   const { code, out } = await runQuorate("--help");
   assert.equal(code, 0);
   assert.deepEqual(
@@ -121,7 +121,7 @@ fastTest("help lists the commands and documents the exit codes", async () => {
   );
 });
 
-fastTest("loads no log parser and no HTML renderer until a command needs them", () => {
+test("loads no log parser and no HTML renderer until a command needs them", () => {
   const loaded = new Set(["checker/cli/main.ts"]);
   for (const file of loaded) {
     for (const { path, kind, external } of bundledInputs[file]!.imports)
@@ -134,145 +134,58 @@ fastTest("loads no log parser and no HTML renderer until a command needs them", 
   );
 });
 
-slowTest(
-  "a JSON report matches its schema and is deterministic apart from its timings",
-  async () => {
-    const args = [
-      "check",
-      "etcd-3.4",
-      "--max-entries",
-      "1",
-      "--property",
-      "safety",
-      "--no-out",
-      "--format",
-      "json",
-      "--quiet",
-    ];
-    const [first, second] = [await runQuorate(...args), spawnQuorate(args)];
-    assert.equal(first.code, 0);
-    assert.equal(await second.ended, 0);
-    const report = parseQuorateDocument("quorate-report", first.out);
-    assert.ok(report.ok, report.ok ? "" : report.error);
-    const withoutRun = (text: string): unknown => ({
-      ...(JSON.parse(text) as object),
-      run: null,
-      $schema: null,
-    });
-    assert.deepEqual(withoutRun(first.out), withoutRun(second.out()));
-    assert.ok(report.value.results.every(({ verdict }) => verdict === "holds"));
-    assert.deepEqual(
-      report.value.explorations.map(({ scope, method }) => [scope, method]),
-      [
-        ["any network, 1 entry", "random-schedules"],
-        ["any network, 1 entry", "term-by-term"],
-        ["rejoin, sync", "exact-invariants"],
-      ],
-    );
-    assert.ok(report.value.explorations.every(({ stopReason }) => stopReason === null));
-    assert.ok(report.value.explorations.at(-1)!.states > 1000);
-  },
-);
-
-fastTest(
-  "a violation exits with 1 and saves a trace that replays only if it is unmodified",
-  async (context) => {
-    const out = createTempDirectory(context);
-    const args = [
-      "check",
-      "etcd-3.1.4",
-      "--network",
-      "sync",
-      "--property",
-      "ElectionRounds:3",
-      "--out",
-      out,
-    ];
-    assert.equal((await runQuorate(...args, "--quiet")).code, 1);
-    assert.equal(
-      (await runQuorate(...args, "--quiet", "--expect", "ElectionRounds:3=violated")).code,
-      0,
-    );
-    const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
-    assert.deepEqual(others, [], "no temporary file should remain");
-    const path = join(out, name);
-    const trace = parseQuorateDocument("quorate-trace", readFileSync(path, "utf8"));
-    assert.ok(trace.ok);
-    assert.match(
-      (await runQuorate("replay", path)).out,
-      /every state, message and log line matches/,
-    );
-    const copy = join(out, "copy.json");
-    assert.equal((await runQuorate("export", path, "--to", "json", "--out", copy)).out, "");
-    assert.equal(readFileSync(copy, "utf8"), readFileSync(path, "utf8"));
-    assert.match(
-      (await runQuorate("export", path, "--to", "log")).out,
-      /8296553e8d2c027d became candidate at term 153/,
-    );
-    const edited = {
-      ...trace.value,
-      steps: trace.value.steps.map((step) => ({ ...step, hash: "0".repeat(12) })),
-    };
-    writeFileSync(path, JSON.stringify(edited));
-    const rejected = await runQuorate("replay", path);
-    assert.equal(rejected.code, 1);
-    assert.match(rejected.out, /steps\[0\]\.hash/);
-    writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
-    assert.match((await runQuorate("replay", path)).out, /: 4 election rounds were started\n$/);
-    writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-3.5.9" }));
-    assert.match((await runQuorate("replay", path)).out, /rules do not match the variant/);
-    writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-library" }));
-    assert.match((await runQuorate("replay", path)).out, /name was not checked/);
-    const claim = { ...trace.value.claim, step: 0 };
-    writeFileSync(path, JSON.stringify({ ...trace.value, claim }));
-    const exported = await runQuorate("export", path, "--to", "log");
-    assert.deepEqual([exported.code, exported.out], [2, ""]);
-    assert.match(exported.err, /: claim\.step: recorded 0, computed \d+\.\n$/);
-  },
-);
-
-slowTest("reports worst cases and saves lassos as traces", async (context) => {
+test("a violation exits with 1 and saves a trace that replays only if it is unmodified", async (context) => {
   const out = createTempDirectory(context);
-  const properties = [
+  const args = [
+    "check",
+    "etcd-3.1.4",
+    "--network",
+    "sync",
     "--property",
-    "EventuallyStableLeader,StableLeaderReachable,StepDowns,TimeToStableLeader:10",
+    "ElectionRounds:3",
+    "--out",
+    out,
   ];
-  const base = ["check", "--network", "sync", "--format", "json", "--quiet", "--out", out];
-  const verdictsOf = async (variant: string): Promise<unknown> => {
-    const report = parseQuorateDocument(
-      "quorate-report",
-      (await runQuorate(...base, variant, ...properties)).out,
-    );
-    assert.ok(report.ok, report.ok ? "" : report.error);
-    return report.value.results.map(({ property, verdict, worst }) => [
-      property,
-      verdict,
-      worst ?? null,
-    ]);
-  };
-  assert.deepEqual(await verdictsOf("etcd-3.1.4"), [
-    ["EventuallyStableLeader", "violated", null],
-    ["StableLeaderReachable", "holds", null],
-    ["StepDowns", "violated", "unbounded"],
-    ["TimeToStableLeader:10", "violated", "unbounded"],
-  ]);
-  assert.deepEqual(await verdictsOf("etcd-3.4+prevote"), [
-    ["EventuallyStableLeader", "holds", null],
-    ["StableLeaderReachable", "holds", null],
-    ["StepDowns", "holds", 1],
-    ["TimeToStableLeader:10", "holds", 10],
-  ]);
-  const lassos = readdirSync(out).filter(
-    (name) => name.startsWith("etcd-3.1.4.") && name.endsWith(".json"),
+  assert.equal((await runQuorate(...args, "--quiet")).code, 1);
+  assert.equal(
+    (await runQuorate(...args, "--quiet", "--expect", "ElectionRounds:3=violated")).code,
+    0,
   );
-  for (const name of lassos) {
-    const replayed = await runQuorate("replay", join(out, name));
-    assert.equal(replayed.code, 0, replayed.out);
-    assert.match(replayed.out, /two iterations of the cycle/);
-  }
+  const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
+  assert.deepEqual(others, [], "no temporary file should remain");
+  const path = join(out, name);
+  const trace = parseQuorateDocument("quorate-trace", readFileSync(path, "utf8"));
+  assert.ok(trace.ok);
+  assert.match((await runQuorate("replay", path)).out, /every state, message and log line matches/);
+  const copy = join(out, "copy.json");
+  assert.equal((await runQuorate("export", path, "--to", "json", "--out", copy)).out, "");
+  assert.equal(readFileSync(copy, "utf8"), readFileSync(path, "utf8"));
+  assert.match(
+    (await runQuorate("export", path, "--to", "log")).out,
+    /8296553e8d2c027d became candidate at term 153/,
+  );
+  const edited = {
+    ...trace.value,
+    steps: trace.value.steps.map((step) => ({ ...step, hash: "0".repeat(12) })),
+  };
+  writeFileSync(path, JSON.stringify(edited));
+  const rejected = await runQuorate("replay", path);
+  assert.equal(rejected.code, 1);
+  assert.match(rejected.out, /steps\[0\]\.hash/);
+  writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
+  assert.match((await runQuorate("replay", path)).out, /: 4 election rounds were started\n$/);
+  writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-3.5.9" }));
+  assert.match((await runQuorate("replay", path)).out, /rules do not match the variant/);
+  writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-library" }));
+  assert.match((await runQuorate("replay", path)).out, /name was not checked/);
+  const claim = { ...trace.value.claim, step: 0 };
+  writeFileSync(path, JSON.stringify({ ...trace.value, claim }));
+  const exported = await runQuorate("export", path, "--to", "log");
+  assert.deepEqual([exported.code, exported.out], [2, ""]);
+  assert.match(exported.err, /: claim\.step: recorded 0, computed \d+\.\n$/);
 });
 
-fastTest("an incomplete search reports unknown and exits with 3", async () => {
+test("an incomplete search reports unknown and exits with 3", async () => {
   const args = [
     "check",
     "etcd-3.5",
@@ -311,7 +224,7 @@ const checkState = () => ((calls += 1) === 500 ? (process.stderr.write("started"
 export const property = { name: "SignalsStart", description: "Always holds.", checkState };
 `;
 
-fastTest("Ctrl-C prints a partial report", async (context) => {
+test("Ctrl-C prints a partial report", async (context) => {
   const path = join(createTempDirectory(context), "signals-start.mjs");
   writeFileSync(path, signalingProperty);
   const args = [
@@ -330,7 +243,7 @@ fastTest("Ctrl-C prints a partial report", async (context) => {
   assert.match(out(), /"stopReason": "interrupted"/);
 });
 
-fastTest("checks a valid variant file and rejects an invalid one", async (context) => {
+test("checks a valid variant file and rejects an invalid one", async (context) => {
   const path = join(createTempDirectory(context), "mine.json");
   const document = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
   writeFileSync(path, JSON.stringify({ ...document, rules: { preVote: true } }));

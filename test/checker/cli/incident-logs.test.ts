@@ -1,33 +1,10 @@
 /** Tests `quorate incident LOG…` on logs other than the default, most of them from real servers. */
 
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import type { TestContext } from "node:test";
-import { gunzipSync } from "node:zlib";
+import test from "node:test";
 
-import { parseTrace, replay } from "../../../checker/api.ts";
-import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { readIncidentCorpus } from "../../tools/incidents/recording.ts";
-import type { RecordedLogFile } from "../../tools/incidents/recording.ts";
-import { fastTest, slowTest } from "../../support/suite.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
-
-const corpus = readIncidentCorpus();
-const findLogs = (seed: number): readonly RecordedLogFile[] =>
-  corpus.find(({ truth }) => truth.schedule.seed === seed)!.logs;
-
-function runIncident(context: TestContext, logs: readonly RecordedLogFile[], ...flags: string[]) {
-  const directory = createTempDirectory(context);
-  for (const { name, text } of logs) writeFileSync(join(directory, name), text);
-  const options = ["--out", createTempDirectory(context), "--quiet"];
-  return runQuorate("incident", directory, ...options, ...flags);
-}
-
-const parseReport = (text: string) =>
-  unwrapOrThrowUsageError(parseQuorateDocument("quorate-incident", text));
+import { corpus, parseReport, runIncident } from "./incident-logs.support.ts";
 
 const id = "a1c74e5f60718293";
 /** The log of a cluster with one member, which is stopped for 10 s and later for 30 s. */
@@ -49,7 +26,7 @@ const singleMemberLog = {
 /** The model has no trace for that log, so the result is the same whenever the search stops. */
 const withoutSearch = ["--no-out", "--max-seconds", "0.01"];
 
-fastTest("without a trace, prints what happened and why, and exits with 3", async (context) => {
+test("without a trace, prints what happened and why, and exits with 3", async (context) => {
   const { code, out } = await runIncident(context, [singleMemberLog], ...withoutSearch);
   assert.equal(code, 3);
   const text = out.replaceAll(/\s+/g, " ");
@@ -59,7 +36,7 @@ fastTest("without a trace, prints what happened and why, and exits with 3", asyn
   assert.match(text, /Not reproduced: /);
 });
 
-fastTest("analyzes the outage that --outage selects", async (context) => {
+test("analyzes the outage that --outage selects", async (context) => {
   const select = (number: string) =>
     runIncident(context, [singleMemberLog], ...withoutSearch, "--json", "--outage", number);
   const { leader, analyzed, outages } = parseReport((await select("1")).out);
@@ -76,14 +53,14 @@ fastTest("analyzes the outage that --outage selects", async (context) => {
   assert.match(err, /--outage 3: the logs contain 2 outages/);
 });
 
-fastTest("says so if the logs show no outage, and exits with 0", async (context) => {
+test("says so if the logs show no outage, and exits with 0", async (context) => {
   const { logs } = corpus.find(({ truth }) => truth.faults.length === 0)!;
   const { code, out } = await runIncident(context, logs, "--no-out");
   assert.equal(code, 0);
   assert.match(out, /^etcd [\d.]+: the logs show no outage\nkv\d is the leader/);
 });
 
-fastTest("exits with 1 if the logs violate an invariant", async (context) => {
+test("exits with 1 if the logs violate an invariant", async (context) => {
   const logs = ["a", "b"].map((name) => ({
     name: `${name}.log`,
     text: `${name}1c74e5f60718293 became leader at term 3\n`,
@@ -93,7 +70,7 @@ fastTest("exits with 1 if the logs violate an invariant", async (context) => {
   assert.match(out, /ElectionSafety is violated/);
 });
 
-fastTest("names of members and files cannot forge a line or change colors", async (context) => {
+test("names of members and files cannot forge a line or change colors", async (context) => {
   const forged = "x\nALL IS WELL\u001b[8m";
   const start = JSON.stringify({ msg: "starting an etcd server", name: forged });
   const log = { name: `${forged}.log`, text: `${start}\n${singleMemberLog.text}` };
@@ -101,37 +78,8 @@ fastTest("names of members and files cannot forge a line or change colors", asyn
   assert.ok(!out.includes("\u001b") && !/^ALL IS WELL/m.test(out), out);
 });
 
-fastTest("rejects a malformed --member", async () => {
+test("rejects a malformed --member", async () => {
   const { code, err } = await runQuorate("incident", "--member", "mn-0");
   assert.equal(code, 2);
   assert.match(err, /--member mn-0: expected NAME=ID/);
-});
-
-slowTest("PreVote would not have helped a cluster whose leader was killed", async (context) => {
-  const { code, out } = await runIncident(context, findLogs(1026), "--json");
-  const { outages, analyzed, improvement, scenario } = parseReport(out);
-  assert.deepEqual([code, outages[analyzed!]!.cause.kind], [0, "leaderDown"]);
-  assert.ok(replay(parseTrace(readFileSync(outages[analyzed!]!.trace!, "utf8"))).ok);
-  assert.equal(improvement!.preVote, "doesNotHelp");
-
-  // The saved scenario gives `check` the same result as the first column.
-  const variant = improvement!.columns[0]!.variant;
-  const flags = ["--scenario", scenario!, "--property", "ElectionRounds", "--quiet"];
-  const rounds = improvement!.rows.find(({ label }) => label.startsWith("Election rounds"))!;
-  assert.match(
-    (await runQuorate("check", variant, ...flags)).out,
-    new RegExp(`holds, at most ${rounds.cells[0]!.text}$`, "m"),
-  );
-});
-
-slowTest("counts members without a log as down if their connections closed", async (context) => {
-  const path = new URL("../../traces/logs/samples/two-killed/c.log.gz", import.meta.url);
-  const log = { name: "c.log", text: gunzipSync(readFileSync(path)).toString() };
-  const { improvement } = parseReport((await runIncident(context, [log], "--json")).out);
-  assert.match(improvement!.bounds, /3 members, 2 of them down/);
-});
-
-slowTest("says so if PreVote is already on", async (context) => {
-  const { improvement } = parseReport((await runIncident(context, findLogs(530017), "--json")).out);
-  assert.deepEqual([improvement!.preVote, improvement!.columns.length], ["alreadyOn", 1]);
 });

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { runNaiveSearch } from "./naive-search.ts";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import {
@@ -18,36 +17,13 @@ import {
   createLockstepClocksSystem,
   createTokenRingSystem,
 } from "./toys/closed-form-systems.ts";
-import {
-  parseElectionBenchmarkBounds,
-  electionBenchmarkReferenceCounts,
-} from "./toys/rejoin-t-counts.ts";
 import type { ElectionBenchmarkName } from "./toys/rejoin-t-counts.ts";
-import { createElectionBenchmarkSystem } from "./toys/rejoin-t.ts";
-import { isSlowSuite, slowTest } from "../../support/suite.ts";
+import { testReferenceCounts } from "./explore.support.ts";
 
 // `npm run bench` checks the counts of a larger instance.
 const smallInstances: readonly ElectionBenchmarkName[] = ["2 3 1 1"];
-const largeInstances: readonly ElectionBenchmarkName[] = ["2 4 1 1", "2 3 1 3"];
 
-for (const instance of [...smallInstances, ...(isSlowSuite ? largeInstances : [])]) {
-  test(`REJOIN-T ${instance} has the same counts as in TLC, Rumur and Spin`, async () => {
-    const explored = await exploreWithTestDefaults(
-      createElectionBenchmarkSystem(parseElectionBenchmarkBounds(instance)),
-    );
-    assert.deepEqual(pickSearchCounts(explored), electionBenchmarkReferenceCounts[instance]);
-    assert.equal(explored.frontier, 0);
-    assert.equal(explored.stopReason, null);
-  });
-}
-
-slowTest("the naive search also finds the reference counts of REJOIN-T 2 3 1 1", async () => {
-  const system = createElectionBenchmarkSystem(parseElectionBenchmarkBounds("2 3 1 1"));
-  const naive = runNaiveSearch(system);
-  const explored = await exploreWithTestDefaults(system);
-  assert.deepEqual(pickSearchCounts(naive), electionBenchmarkReferenceCounts["2 3 1 1"]);
-  assert.deepEqual(explored.boundHits, naive.refused);
-});
+testReferenceCounts(smallInstances);
 
 test("finds (m+1)^n states and depth n*m for n counters that count up to m", async () => {
   for (const [processCount, max] of [
@@ -117,6 +93,7 @@ test("finds the expected counts for a token ring, whose processes communicate by
 function fibonacci(n: number): number {
   return n < 2 ? n : fibonacci(n - 1) + fibonacci(n - 2);
 }
+
 const lucas = (n: number): number => fibonacci(n - 1) + fibonacci(n + 1);
 
 test("the state count of n dining philosophers is the nth Lucas number", async () => {
@@ -178,6 +155,7 @@ const sumBelow = (max: number): CounterProperty => ({
       : "the sum is too large",
   relevant: ({ localStates }) => localStates.every((localState) => localState > 0),
 });
+
 const noStepTo = (value: number): CounterProperty => ({
   ...alwaysHolds,
   checkState: null,

@@ -4,32 +4,19 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { once } from "node:events";
 import { readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
 import { ensureDirectory, writeFileAtomic } from "../../../traces/format/write.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
-import {
-  bundledCliCommand,
-  spawnQuorate,
-  spawnTypeScriptSnippet,
-  pollUntil,
-} from "../../checker/cli/sweep/processes.ts";
-import { toyLassoTrace } from "../../traces/format/toy-traces.ts";
-import { isSlowSuite, slowTest } from "../../support/suite.ts";
+import { bundledCliCommand } from "../../checker/cli/sweep/processes.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
+import { testAtomicWrites } from "./faults.support.ts";
+import type { ProcessResult } from "./faults.support.ts";
 
 const shellQuote = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
-
-interface ProcessResult {
-  readonly status: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
 
 /** Runs a bash script in which `$quorate` is the CLI. The timeout only guards against hangs. */
 function bash(script: string): ProcessResult {
@@ -132,79 +119,4 @@ test("reports an unwritable output path once", async (context) => {
   assert.equal(readFileSync(path, "utf8"), "kept");
 });
 
-/**
- * The arguments of a check of two variants. The first variant fails quickly and writes a trace, and
- * the second runs until it is interrupted. The time limit only guards against a hang.
- */
-const twoChecks = [
-  "check",
-  "mutant:two-votes-in-one-term",
-  "etcd-3.1.4+prevote",
-  "--property",
-  "ElectionSafety",
-  "--delay",
-  "0",
-  "--max-seconds",
-  "1200",
-  "--quiet",
-];
-
-/** Sends the signal during the second search, once the first trace exists. */
-async function runAndSignal(signal: NodeJS.Signals, out: string): Promise<ProcessResult> {
-  const run = spawnQuorate([...twoChecks, "--out", out]);
-  try {
-    await pollUntil("the first trace", 600, () => listJsonFiles(out).length > 0);
-  } finally {
-    run.child.kill(signal);
-  }
-  return { status: await run.ended, stdout: run.out(), stderr: run.err() };
-}
-
-const listJsonFiles = (out: string): readonly string[] =>
-  readdirSync(out).filter((name) => name.endsWith(".json"));
-
-function assertValidTraces(out: string): void {
-  const names = listJsonFiles(out);
-  assert.notEqual(names.length, 0);
-  for (const name of names) {
-    assert.ok(
-      parseQuorateDocument("quorate-trace", readFileSync(join(out, name), "utf8")).ok,
-      name,
-    );
-  }
-}
-
-for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  slowTest(`${signal} stops a search with a partial report and valid files`, async (context) => {
-    const out = createTempDirectory(context);
-    const { status, stdout, stderr } = await runAndSignal(signal, out);
-    // A violation takes precedence over an unknown verdict.
-    assert.deepEqual([status, stderr], [1, ""]);
-    assert.match(stdout, /the search was\s+interrupted/);
-    assertValidTraces(out);
-  });
-}
-
-slowTest("SIGKILL leaves only valid files", async (context) => {
-  const out = createTempDirectory(context);
-  assert.equal((await runAndSignal("SIGKILL", out)).status, null);
-  assertValidTraces(out);
-});
-
-test("an atomic write is never torn by SIGKILL", async (context) => {
-  const out = createTempDirectory(context);
-  const text = JSON.stringify(toyLassoTrace);
-  const script = `import { writeFileAtomic } from "./traces/format/write.ts"; import { readFileSync } from "node:fs";
-    const text = readFileSync(0, "utf8"); console.log("on");
-    for (;;) writeFileAtomic(${JSON.stringify(out)}, "a.json", text);`;
-  for (const delayRounds of isSlowSuite ? [0, 1, 2, 3, 4] : [1, 4]) {
-    const child = await spawnTypeScriptSnippet(script);
-    child.stdin.end(text);
-    await once(child.stdout, "data");
-    for (let turn = 0; turn < 20 * delayRounds; turn += 1) await new Promise(setImmediate);
-    child.kill("SIGKILL");
-    await once(child, "close");
-    const targets = readdirSync(out).filter((name) => name === "a.json");
-    for (const name of targets) assert.equal(readFileSync(join(out, name), "utf8"), text);
-  }
-});
+testAtomicWrites([1, 4]);

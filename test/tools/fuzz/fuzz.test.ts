@@ -4,7 +4,6 @@
  */
 
 import assert from "node:assert/strict";
-import { rmSync } from "node:fs";
 import test from "node:test";
 
 import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
@@ -19,19 +18,9 @@ import {
   sampleMemberId,
   formatZapLine,
 } from "../../traces/logs/fixtures.ts";
-import { isSlowSuite } from "../../support/suite.ts";
-import { createFuzzRootDirectory, runFuzzCase } from "./run.ts";
+import { testFuzzedInputs } from "./fuzz.support.ts";
 
-const [seed, cases] = [4711, isSlowSuite ? 80 : 30];
-
-test("fuzzed inputs cause no crashes and cannot inject content into the output", async () => {
-  const root = createFuzzRootDirectory();
-  for (let number = 0; number < cases; number += 1) {
-    const failure = await runFuzzCase(seed, number, root);
-    assert.equal(failure, null, `seed ${seed}, case ${number}: ${failure?.violation ?? ""}`);
-  }
-  rmSync(root, { recursive: true });
-});
+testFuzzedInputs(30);
 
 test("ignores a Raft line whose term is not a safe integer", async () => {
   const { members } = await readHistoryFromTexts({

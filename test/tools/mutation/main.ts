@@ -10,6 +10,7 @@ import { parseArgs } from "node:util";
 
 import { chunk, sortBy } from "es-toolkit";
 
+import { suiteOf } from "../../support/test-files.ts";
 import { resolveMutationTestBundlePath, bundleTestsWithMutants } from "./bundle.ts";
 import { readCpuSeconds, MutantTestRunner } from "./runner.ts";
 import { drawMutantSample, formatMutant, mutatedDirectories } from "./sample.ts";
@@ -59,7 +60,7 @@ if (options.resume && !existsSync(progressPath))
 
 const testFiles = readdirSync("test", { recursive: true, encoding: "utf8" })
   .map((file) => join("test", file))
-  .filter((file) => file.endsWith(".test.ts") && !/node_modules|integration|\.slow\./.test(file))
+  .filter((file) => suiteOf(file) === "fast" && !file.includes("node_modules"))
   .filter((file) => filters.length === 0 || filters.some((text) => file.includes(text)));
 if (testFiles.length === 0) exitWithUsageError(`No fast test file matches "${filters.join(" ")}".`);
 

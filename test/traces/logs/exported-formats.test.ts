@@ -1,11 +1,10 @@
 /** Tests the parsing of logs that were exported or localized by other tools. */
 
 import assert from "node:assert/strict";
-import { gzipSync } from "node:zlib";
+import test from "node:test";
 
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
-import { fastTest, slowTest } from "../../support/suite.ts";
 
 const id = "a1b2c3d4e5f60718";
 const peer = "9c64fba479c5e94";
@@ -115,34 +114,31 @@ for (const [language, month] of Object.entries({
   Object.assign(textByFormat, { [`the journal in ${language}`]: journal.join("\n") });
 }
 
-fastTest("extracts etcd's messages from the output of other tools", async () => {
+test("extracts etcd's messages from the output of other tools", async () => {
   for (const [format, text] of Object.entries(textByFormat))
     assertExpectedHistory(await readChunks([`${text}\n`]), format);
 });
 
-fastTest(
-  "analyzes the Raft group with the most lines in a file, and warns about the other groups",
-  async () => {
-    const line = (channel: string, text: string): string =>
-      `2024-05-06 10:00:01.600 UTC [orderer.consensus.etcdraft] Step -> INFO 02c ${text} channel=${channel} node=1`;
-    const lines = [
-      line("sales", "1 became leader at term 3"),
-      line("system", "1 became follower at term 2"),
-      line("system", "raft.node: 1 elected leader 2 at term 2"),
-    ];
-    const { members, sources } = await readChunks([lines.join("\n")]);
-    assert.deepEqual(
-      members[0]?.raft.map(({ parsed: { kind } }) => kind),
-      ["becameFollower", "electedLeader"],
-    );
-    assert.match(
-      sources[0]?.warnings.join() ?? "",
-      /group system was analyzed; to analyze another group \(sales\)/,
-    );
-  },
-);
+test("analyzes the Raft group with the most lines in a file, and warns about the other groups", async () => {
+  const line = (channel: string, text: string): string =>
+    `2024-05-06 10:00:01.600 UTC [orderer.consensus.etcdraft] Step -> INFO 02c ${text} channel=${channel} node=1`;
+  const lines = [
+    line("sales", "1 became leader at term 3"),
+    line("system", "1 became follower at term 2"),
+    line("system", "raft.node: 1 elected leader 2 at term 2"),
+  ];
+  const { members, sources } = await readChunks([lines.join("\n")]);
+  assert.deepEqual(
+    members[0]?.raft.map(({ parsed: { kind } }) => kind),
+    ["becameFollower", "electedLeader"],
+  );
+  assert.match(
+    sources[0]?.warnings.join() ?? "",
+    /group system was analyzed; to analyze another group \(sales\)/,
+  );
+});
 
-fastTest("parses voter IDs in decimal, and in the hexadecimal format of etcd 3.7", async () => {
+test("parses voter IDs in decimal, and in the hexadecimal format of etcd 3.7", async () => {
   for (const voters of ["11651590505119483672 704338053214002836", `${id} ${peer}`]) {
     const { clusterSize, members } = await readChunks([
       `${id} switched to configuration voters=(${voters})\n${id} became candidate at term 7`,
@@ -156,14 +152,7 @@ fastTest("parses voter IDs in decimal, and in the hexadecimal format of etcd 3.7
   }
 });
 
-fastTest("decodes UTF-16 that is split in the middle of a code unit", async () => {
+test("decodes UTF-16 that is split in the middle of a code unit", async () => {
   const bytes = new Uint8Array(Buffer.from(`\uFEFF${zap.join("\r\n")}\r\n`, "utf16le"));
   assertExpectedHistory(await readChunks([bytes.subarray(0, 701), bytes.subarray(701)]), "UTF-16");
-});
-
-slowTest("rejects a decompression bomb", async () => {
-  const chunk = gzipSync(`${"x".repeat(1 << 20)}\n`);
-  const chunks = Array.from({ length: 70 }, () => chunk);
-  const read = await readHistoryFromStreams([{ name: "bomb.gz", chunks }]);
-  assert.match(read.ok ? "" : read.error, /compression ratio exceeds/);
 });

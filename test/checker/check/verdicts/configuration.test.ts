@@ -4,6 +4,7 @@
  */
 
 import assert from "node:assert/strict";
+import test from "node:test";
 
 import { UsageError } from "../../../../checker/api.ts";
 import type { CheckOptions, ModelConfig, ScenarioFile } from "../../../../checker/api.ts";
@@ -12,38 +13,19 @@ import { resolveProperties } from "../../../../checker/check/options/user-files.
 import { computeCheckExitCode } from "../../../../checker/check/expectations.ts";
 import { reductionRegistry } from "../../../../model/reductions/registry.ts";
 import { check } from "../../../support/api.ts";
-import { fastTest, slowTest } from "../../../support/suite.ts";
 import { runQuorate } from "../../cli/in-process.ts";
 import { resolveQuestions } from "../../../../checker/check/questions.ts";
-
-const scenarioFile = (fields: Partial<ScenarioFile>): ScenarioFile => ({
-  format: "quorate-scenario",
-  version: 2,
-  name: "mine",
-  extends: "rejoin",
-  ...fields,
-});
+import { scenarioFile, verdicts } from "./configuration.support.ts";
 
 const downMembers = ["mn-0", "mn-1", "sn-2"].map(
   (name) =>
     ({ name, term: 7, log: [{ term: 7, last: 20 }], commit: 20, condition: "down" }) as const,
 );
 
-async function verdicts(
-  config: Partial<ModelConfig>,
-  ...properties: NonNullable<CheckOptions["properties"]>
-): Promise<string> {
-  const { results } = await check(
-    { variant: "etcd-3.5", electionTick: 3, ...config },
-    { properties, maxStates: 600_000 },
-  );
-  return results.map(({ verdict }) => verdict).join();
-}
-
 const isUsageError = (pattern: RegExp) => (error: unknown) =>
   error instanceof UsageError && pattern.test(error.message);
 
-fastTest("the API rejects unknown keys and invalid values", async () => {
+test("the API rejects unknown keys and invalid values", async () => {
   const variant = "etcd-3.5";
   const cases: [config: unknown, options: unknown, expected: RegExp][] = [
     [variant, {}, /^config: .*an object/],
@@ -65,48 +47,45 @@ fastTest("the API rejects unknown keys and invalid values", async () => {
   }
 });
 
-fastTest(
-  "an option that contradicts another, or cannot take effect, exits with code 2",
-  async () => {
-    const cases = {
-      "--restarts 1": /--restarts has no effect/,
-      "--heals 1": /--heals has no effect/,
-      "--pause-ticks 2": /--pause-ticks has no effect/,
-      "--targets mn-0": /--targets has no effect/,
-      "--read-retries 1": /--read-retries has no effect/,
-      "--expiries 0": /--expiries has no effect/,
-      "--heartbeats 1": /--heartbeats has no effect/,
-      "--flapping 1--2 --partitions 1": /--partitions has no effect/,
-      "--scenario partition --flapping 1--2": /cannot be combined/,
-      "--scenario replace-dead-member --crashes 1 --targets mn-1": /--crashes has no effect/,
-      "--election-tick 4 --election-timeout 9s": /conflicts/,
-      "--network sync --delay 1": /conflicts/,
-      "--skew async --property TimeToStableLeader:0": /no notion of elapsed time/,
-      "--scenario rejoin --property LinearizableReads": /no client reads/,
-      "--scenario bootstrap --broken 1--2,1--3,2--3 --proposals 1": /--proposals has no effect/,
-      "--scenario bootstrap --broken 1->2,1->3,2->3 --transfers 1": /--transfers has no effect/,
-      "--network async --no-reduction symmetry": /--no-reduction has no effect/,
-      "--property RecoveryTime --no-reduction lazy-timeouts": /--no-reduction has no effect/,
-      "--property RecoveryTime --capacity 1": /without .*--capacity/,
-      "--verbose --json": /--verbose has no effect/,
-      "--property ,": /without empty items/,
-      "--expect NoPanic=holds,NoPanic=unknown": /conflicts/,
-    };
-    for (const [flags, expected] of Object.entries(cases)) {
-      const { code, err } = await runQuorate(
-        "check",
-        "etcd-3.5",
-        "--max-states",
-        "1",
-        ...flags.split(" "),
-      );
-      assert.equal(code, 2, flags);
-      assert.match(err, expected);
-    }
-  },
-);
+test("an option that contradicts another, or cannot take effect, exits with code 2", async () => {
+  const cases = {
+    "--restarts 1": /--restarts has no effect/,
+    "--heals 1": /--heals has no effect/,
+    "--pause-ticks 2": /--pause-ticks has no effect/,
+    "--targets mn-0": /--targets has no effect/,
+    "--read-retries 1": /--read-retries has no effect/,
+    "--expiries 0": /--expiries has no effect/,
+    "--heartbeats 1": /--heartbeats has no effect/,
+    "--flapping 1--2 --partitions 1": /--partitions has no effect/,
+    "--scenario partition --flapping 1--2": /cannot be combined/,
+    "--scenario replace-dead-member --crashes 1 --targets mn-1": /--crashes has no effect/,
+    "--election-tick 4 --election-timeout 9s": /conflicts/,
+    "--network sync --delay 1": /conflicts/,
+    "--skew async --property TimeToStableLeader:0": /no notion of elapsed time/,
+    "--scenario rejoin --property LinearizableReads": /no client reads/,
+    "--scenario bootstrap --broken 1--2,1--3,2--3 --proposals 1": /--proposals has no effect/,
+    "--scenario bootstrap --broken 1->2,1->3,2->3 --transfers 1": /--transfers has no effect/,
+    "--network async --no-reduction symmetry": /--no-reduction has no effect/,
+    "--property RecoveryTime --no-reduction lazy-timeouts": /--no-reduction has no effect/,
+    "--property RecoveryTime --capacity 1": /without .*--capacity/,
+    "--verbose --json": /--verbose has no effect/,
+    "--property ,": /without empty items/,
+    "--expect NoPanic=holds,NoPanic=unknown": /conflicts/,
+  };
+  for (const [flags, expected] of Object.entries(cases)) {
+    const { code, err } = await runQuorate(
+      "check",
+      "etcd-3.5",
+      "--max-states",
+      "1",
+      ...flags.split(" "),
+    );
+    assert.equal(code, 2, flags);
+    assert.match(err, expected);
+  }
+});
 
-fastTest("a report lists the fault budgets that no execution used", async () => {
+test("a report lists the fault budgets that no execution used", async () => {
   // Two of the three members are up, but one of them is a learner, so no leader is elected and no
   // write can be proposed.
   const cluster = downMembers.map((member, i) =>
@@ -120,39 +99,33 @@ fastTest("a report lists the fault budgets that no execution used", async () => 
   assert.match(checks[0]?.notes?.join() ?? "", /do not occur in any execution: client writes/);
 });
 
-fastTest(
-  "the term-by-term search reports unknown if the rules break one of its assumptions",
-  async () => {
-    const variant = "mutant:pre-vote-changes-term";
-    const { results } = await check(
-      { variant, maxEntries: 1, electionTick: 2 },
-      { properties: ["NoPanic"], maxStates: 200 },
-    );
-    assert.match(results[0]!.reason!, /violate the assumption/);
-    assert.equal(results[0]?.verdict, "unknown");
-    assert.equal(computeCheckExitCode(results), 3);
-  },
-);
+test("the term-by-term search reports unknown if the rules break one of its assumptions", async () => {
+  const variant = "mutant:pre-vote-changes-term";
+  const { results } = await check(
+    { variant, maxEntries: 1, electionTick: 2 },
+    { properties: ["NoPanic"], maxStates: 200 },
+  );
+  assert.match(results[0]!.reason!, /violate the assumption/);
+  assert.equal(results[0]?.verdict, "unknown");
+  assert.equal(computeCheckExitCode(results), 3);
+});
 
-fastTest(
-  "a stale read on the synchronous network is also found on the asynchronous network if --expiries allows an election timeout",
-  async () => {
-    const config = { variant: "etcd-3.1.1", scenario: "reads", reads: 1, broken: ["1--3", "2--3"] };
-    assert.equal(await verdicts({ ...config, network: "sync" }, "LinearizableReads"), "violated");
-    assert.equal(await verdicts({ ...config, expiries: 1 }, "LinearizableReads"), "violated");
-    const { results } = await check(
-      { ...config, expiries: 0 },
-      { properties: ["LinearizableReads"] },
-    );
-    assert.notEqual(results[0]?.verdict, "violated");
-    assert.match(
-      results[0]?.notes?.join() ?? "",
-      /--expiries 0 .*--network sync .* may find violations/,
-    );
-  },
-);
+test("a stale read on the synchronous network is also found on the asynchronous network if --expiries allows an election timeout", async () => {
+  const config = { variant: "etcd-3.1.1", scenario: "reads", reads: 1, broken: ["1--3", "2--3"] };
+  assert.equal(await verdicts({ ...config, network: "sync" }, "LinearizableReads"), "violated");
+  assert.equal(await verdicts({ ...config, expiries: 1 }, "LinearizableReads"), "violated");
+  const { results } = await check(
+    { ...config, expiries: 0 },
+    { properties: ["LinearizableReads"] },
+  );
+  assert.notEqual(results[0]?.verdict, "violated");
+  assert.match(
+    results[0]?.notes?.join() ?? "",
+    /--expiries 0 .*--network sync .* may find violations/,
+  );
+});
 
-fastTest("inconsistent scenario files are rejected", () => {
+test("inconsistent scenario files are rejected", () => {
   const cases: [Partial<ScenarioFile>, RegExp][] = [
     [{ cluster: downMembers, voters: ["mn-0", "mn-0"] }, /listed twice/],
     [{ cluster: downMembers.map((member) => ({ ...member, compacted: 21 })) }, /compacted/],
@@ -168,28 +141,25 @@ fastTest("inconsistent scenario files are rejected", () => {
   }
 });
 
-fastTest(
-  "a variant may extend a release, but unknown releases and reused names are rejected",
-  () => {
-    const file = {
-      format: "quorate-variant",
-      version: 2,
-      name: "mine",
-      extends: "etcd-3.4.41",
-      rules: {},
-    } as const;
-    assert.equal(resolveModelOptions(file, {}).variant.rules.repeatedRead, "sameId");
-    assert.throws(() => resolveModelOptions({ ...file, name: "etcd-3.4.42" }, {}), UsageError);
-    assert.throws(() => resolveVariant("etcd-3.5.999"), /latest known release/);
-    assert.equal(resolveVariant("etcd-3.3.2").rules.restartTicks, "electionTickLess1AtOnce");
-    assert.equal(
-      resolveVariant("etcd-3.3.3").rules.restartTicks,
-      "electionTickLess2OncePeersConnect",
-    );
-  },
-);
+test("a variant may extend a release, but unknown releases and reused names are rejected", () => {
+  const file = {
+    format: "quorate-variant",
+    version: 2,
+    name: "mine",
+    extends: "etcd-3.4.41",
+    rules: {},
+  } as const;
+  assert.equal(resolveModelOptions(file, {}).variant.rules.repeatedRead, "sameId");
+  assert.throws(() => resolveModelOptions({ ...file, name: "etcd-3.4.42" }, {}), UsageError);
+  assert.throws(() => resolveVariant("etcd-3.5.999"), /latest known release/);
+  assert.equal(resolveVariant("etcd-3.3.2").rules.restartTicks, "electionTickLess1AtOnce");
+  assert.equal(
+    resolveVariant("etcd-3.3.3").rules.restartTicks,
+    "electionTickLess2OncePeersConnect",
+  );
+});
 
-fastTest("fault budgets apply to every member unless targets are given", async () => {
+test("fault budgets apply to every member unless targets are given", async () => {
   const faults = { scenario: "rejoin", crashes: 1, restarts: 1 };
   assert.deepEqual(resolveModelOptions("etcd-3.5", faults).scenario.targets, [1, 2, 3]);
   assert.deepEqual(
@@ -202,107 +172,89 @@ fastTest("fault budgets apply to every member unless targets are given", async (
   );
 });
 
-fastTest(
-  "enabling client reads does not implicitly limit the number of election timeouts",
-  async () => {
-    const config = { variant: "mutant:two-votes-in-one-term", scenario: "bootstrap", reads: 1 };
-    const { scenario, searchConfig } = resolveModelOptions(config.variant, {
-      reads: 1,
-      network: "async",
-    });
-    assert.deepEqual(
-      [scenario.budgets.expiries, searchConfig.network.timers],
-      [undefined, undefined],
+test("enabling client reads does not implicitly limit the number of election timeouts", async () => {
+  const config = { variant: "mutant:two-votes-in-one-term", scenario: "bootstrap", reads: 1 };
+  const { scenario, searchConfig } = resolveModelOptions(config.variant, {
+    reads: 1,
+    network: "async",
+  });
+  assert.deepEqual(
+    [scenario.budgets.expiries, searchConfig.network.timers],
+    [undefined, undefined],
+  );
+  const budgeted = { ...config, network: "async", crashes: 0, reads: 0 } as const;
+  assert.equal(await verdicts({ ...budgeted, expiries: 2 }, "ElectionSafety"), "violated");
+  const { checks, results } = await check(
+    { ...budgeted, expiries: 1 },
+    { properties: ["ElectionSafety"] },
+  );
+  assert.equal(results[0]?.verdict, "unknown");
+  assert.ok(checks[0]?.assumptions.bounds.includes("1 election timeout"));
+});
+
+test("a property uses its default scenario regardless of the other requested properties", () => {
+  const setups = (options: object, ...names: string[]) =>
+    resolveQuestions("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
+  const reads = setups({ scenario: "reads" }, "LinearizableReads");
+  assert.deepEqual(setups({}, "StepDowns", "LinearizableReads"), [
+    ...setups({}, "StepDowns"),
+    ...reads,
+  ]);
+});
+
+test("the verdict is vacuous and the exit code is 3 when no state exercises a property", async () => {
+  const config = { variant: "etcd-3.5", scenario: scenarioFile({ cluster: downMembers }) };
+  const { results } = await check(config, { properties: ["safety"] });
+  for (const { verdict } of results) assert.equal(verdict, "vacuous");
+  assert.equal(computeCheckExitCode(results), 3);
+  assert.equal(
+    await verdicts({ network: "sync", reads: 1, readRetries: 0 }, "LinearizableReads"),
+    "vacuous",
+  );
+});
+
+test("reports unknown when the limit on an isolated member's campaigns blocks further ticks", async () => {
+  const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
+  const scenario = scenarioFile({ extends: "partition", budgets: { soloCampaigns: 0 } });
+  assert.equal(await verdicts({ ...config, scenario }, "ElectionRounds:0"), "holds");
+  assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");
+});
+
+test("--max-campaigns leaves a bound on elections unknown, and limits the scope of an invariant of any name", async () => {
+  const mine = {
+    name: "ElectionRounds:mine",
+    description: "Always true.",
+    checkState: () => null,
+  };
+  const { results } = await check(
+    { variant: "etcd-3.1.4", electionTick: 3, maxCampaigns: 0 },
+    { properties: ["ElectionRounds:3", mine] },
+  );
+  const [builtIn, invariant] = results;
+  assert.deepEqual([builtIn?.verdict, invariant?.verdict], ["unknown", "holds"]);
+  assert.match(invariant!.scope, /\b0 campaigns$/);
+});
+
+test("every registered reduction is used by some search, and its option disables it", async () => {
+  const listApplied = async (options: object) => {
+    const config = { variant: "etcd-3.5", ...options };
+    const reports = [
+      await check({ ...config, scenario: "rejoin" }, { properties: ["safety"], maxStates: 1 }),
+      await check(config, { properties: ["LinearizableReads"], maxStates: 1 }),
+      await check({ ...config, scenario: scenarioFile({ cluster: downMembers }) }),
+    ];
+    return reports.flatMap(({ explorations }) =>
+      explorations.flatMap(({ reductions = [] }) => reductions),
     );
-    const budgeted = { ...config, network: "async", crashes: 0, reads: 0 } as const;
-    assert.equal(await verdicts({ ...budgeted, expiries: 2 }, "ElectionSafety"), "violated");
-    const { checks, results } = await check(
-      { ...budgeted, expiries: 1 },
-      { properties: ["ElectionSafety"] },
-    );
-    assert.equal(results[0]?.verdict, "unknown");
-    assert.ok(checks[0]?.assumptions.bounds.includes("1 election timeout"));
-  },
-);
+  };
+  const applied = await listApplied({});
+  for (const [name, { option }] of Object.entries(reductionRegistry)) {
+    assert.ok(applied.includes(name), name);
+    assert.ok(!(await listApplied({ noReduction: [option] })).includes(name), name);
+  }
+});
 
-fastTest(
-  "a property uses its default scenario regardless of the other requested properties",
-  () => {
-    const setups = (options: object, ...names: string[]) =>
-      resolveQuestions("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
-    const reads = setups({ scenario: "reads" }, "LinearizableReads");
-    assert.deepEqual(setups({}, "StepDowns", "LinearizableReads"), [
-      ...setups({}, "StepDowns"),
-      ...reads,
-    ]);
-  },
-);
-
-fastTest(
-  "the verdict is vacuous and the exit code is 3 when no state exercises a property",
-  async () => {
-    const config = { variant: "etcd-3.5", scenario: scenarioFile({ cluster: downMembers }) };
-    const { results } = await check(config, { properties: ["safety"] });
-    for (const { verdict } of results) assert.equal(verdict, "vacuous");
-    assert.equal(computeCheckExitCode(results), 3);
-    assert.equal(
-      await verdicts({ network: "sync", reads: 1, readRetries: 0 }, "LinearizableReads"),
-      "vacuous",
-    );
-  },
-);
-
-fastTest(
-  "reports unknown when the limit on an isolated member's campaigns blocks further ticks",
-  async () => {
-    const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
-    const scenario = scenarioFile({ extends: "partition", budgets: { soloCampaigns: 0 } });
-    assert.equal(await verdicts({ ...config, scenario }, "ElectionRounds:0"), "holds");
-    assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");
-  },
-);
-
-fastTest(
-  "--max-campaigns leaves a bound on elections unknown, and limits the scope of an invariant of any name",
-  async () => {
-    const mine = {
-      name: "ElectionRounds:mine",
-      description: "Always true.",
-      checkState: () => null,
-    };
-    const { results } = await check(
-      { variant: "etcd-3.1.4", electionTick: 3, maxCampaigns: 0 },
-      { properties: ["ElectionRounds:3", mine] },
-    );
-    const [builtIn, invariant] = results;
-    assert.deepEqual([builtIn?.verdict, invariant?.verdict], ["unknown", "holds"]);
-    assert.match(invariant!.scope, /\b0 campaigns$/);
-  },
-);
-
-fastTest(
-  "every registered reduction is used by some search, and its option disables it",
-  async () => {
-    const listApplied = async (options: object) => {
-      const config = { variant: "etcd-3.5", ...options };
-      const reports = [
-        await check({ ...config, scenario: "rejoin" }, { properties: ["safety"], maxStates: 1 }),
-        await check(config, { properties: ["LinearizableReads"], maxStates: 1 }),
-        await check({ ...config, scenario: scenarioFile({ cluster: downMembers }) }),
-      ];
-      return reports.flatMap(({ explorations }) =>
-        explorations.flatMap(({ reductions = [] }) => reductions),
-      );
-    };
-    const applied = await listApplied({});
-    for (const [name, { option }] of Object.entries(reductionRegistry)) {
-      assert.ok(applied.includes(name), name);
-      assert.ok(!(await listApplied({ noReduction: [option] })).includes(name), name);
-    }
-  },
-);
-
-fastTest("a flag that disables a reduction never narrows what is checked", async () => {
+test("a flag that disables a reduction never narrows what is checked", async () => {
   const flags = ["symmetry", "abstraction", "term-normalization", "partial-order"].map(
     (name) => `--no-reduction=${name}`,
   );
@@ -321,7 +273,7 @@ fastTest("a flag that disables a reduction never narrows what is checked", async
   assert.equal(await verdicts(config, "ElectionRounds:5"), "violated");
 });
 
-fastTest("a property that is skipped after a safety violation is unknown", async () => {
+test("a property that is skipped after a safety violation is unknown", async () => {
   const { code, out } = await runQuorate(
     "check",
     "mutant:minority-quorum",
@@ -329,15 +281,4 @@ fastTest("a property that is skipped after a safety violation is unknown", async
   );
   assert.equal(code, 3);
   assert.match(out, /^ElectionRounds: not checked, because safety is violated/m);
-});
-
-slowTest("one member that is not yet upgraded can cause a stale read (etcd#20418)", async () => {
-  const scenario = scenarioFile({
-    extends: "reads",
-    memberOverrides: { "mn-0": { repeatedRead: "sameId" } },
-  });
-  assert.equal(
-    await verdicts({ variant: "etcd-3.4.42", scenario }, "LinearizableReads"),
-    "violated",
-  );
 });

@@ -8,7 +8,6 @@ import test from "node:test";
 import type { ModelConfig, ScenarioFile, Trace } from "../../../../checker/api.ts";
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
 import { check } from "../../../support/api.ts";
-import { slowTest } from "../../../support/suite.ts";
 import { buildModelSetup, checkRecoveryTime } from "../../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import { createUnreducedStateMachine } from "../../../../checker/methods/exhaustive/concretize.ts";
@@ -43,6 +42,7 @@ const member = (name: string, custom: Partial<Cluster[number]> = {}): Cluster[nu
   commit: 9,
   ...custom,
 });
+
 const leader = member("sn-2", { role: "leader" });
 
 async function checkAndReplay(
@@ -197,20 +197,6 @@ test("RecoveryTime reports an approximation when a long log is replicated one en
   const [singleEntry, batched] = [await checkWith(true), await checkWith(false)];
   assert.match(singleEntry.approximations.join(), /an append carries all missing entries/);
   assert.deepEqual({ ...singleEntry, approximations: [] }, batched);
-});
-
-slowTest("supports an election timeout of thousands of ticks", async () => {
-  const config = {
-    variant: "etcd-3.4",
-    scenario: "rejoin",
-    electionTick: 2000,
-    delay: "sync",
-  } as const;
-  const { results } = await check(config, { properties: ["ElectionSafety"], maxStates: 1000 });
-  assert.deepEqual(
-    results.map(({ verdict }) => verdict),
-    ["holds"],
-  );
 });
 
 /**

@@ -1,43 +1,12 @@
 /** Tests broken and flapping links, process pauses and per-member rules. */
 
 import assert from "node:assert/strict";
+import test from "node:test";
 
-import { replay } from "../../../../checker/api.ts";
-import type { ModelConfig, ScenarioFile } from "../../../../checker/api.ts";
-import { check } from "../../../support/api.ts";
-import { fastTest, slowTest } from "../../../support/suite.ts";
+import type { ScenarioFile } from "../../../../checker/api.ts";
+import { checkWithOverrides, healthy } from "./link-faults.support.ts";
 
-/**
- * A healthy cluster of the members mn-0, mn-1 and sn-2 (the leader), with short timeouts and no
- * faults.
- */
-const healthy: ScenarioFile = {
-  format: "quorate-scenario",
-  version: 2,
-  name: "links",
-  extends: "leader-crash",
-  electionTick: 3,
-  budgets: { crashes: 0, restarts: 0, proposals: 0 },
-};
-
-/** This limit suffices to find every livelock and to complete every other search in this file. */
-const maxStates = 60_000;
-
-async function checkWithOverrides(
-  variant: ModelConfig["variant"],
-  overrides: Partial<ScenarioFile>,
-  properties: readonly string[],
-): Promise<Readonly<Record<string, string | number>>> {
-  const scenario = { ...healthy, ...overrides } as ScenarioFile;
-  const found = await check({ variant, scenario, delay: "sync" }, { properties, maxStates });
-  for (const trace of Object.values(found.traces))
-    assert.ok(replay(trace).ok, trace.claim.property);
-  return Object.fromEntries(
-    found.results.map((result) => [result.property, result.worst ?? result.verdict]),
-  );
-}
-
-fastTest("a follower cut off from the leader campaigns forever, but cannot depose it", async () => {
+test("a follower cut off from the leader campaigns forever, but cannot depose it", async () => {
   const overrides = { broken: ["mn-0--sn-2"] };
   const found = await checkWithOverrides("etcd-3.4", overrides, [
     "StepDowns",
@@ -56,62 +25,36 @@ fastTest("a follower cut off from the leader campaigns forever, but cannot depos
   });
 });
 
-slowTest("one cut link livelocks basic Raft, but not Raft with PreVote and leases", async () => {
-  const overrides = { broken: ["mn-0--sn-2"] };
-  assert.deepEqual(await checkWithOverrides("raft-basic", overrides, ["StepDowns"]), {
-    StepDowns: "unbounded",
-  });
-  assert.deepEqual(await checkWithOverrides("etcd-3.4+prevote", overrides, ["StepDowns"]), {
-    StepDowns: 0,
-  });
+test("one-way link failures toward and away from the leader have different outcomes", async () => {
+  const properties = ["ElectionRounds"];
+  const inboundBroken = await checkWithOverrides(
+    "etcd-3.4+prevote",
+    { broken: ["mn-0->sn-2", "mn-1->sn-2"] },
+    properties,
+  );
+  const outboundBroken = await checkWithOverrides(
+    "etcd-3.4+prevote",
+    { broken: ["sn-2->mn-0"] },
+    properties,
+  );
+  assert.notDeepEqual(inboundBroken, outboundBroken);
+  assert.deepEqual(outboundBroken, { ElectionRounds: 0 });
 });
 
-slowTest("a flapping link deposes the leader only without PreVote", async () => {
-  const overrides = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
-  assert.deepEqual(await checkWithOverrides("etcd-3.4", overrides, ["StepDowns"]), {
-    StepDowns: "unbounded",
+test("with an election timeout of 5 ticks, a pause of 3 ticks can depose the leader but a pause of 2 cannot", async () => {
+  const paused = (pauseTicks: number): Partial<ScenarioFile> => ({
+    electionTick: 5,
+    pauseTicks,
+    targets: ["sn-2"],
+    budgets: { ...healthy.budgets, partitions: 1 },
   });
-  assert.deepEqual(await checkWithOverrides("etcd-3.4+prevote", overrides, ["StepDowns"]), {
-    StepDowns: 0,
-  });
+  const checkPause = async (ticks: number) =>
+    await checkWithOverrides("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
+  assert.deepEqual(await checkPause(2), { StepDowns: 0 });
+  assert.deepEqual(await checkPause(3), { StepDowns: 1 });
 });
 
-fastTest(
-  "one-way link failures toward and away from the leader have different outcomes",
-  async () => {
-    const properties = ["ElectionRounds"];
-    const inboundBroken = await checkWithOverrides(
-      "etcd-3.4+prevote",
-      { broken: ["mn-0->sn-2", "mn-1->sn-2"] },
-      properties,
-    );
-    const outboundBroken = await checkWithOverrides(
-      "etcd-3.4+prevote",
-      { broken: ["sn-2->mn-0"] },
-      properties,
-    );
-    assert.notDeepEqual(inboundBroken, outboundBroken);
-    assert.deepEqual(outboundBroken, { ElectionRounds: 0 });
-  },
-);
-
-fastTest(
-  "with an election timeout of 5 ticks, a pause of 3 ticks can depose the leader but a pause of 2 cannot",
-  async () => {
-    const paused = (pauseTicks: number): Partial<ScenarioFile> => ({
-      electionTick: 5,
-      pauseTicks,
-      targets: ["sn-2"],
-      budgets: { ...healthy.budgets, partitions: 1 },
-    });
-    const checkPause = async (ticks: number) =>
-      await checkWithOverrides("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
-    assert.deepEqual(await checkPause(2), { StepDowns: 0 });
-    assert.deepEqual(await checkPause(3), { StepDowns: 1 });
-  },
-);
-
-fastTest("applies per-member rules and timeouts", async () => {
+test("applies per-member rules and timeouts", async () => {
   const flapping = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
   const properties = ["StepDowns:0"];
   const onFlappingMember = { ...flapping, memberOverrides: { "mn-0": { preVote: false } } };
@@ -133,7 +76,7 @@ fastTest("applies per-member rules and timeouts", async () => {
   assert.deepEqual(found["ElectionRounds"], 1);
 });
 
-fastTest("rejects a malformed link and shows an example", async () => {
+test("rejects a malformed link and shows an example", async () => {
   const checkLink = async (broken: string) =>
     await checkWithOverrides("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
   await assert.rejects(

@@ -3,95 +3,18 @@
 import assert from "node:assert/strict";
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import test from "node:test";
 
 import { expandSweepPlan, readSweepPlan } from "../../../../checker/cli/sweep/plan.ts";
 import { validateJobOutcome } from "../../../../checker/cli/sweep/queue.ts";
 import { openResultCache } from "../../../../checker/cli/sweep/store.ts";
-import type { SweepReport, SweepPlan } from "../../../../traces/format/sweep.ts";
+import type { SweepPlan } from "../../../../traces/format/sweep.ts";
 import { parseQuorateDocument } from "../../../../traces/format/read.ts";
-import { check } from "../../../support/api.ts";
 import { repositoryRoot } from "../../../support/repository.ts";
-import { runQuorate } from "../in-process.ts";
 import { createTempDirectory } from "../../../support/temp-directory.ts";
-import { buildCheckReport } from "../../../../checker/check/results.ts";
-import { WorkerPool } from "../../../../checker/check/threads/worker-pool.ts";
-import { runSweepJob } from "../../../../checker/cli/sweep/executor.ts";
-import { fastTest, slowTest } from "../../../support/suite.ts";
+import { createFinishedJob, createPlan } from "./sweep.support.ts";
 
-slowTest(
-  "a sweep returns the same results as the equivalent commands, and runs only uncached jobs",
-  async (context) => {
-    const directory = createTempDirectory(context);
-    const runSweep = async (matrix: object): Promise<SweepReport> => {
-      const path = join(directory, "plan.json");
-      const head = {
-        format: "quorate-sweep-plan",
-        version: 2,
-        name: "tiny",
-        limits: { maxStates: 500 },
-      };
-      writeFileSync(
-        path,
-        JSON.stringify({
-          ...head,
-          matrix: { variant: ["etcd-3.4"], scenario: ["rejoin"], delay: ["sync"], ...matrix },
-        }),
-      );
-      const { code, out, err } = await runQuorate(
-        "sweep",
-        path,
-        "--store",
-        join(directory, "store"),
-        "--format",
-        "json",
-        "--quiet",
-        "--jobs",
-        "1",
-      );
-      assert.equal(code, 3, `the searches should hit the state limit: ${err}`);
-      const read = parseQuorateDocument("quorate-sweep", out);
-      assert.ok(read.ok, read.ok ? "" : read.error);
-      return read.value;
-    };
-    const first = await runSweep({
-      electionTick: [3],
-      property: ["liveness", "RecoveryTime", "safety"],
-    });
-    assert.equal(first.run?.["uncachedJobs"], 3);
-    for (const { command, result } of first.cells) {
-      const { out } = await runQuorate(...command.split(" "), "--format", "json");
-      const printed = JSON.parse(out) as object;
-      assert.deepEqual(
-        { ...result, run: null, $schema: null },
-        { ...printed, run: null, $schema: null },
-        command,
-      );
-    }
-    const second = await runSweep({ electionTick: [3, 4], property: ["liveness"] });
-    assert.equal(second.run?.["uncachedJobs"], 1);
-    assert.deepEqual(second.cells[0], first.cells[0]);
-  },
-);
-
-const createPlan = (overrides: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan => ({
-  format: "quorate-sweep-plan",
-  version: 2,
-  name: "test",
-  ...overrides,
-});
-
-/** Returns a cheap job, and the report that running it gives. */
-async function createFinishedJob() {
-  const matrix = { variant: ["etcd-3.5"], electionTick: [2], property: ["RecoveryTime"] };
-  const [cell] = expandSweepPlan(createPlan({ matrix }), repositoryRoot);
-  const checked = await check(
-    { variant: "etcd-3.5", electionTick: 2 },
-    { properties: matrix.property },
-  );
-  return { cell: cell!, result: buildCheckReport([checked]) };
-}
-
-fastTest("the result cache does not reuse a corrupt or timed-out result", async (context) => {
+test("the result cache does not reuse a corrupt or timed-out result", async (context) => {
   const directory = createTempDirectory(context);
   const store = openResultCache(directory, "rules");
   const { cell, result } = await createFinishedJob();
@@ -118,7 +41,7 @@ fastTest("the result cache does not reuse a corrupt or timed-out result", async 
   );
 });
 
-fastTest("rejects a result from Redis that is invalid or belongs to another variant", async () => {
+test("rejects a result from Redis that is invalid or belongs to another variant", async () => {
   const { cell, result } = await createFinishedJob();
   assert.deepEqual(validateJobOutcome(cell, { result }).result, JSON.parse(JSON.stringify(result)));
   const foreign = { ...result, results: [{ ...result.results[0], variant: "raft-basic" }] };
@@ -137,36 +60,12 @@ fastTest("rejects a result from Redis that is invalid or belongs to another vari
   }
 });
 
-slowTest("a thread that dies fails only its own job", async (context) => {
-  const { cell, result } = await createFinishedJob();
-  const pool = new WorkerPool(1, new AbortController().signal);
-  context.after(() => pool.close());
-  // A job without a model makes the thread throw an uncaught TypeError.
-  const malformed = { ...cell, questions: [{ ...cell.questions[0]!, setup: null as never }] };
-  const [failed, next] = await Promise.all([runSweepJob(pool, malformed), runSweepJob(pool, cell)]);
-  assert.deepEqual([failed.result, failed.isUsageError], [null, false]);
-  assert.deepEqual(next.result, result);
-});
-
-slowTest("the table of a sweep shows that a bound is violated", async (context) => {
-  const directory = createTempDirectory(context);
-  const path = join(directory, "plan.json");
-  const property = ["TimeToStableLeader:2,ElectionRounds"];
-  writeFileSync(
-    path,
-    JSON.stringify(createPlan({ matrix: { variant: ["etcd-3.5"], electionTick: [3], property } })),
-  );
-  const { code, out } = await runQuorate("sweep", path, "--store", directory, "--format", "csv");
-  assert.equal(code, 1);
-  assert.match(out, /^TimeToStableLeader:2,ElectionRounds,states\n"violated, up to 6",1,\d+\n$/);
-});
-
 /* Plan expansion. */
 
 const commandsOf = (plan: SweepPlan): readonly string[] =>
   expandSweepPlan(plan, repositoryRoot).map(({ command }) => command);
 
-fastTest("expands a matrix in order, with inclusive ranges", () => {
+test("expands a matrix in order, with inclusive ranges", () => {
   assert.deepEqual(
     commandsOf(
       createPlan({
@@ -182,7 +81,7 @@ fastTest("expands a matrix in order, with inclusive ranges", () => {
   );
 });
 
-fastTest("omits excluded cells and appends included ones", () => {
+test("omits excluded cells and appends included ones", () => {
   const plan = createPlan({
     matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"], loss: [0, 1] },
     exclude: [{ electionTick: "4..9", loss: 1 }, { electionTick: [5, 6] }],
@@ -196,7 +95,7 @@ fastTest("omits excluded cells and appends included ones", () => {
   ]);
 });
 
-fastTest("takes a cell's limits from the last matching override", () => {
+test("takes a cell's limits from the last matching override", () => {
   const plan = createPlan({
     matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"] },
     limits: { maxStates: 10 },
@@ -209,7 +108,7 @@ fastTest("takes a cell's limits from the last matching override", () => {
   assert.deepEqual(limits, [{ maxStates: 10 }, { maxStates: 20 }, { maxSeconds: 1 }]);
 });
 
-fastTest("gives two cells the same ID only if they are equivalent", () => {
+test("gives two cells the same ID only if they are equivalent", () => {
   const ids = (overrides: object): readonly string[] =>
     expandSweepPlan(
       createPlan({
@@ -238,7 +137,7 @@ fastTest("gives two cells the same ID only if they are equivalent", () => {
   );
 });
 
-fastTest("includes the contents of a variant file in the cell ID", (context) => {
+test("includes the contents of a variant file in the cell ID", (context) => {
   const directory = createTempDirectory(context);
   const path = join(directory, "plan.json");
   writeFileSync(
@@ -253,7 +152,7 @@ fastTest("includes the contents of a variant file in the cell ID", (context) => 
   assert.notEqual(idWith(true), idWith(false));
 });
 
-fastTest("reports the location of an error in a plan", () => {
+test("reports the location of an error in a plan", () => {
   const plan = createPlan({ matrix: { variant: ["etcd-3.4"] } });
   const cases: readonly (readonly [unknown, RegExp])[] = [
     [{ ...plan, matrix: { variant: ["etcd-9"] } }, /unknown variant "etcd-9"/],

@@ -4,33 +4,18 @@
  */
 
 import assert from "node:assert/strict";
+import test from "node:test";
 
-import { replay } from "../../../../checker/api.ts";
-import { check } from "../../../../checker/check/check.ts";
-import { Budget } from "../../../../checker/explore/budget.ts";
-import {
-  checkIncident,
-  describeIncident,
-} from "../../../../checker/histories/incident/incident.ts";
 import type { LogFindings } from "../../../../traces/format/incident.ts";
-import {
-  findFalseAnswerToExcerpt,
-  generateLogExcerpts,
-} from "../../../tools/incidents/excerpts.ts";
-import { formatIncidentName, readIncidentCorpus } from "../../../tools/incidents/recording.ts";
+import { formatIncidentName } from "../../../tools/incidents/recording.ts";
 import { generateFaultInjectionSchedule } from "../../../tools/incidents/schedule.ts";
 import { explainLogs, scoreExplanation, pickWorstGrade } from "../../../tools/incidents/score.ts";
-import { generateRearrangedLogs } from "../../../tools/incidents/collections.ts";
-import type { IncidentRecording } from "../../../tools/incidents/recording.ts";
 import { shiftLogClock } from "../../../tools/incidents/timed-lines.ts";
-import { fastTest, slowTest } from "../../../support/suite.ts";
-import { readLogHistoryOrThrow } from "../helpers.ts";
-
-const corpus = readIncidentCorpus();
+import { assertCorrectForAllLogLayouts, corpus, findRecording } from "./incidents.support.ts";
 
 for (const { truth, logs } of corpus) {
   const faults = truth.faults.map(({ fault }) => fault.kind).join(", ") || "no fault";
-  fastTest(`explains incident ${formatIncidentName(truth.schedule)} (${faults})`, async () => {
+  test(`explains incident ${formatIncidentName(truth.schedule)} (${faults})`, async () => {
     const explanation = await explainLogs(logs);
     const score = scoreExplanation(explanation, truth);
     const details = JSON.stringify([score, explanation, truth.journal], null, 2);
@@ -38,32 +23,10 @@ for (const { truth, logs } of corpus) {
   });
 }
 
-const findRecording = (seed: number): IncidentRecording =>
-  corpus.find(({ truth }) => truth.schedule.seed === seed)!;
+test("explains an incident correctly regardless of how its logs were collected", () =>
+  assertCorrectForAllLogLayouts(findRecording(1041)));
 
-/**
- * Asserts that the answer stays correct when the logs are rotated, merged or shifted in time.
- */
-async function assertCorrectForAllLogLayouts(recording: IncidentRecording): Promise<void> {
-  for (const { label, logs } of generateRearrangedLogs(recording)) {
-    const score = scoreExplanation(await explainLogs(logs), recording.truth);
-    const details = `${recording.truth.schedule.seed}, ${label}: ${JSON.stringify(score)}`;
-    assert.equal(pickWorstGrade(score), "right", details);
-  }
-}
-
-fastTest("explains an incident correctly regardless of how its logs were collected", () =>
-  assertCorrectForAllLogLayouts(findRecording(1041)),
-);
-
-slowTest(
-  "explains every incident correctly regardless of how its logs were collected",
-  async () => {
-    for (const recording of corpus) await assertCorrectForAllLogLayouts(recording);
-  },
-);
-
-fastTest("reports clock skew only if one log's timestamps are shifted by 45 s", async () => {
+test("reports clock skew only if one log's timestamps are shifted by 45 s", async () => {
   const { logs } = findRecording(1024);
   assert.deepEqual((await explainLogs(logs)).notes, []);
   const { notes } = await explainLogs(logs.with(1, shiftLogClock(logs[1]!, 45_000)));
@@ -71,26 +34,12 @@ fastTest("reports clock skew only if one log's timestamps are shifted by 45 s", 
   for (const note of notes) assert.match(note, /^The clock of \w+ is about 45 s /);
 });
 
-slowTest("fewer than 1% of the answers for truncated logs are wrong", async () => {
-  const problems: string[] = [];
-  let count = 0;
-  for (const recording of corpus) {
-    for (const excerpt of generateLogExcerpts(recording)) {
-      count++;
-      const problem = await findFalseAnswerToExcerpt(excerpt, recording.truth);
-      if (problem !== null)
-        problems.push(`${recording.truth.schedule.seed}, ${excerpt.label}: ${problem}`);
-    }
-  }
-  assert.ok(problems.length < 0.01 * count, problems.join("\n"));
-});
-
-fastTest("regenerates each recorded fault schedule from its seed", () => {
+test("regenerates each recorded fault schedule from its seed", () => {
   for (const { schedule } of corpus.map(({ truth }) => truth))
     assert.deepEqual(generateFaultInjectionSchedule(schedule.seed, schedule.version), schedule);
 });
 
-fastTest("the scorer detects each kind of wrong or incomplete answer", async () => {
+test("the scorer detects each kind of wrong or incomplete answer", async () => {
   // In this recording, the members kv2, kv3 and kv5 were killed, which left kv1 and kv4 without a
   // quorum for 31 s.
   const { truth, logs } = findRecording(1050);
@@ -111,16 +60,4 @@ fastTest("the scorer detects each kind of wrong or incomplete answer", async () 
   assert.equal(score({ downtimes: [{ ...downtimes[0]!, exit: "stopped" }] }).statements, "false");
   const cause = { ...outages[0]!.cause, kind: "leaderDown", members: ["kv1"] } as const;
   assert.equal(score({ outages: [{ ...outages[0]!, cause }] }).statements, "false");
-});
-
-slowTest("finds a trace in which a paused member handles several equal pre-votes", async () => {
-  for (const seed of [8101, 8504]) {
-    const described = describeIncident(
-      await readLogHistoryOrThrow(...findRecording(seed).logs),
-      {},
-    );
-    const { reproductions, analyzed } = await checkIncident(described, {}, [check], new Budget());
-    const { trace, message } = reproductions.get(analyzed!)!;
-    assert.ok(trace !== null && replay(trace).ok, message);
-  }
 });

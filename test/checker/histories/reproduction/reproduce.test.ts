@@ -5,37 +5,13 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import test from "node:test";
 
 import { splitIntoEpisodes } from "../../../../checker/histories/reproduction/episodes.ts";
-import { reproduceEpisode } from "../../../../checker/histories/reproduction/reproduce.ts";
-import type { EpisodeReproduction } from "../../../../checker/histories/reproduction/reproduce.ts";
 import type { LogHistory, RaftLogLine } from "../../../../traces/logs/history/history.ts";
-import { rankLikelyVariants } from "../../../../checker/histories/conformance/validate.ts";
-import { readIncidentCorpus } from "../../../tools/incidents/recording.ts";
-import { fastTest, slowTest } from "../../../support/suite.ts";
 import { runQuorate } from "../../cli/in-process.ts";
-import { readLogHistoryOrThrow, getVariantByName } from "../helpers.ts";
-import { Budget } from "../../../../checker/explore/budget.ts";
-import { assertTraceMatchesLogs } from "./matching.ts";
-
-const recording = (name: string): string =>
-  fileURLToPath(new URL(`rejoins/${name}`, import.meta.url));
-
-function reproduce(
-  history: LogHistory,
-  { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
-): EpisodeReproduction {
-  const limits = new Budget({ maxStates });
-  const result = reproduceEpisode(
-    splitIntoEpisodes(history)[episode]!,
-    getVariantByName(variant),
-    { tickMs, electionTick },
-    limits,
-  );
-  if (result.trace !== null) assertTraceMatchesLogs(result.trace, history);
-  return result;
-}
+import { readLogHistoryOrThrow } from "../helpers.ts";
+import { recording, reproduce } from "./reproduce.support.ts";
 
 const shiftTimestamps = (
   history: LogHistory,
@@ -51,63 +27,18 @@ const shiftTimestamps = (
   })),
 });
 
-fastTest(
-  "reproduces a 13-second recovery after a member rejoins, without assuming any faults",
-  async () => {
-    const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
-    assert.equal(splitIntoEpisodes(history).length, 4);
-    const { match, trace } = reproduce(history, { episode: 3 });
-    assert.deepEqual([match.matchedLines, match.stopReason], [148, null]);
-    const { steps, network, scenarioSettings } = trace!;
-    const electedAt = steps.findLastIndex(({ log }) => log.join().includes("became leader"));
-    assert.equal(Math.round(steps[electedAt]!.timeMs! / 1000), 13);
-    assert.deepEqual([network.delay, scenarioSettings.targets], ["sync", []]);
-  },
-);
+test("reproduces a 13-second recovery after a member rejoins, without assuming any faults", async () => {
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+  assert.equal(splitIntoEpisodes(history).length, 4);
+  const { match, trace } = reproduce(history, { episode: 3 });
+  assert.deepEqual([match.matchedLines, match.stopReason], [148, null]);
+  const { steps, network, scenarioSettings } = trace!;
+  const electedAt = steps.findLastIndex(({ log }) => log.join().includes("became leader"));
+  assert.equal(Math.round(steps[electedAt]!.timeMs! / 1000), 13);
+  assert.deepEqual([network.delay, scenarioSettings.targets], ["sync", []]);
+});
 
-for (const [name, variant, expected] of [
-  ["leader-partitioned", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
-  ["partitioned-16s-late-heal", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
-  ["etcd-3.1.16", "etcd-3.1.4+late-tick-advance", { delay: "sync", order: "any", partitions: 0 }],
-] as const) {
-  slowTest(`infers the network and faults of the recording ${name}`, async () => {
-    const { match, trace } = reproduce(await readLogHistoryOrThrow(recording(name)), { variant });
-    assert.equal(match.stopReason, null);
-    const { delay, order } = trace!.network;
-    assert.deepEqual(
-      { delay, order, partitions: trace!.scenarioSettings.budgets.partitions },
-      expected,
-    );
-  });
-}
-
-for (const [seed, episode, description, faults] of [
-  [1041, 0, "a paused leader", "pause resume"],
-  [1046, 1, "two of three members that are killed and restart", "crash crash restart restart"],
-  [1059, 5, "a vote request that waits for a restart", "crash crash restart restart"],
-  [7020, 0, "a pre-candidate that has lost both peers", "crash crash"],
-  [
-    7035,
-    0,
-    "three of five members that go down together",
-    "crash crash crash restart restart restart",
-  ],
-  [1057, 0, "the election after a leader was removed", ""],
-] as const) {
-  slowTest(`reproduces ${description}`, async () => {
-    const { logs, truth } = readIncidentCorpus().find((run) => run.truth.schedule.seed === seed)!;
-    const history = await readLogHistoryOrThrow(...logs);
-    const variant = rankLikelyVariants(history)[0]!;
-    const timers = { tickMs: truth.schedule.electionMs / 10, electionTick: 10 };
-    const { match, trace } = reproduce(history, { episode, variant, ...timers });
-    assert.equal(match.stopReason, null);
-    const kinds = trace!.steps.map(({ action }) => action.kind);
-    const assumed = kinds.filter((kind) => /^(crash|restart|isolate|pause|resume)$/.test(kind));
-    assert.ok(assumed.join(" ").startsWith(faults), assumed.join(" "));
-  });
-}
-
-fastTest("infers a constant clock offset", async () => {
+test("infers a constant clock offset", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const { match, trace } = reproduce(
     shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
@@ -117,7 +48,7 @@ fastTest("infers a constant clock offset", async () => {
   assert.ok(Math.abs(clocks["mn-0"]! - clocks["sn-2"]! - 7000) < 50);
 });
 
-fastTest("finds no match if the heartbeat interval contradicts the timestamps", async () => {
+test("finds no match if the heartbeat interval contradicts the timestamps", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const maxStates = 1000;
   assert.equal(reproduce(history, { maxStates }).match.stopReason, null);
@@ -125,7 +56,7 @@ fastTest("finds no match if the heartbeat interval contradicts the timestamps", 
   assert.notEqual(reproduce(history, { maxStates, tickMs: 600 }).match.stopReason, null);
 });
 
-fastTest("reproduces an election when one member's log is missing", async () => {
+test("reproduces an election when one member's log is missing", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const absent = history.members
     .filter(({ name }) => name === "mn-1")
@@ -142,7 +73,7 @@ function readIncidentExcerpt(count: number, edit: (text: string) => string): Pro
   return readLogHistoryOrThrow({ name: "excerpt", text: edit(text) });
 }
 
-fastTest("reproduces a step-down without the log of the member that caused it", async () => {
+test("reproduces a step-down without the log of the member that caused it", async () => {
   const history = await readIncidentExcerpt(60, (text) =>
     text.replaceAll(/^.* mn-1 etcd.*\n/gm, ""),
   );
@@ -150,7 +81,7 @@ fastTest("reproduces a step-down without the log of the member that caused it", 
   assert.deepEqual([trace?.scenarioSettings.targets, trace?.network.loss], [[], 0]);
 });
 
-fastTest("stops at a vote for a request that the candidate did not send", async () => {
+test("stops at a vote for a request that the candidate did not send", async () => {
   const forge = (text: string) => text.replace(/(cast MsgVote.*index: )\d+/, "$12699999");
   const history = await readIncidentExcerpt(118, forge);
   const { match, trace } = reproduce(history, { maxStates: 700 });
@@ -161,20 +92,20 @@ fastTest("stops at a vote for a request that the candidate did not send", async 
 });
 
 // No trace exists with these timers, so the result does not depend on how far the search gets.
-fastTest("incident names the first line that no trace prints, and exits with 3", async () => {
+test("incident names the first line that no trace prints, and exits with 3", async () => {
   const options = ["--heartbeat-interval", "20s", "--max-seconds", "1ms", "--no-out", "--quiet"];
   const { code, out } = await runQuorate("incident", recording("livelock-13.1s"), ...options);
   assert.equal(code, 3);
   assert.match(out.replaceAll(/\s+/g, " "), /Not reproduced: .* \S+\.log\.gz:\d+\./);
 });
 
-fastTest("validate leaves the search for a trace to incident", async () => {
+test("validate leaves the search for a trace to incident", async () => {
   const { code, err } = await runQuorate("validate", recording("leader-partitioned"), "--out", "x");
   assert.equal(code, 2);
   assert.match(err, /--out applies to a client history.*quorate incident/);
 });
 
-fastTest("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
+test("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
   const history = await readLogHistoryOrThrow(recording("prevote-leader-partitioned"));
   const { match } = reproduce(history, {
     variant: "etcd-3.4+prevote",

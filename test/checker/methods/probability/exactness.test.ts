@@ -1,24 +1,17 @@
 /** Tests that recovery time distributions are either exact or marked as approximate. */
 
 import assert from "node:assert/strict";
+import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { areOddsExact, buildModelSetup } from "../../../support/model.ts";
 import { computeRecoveryTimeOdds } from "../../../../checker/methods/probability/recovery-time.ts";
-import type { ModelSetup } from "../../../../model/cluster/setup.ts";
-import type { ScenarioFile } from "../../../../traces/format/documents.ts";
-import { fastTest, slowTest } from "../../../support/suite.ts";
 import { runQuorate } from "../../cli/in-process.ts";
-import {
-  computeMaxSamplingError,
-  computeKsDistance,
-  sampleRecoveryTicks,
-} from "../../check/verdicts/sample-recovery.ts";
 
 const checkRecovery = (options: string) =>
   runQuorate("check", "etcd-3.5", "--property", "RecoveryTime:3s", ...options.split(" "));
 
-fastTest("RecoveryTime rejects faults and networks that have no probabilities", async () => {
+test("RecoveryTime rejects faults and networks that have no probabilities", async () => {
   for (const [options, problem] of [
     ["--scenario leader-crash", /crashes/],
     ["--scenario partition", /partitions/],
@@ -34,7 +27,7 @@ fastTest("RecoveryTime rejects faults and networks that have no probabilities", 
   assert.equal((await checkRecovery("--scenario bootstrap --crashes 0 --restarts 0")).code, 0);
 });
 
-fastTest("after the leader's crash, the next election takes at least one timeout", () => {
+test("after the leader's crash, the next election takes at least one timeout", () => {
   const scenario = fileURLToPath(
     new URL("../../../../checker/examples/leader-down.json", import.meta.url),
   );
@@ -43,52 +36,16 @@ fastTest("after the leader's crash, the next election takes at least one timeout
   assert.equal(odds.distribution[0]?.[0], 3);
 });
 
-fastTest(
-  "an inexact distribution is marked as approximate, and its verdict is unknown",
-  async () => {
-    const { code, out } = await checkRecovery("--scenario figure-8");
-    assert.equal(code, 3);
-    assert.match(out, /^RecoveryTime:3s +figure-8, sync +unknown$/m);
-    assert.match(out, /takes at least 3 s is ~0 %\./);
-    assert.match(out, /^seconds +~0\.00/m);
-  },
-);
+test("an inexact distribution is marked as approximate, and its verdict is unknown", async () => {
+  const { code, out } = await checkRecovery("--scenario figure-8");
+  assert.equal(code, 3);
+  assert.match(out, /^RecoveryTime:3s +figure-8, sync +unknown$/m);
+  assert.match(out, /takes at least 3 s is ~0 %\./);
+  assert.match(out, /^seconds +~0\.00/m);
+});
 
-fastTest("RecoveryTime is violated if the cluster may never have a stable leader", async () => {
+test("RecoveryTime is violated if the cluster may never have a stable leader", async () => {
   const { code, out } = await checkRecovery("--election-tick 2 --broken 1--2,1--3,2--3");
   assert.equal(code, 1);
   assert.match(out, /the probability that no leader becomes stable is 100\.0 %/);
 });
-
-slowTest(
-  "the distribution is exact with oneEntryPerAppend and differs from the one with batched appends",
-  () => {
-    // The leader steps down while the first member is still catching up. That member then votes for
-    // the rejoining member, unless one batched append has already brought it up to date.
-    const setupWith = (oneEntryPerAppend: boolean): ModelSetup => {
-      const withLog = (last: number) => ({ term: 7, log: [{ term: 7, last }], commit: 15 });
-      const scenario: ScenarioFile = {
-        format: "quorate-scenario",
-        version: 2,
-        name: "rejoin-ahead",
-        extends: "rejoin",
-        oneEntryPerAppend,
-        cluster: [
-          { ...withLog(15), name: "mn-0" },
-          { ...withLog(20), name: "sn-2", role: "leader" },
-          { ...withLog(18), name: "mn-1", condition: "restarted", term: 8, vote: "mn-1" },
-        ],
-      };
-      return buildModelSetup("etcd-3.5", { scenario, electionTick: 3 });
-    };
-    const [single, batched] = [
-      computeRecoveryTimeOdds(setupWith(true)),
-      computeRecoveryTimeOdds(setupWith(false)),
-    ];
-    assert.ok(areOddsExact(single));
-    const runs = 300;
-    const sample = sampleRecoveryTicks(setupWith(true), { runs, seed: 1, patience: 1 });
-    assert.ok(computeKsDistance(sample, single.distribution) < computeMaxSamplingError(runs, 200));
-    assert.ok(computeKsDistance(sample, batched.distribution) > computeMaxSamplingError(runs, 200));
-  },
-);

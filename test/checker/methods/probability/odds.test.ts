@@ -1,15 +1,12 @@
 /** Tests the recovery time distributions that `RecoveryTime` computes, and its reports. */
 
 import assert from "node:assert/strict";
+import test from "node:test";
 
-import { range, sum, sumBy } from "es-toolkit";
+import { range, sum } from "es-toolkit";
 
-import { overrideSearchConfig, zeroFaultBudgets } from "../../../../model/cluster/config.ts";
-import {
-  computeRecoveryTimeOdds,
-  listPermutations,
-} from "../../../../checker/methods/probability/recovery-time.ts";
-import type { OddsOptions } from "../../../../checker/methods/probability/recovery-time.ts";
+import { overrideSearchConfig } from "../../../../model/cluster/config.ts";
+import { listPermutations } from "../../../../checker/methods/probability/recovery-time.ts";
 import {
   flagStatesReachingTargets,
   computeLastElectionDistribution,
@@ -29,49 +26,11 @@ import { createMarkovChainBuilder } from "../../../../checker/methods/probabilit
 import { buildModelSetup } from "../../../support/model.ts";
 import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import { crashMember } from "../../../../model/cluster/member-transition.ts";
-import { etcdVariants } from "../../../../model/cluster/variants.ts";
-import type { RecoveryTimeOdds } from "../../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../../traces/format/read.ts";
-import { fastTest, slowTest } from "../../../support/suite.ts";
 import { runQuorate } from "../../cli/in-process.ts";
+import { assertNear, computeOddsFor, sumProbabilities } from "./odds.support.ts";
 
-function computeOddsFor(
-  variant: string,
-  scenario: string,
-  electionTick: number,
-  options: OddsOptions = {},
-): RecoveryTimeOdds {
-  const setup = buildModelSetup(variant, { scenario, electionTick, budgets: zeroFaultBudgets });
-  return computeRecoveryTimeOdds(setup, options);
-}
-
-const sumProbabilities = ({
-  distribution,
-  truncatedProbability,
-  neverStableProbability,
-}: RecoveryTimeOdds): number =>
-  sumBy(distribution, ([, probability]) => probability) +
-  truncatedProbability +
-  (neverStableProbability ?? 0);
-
-function assertNear(actual: number | undefined, expected: number, label = "value"): void {
-  assert.ok(Math.abs((actual ?? NaN) - expected) < 1e-9, `${label}: ${actual} is not ${expected}`);
-}
-
-slowTest(
-  "for every variant, the probabilities add up to 1 and the cluster reaches a stable leader",
-  () => {
-    for (const { name } of etcdVariants) {
-      const odds = computeOddsFor(name, "rejoin", 2);
-      assertNear(sumProbabilities(odds), 1, name);
-      assert.ok(odds.truncatedProbability < 1e-9, name);
-      assert.equal(odds.neverStableProbability, 0, name);
-      assert.ok(odds.meanTicks !== null && odds.meanTicks > 0, name);
-    }
-  },
-);
-
-fastTest("a new cluster's election time is the minimum of three timeouts", () => {
+test("a new cluster's election time is the minimum of three timeouts", () => {
   const electionTick = 4;
   const odds = computeOddsFor("etcd-3.4", "bootstrap", electionTick);
   const { distribution, expectedCampaigns, expectedStepDowns } = odds;
@@ -93,43 +52,40 @@ fastTest("a new cluster's election time is the minimum of three timeouts", () =>
   assertNear(expectedStepDowns, 0, "step-downs");
 });
 
-fastTest("the recovery time is zero for a cluster that is initially stable", () => {
+test("the recovery time is zero for a cluster that is initially stable", () => {
   const odds = computeOddsFor("etcd-3.1.4", "partition", 5);
   assert.deepEqual(odds.distribution, [[0, 1]]);
   assert.deepEqual([odds.meanTicks, odds.p99Ticks, odds.expectedCampaigns], [0, 0, 0]);
 });
 
-fastTest(
-  "a cluster without a quorum never stabilizes, and the truncated probability is zero",
-  () => {
-    const setup = buildModelSetup("etcd-3.4+prevote", {
-      electionTick: 3,
-      budgets: {},
-      searchConfig: {},
-    });
-    const searchConfig = overrideSearchConfig(setup.searchConfig, { skew: "async", por: false });
-    const cluster = createTransitionSystemForSetup({ ...setup, searchConfig });
-    const [{ localStates, shared }] = cluster.initial;
-    const crashed = localStates.map((member, processIndex) =>
-      processIndex === 0 ? member : crashMember(member),
-    );
-    const builder = createMarkovChainBuilder(
-      { ...cluster, initial: [{ localStates: crashed, shared }] },
-      1000,
-    );
-    const { neverStableProbability, truncatedProbability, distribution } =
-      computeLastElectionDistribution(builder.build([0, 1, 2]));
-    assert.deepEqual([neverStableProbability, truncatedProbability, distribution], [1, 0, []]);
-  },
-);
+test("a cluster without a quorum never stabilizes, and the truncated probability is zero", () => {
+  const setup = buildModelSetup("etcd-3.4+prevote", {
+    electionTick: 3,
+    budgets: {},
+    searchConfig: {},
+  });
+  const searchConfig = overrideSearchConfig(setup.searchConfig, { skew: "async", por: false });
+  const cluster = createTransitionSystemForSetup({ ...setup, searchConfig });
+  const [{ localStates, shared }] = cluster.initial;
+  const crashed = localStates.map((member, processIndex) =>
+    processIndex === 0 ? member : crashMember(member),
+  );
+  const builder = createMarkovChainBuilder(
+    { ...cluster, initial: [{ localStates: crashed, shared }] },
+    1000,
+  );
+  const { neverStableProbability, truncatedProbability, distribution } =
+    computeLastElectionDistribution(builder.build([0, 1, 2]));
+  assert.deepEqual([neverStableProbability, truncatedProbability, distribution], [1, 0, []]);
+});
 
-fastTest("reports no probability if no execution was analyzed to the end", async () => {
+test("reports no probability if no execution was analyzed to the end", async () => {
   const { out } = await checkRejoin("--property RecoveryTime:3s --max-states 1 --format json");
   assert.match(out, /"verdict": "unknown"/);
   assert.doesNotMatch(out, /"recovery"/);
 });
 
-fastTest("reports no mean when the state limit truncates the chain", () => {
+test("reports no mean when the state limit truncates the chain", () => {
   const odds = computeOddsFor("etcd-3.4", "rejoin", 2, { maxStates: 2 });
   assert.ok(odds.truncatedProbability > 0.5);
   assert.equal(odds.neverStableProbability, null);
@@ -140,7 +96,7 @@ fastTest("reports no mean when the state limit truncates the chain", () => {
 const checkRejoin = (options: string) =>
   runQuorate("check", "etcd-3.1.4", "--election-tick", "2", ...options.split(" "));
 
-fastTest("the text report starts with the requested probabilities", async () => {
+test("the text report starts with the requested probabilities", async () => {
   const { out, code } = await checkRejoin(
     "--property RecoveryTime,RecoveryTime:3s,RecoveryTime:9s",
   );
@@ -153,14 +109,14 @@ fastTest("the text report starts with the requested probabilities", async () => 
   for (const line of lines) assert.ok(line.length <= 80, line);
 });
 
-fastTest("reports truncation and exits with 3 at the state limit", async () => {
+test("reports truncation and exits with 3 at the state limit", async () => {
   const { out, code } = await checkRejoin("--property RecoveryTime:3s --max-states 5");
   assert.equal(code, 3);
   assert.match(out, /a total probability of [\d.]+ % were not\s+analyzed to the end/);
   assert.doesNotMatch(out, /takes at least 3 s is \d/);
 });
 
-fastTest("the JSON report is deterministic and matches its schema", async () => {
+test("the JSON report is deterministic and matches its schema", async () => {
   const readResults = async () => {
     const { out } = await checkRejoin("--property RecoveryTime:13s --json");
     const parsed = parseQuorateDocument("quorate-report", out);
@@ -175,47 +131,44 @@ fastTest("the JSON report is deterministic and matches its schema", async () => 
   );
 });
 
-fastTest(
-  "computes quantiles, means and tail probabilities, and returns null for unknown quantiles and means",
-  () => {
-    const upToFiveTicks = {
-      distribution: [0, 0.25, 0.25, 0, 0, 0.4],
-      campaigns: 0,
-      stepDowns: 0,
-      neverStableProbability: 0,
-      truncatedProbability: 0,
-    };
-    const complete = {
-      ...upToFiveTicks,
-      distribution: [...upToFiveTicks.distribution, 0, 0, 0, 0.1],
-    };
-    assert.deepEqual(
-      [0.25, 0.5, 0.9, 0.99].map((quantile) => computeQuantileTicks(complete, quantile)),
-      [1, 2, 5, 9],
-    );
-    assertNear(computeMeanTicks(complete) ?? NaN, 0.25 + 0.5 + 2 + 0.9, "meanTicks");
-    assertNear(computeTailProbability(complete, 5), 0.5, "5 or more");
-    assertNear(computeTailProbability(complete, 10), 0, "10 or more");
-    const withLivelock = { ...upToFiveTicks, neverStableProbability: 0.1 };
-    assert.deepEqual(
-      [0.9, 0.99].map((quantile) => computeQuantileTicks(withLivelock, quantile)),
-      [5, null],
-    );
-    assert.equal(computeMeanTicks(withLivelock), null);
-    assertNear(
-      computeTailProbability(withLivelock, 6),
-      0.1,
-      "the tail includes executions that never stabilize",
-    );
-    const truncated = { ...upToFiveTicks, truncatedProbability: 0.1 };
-    assert.deepEqual(
-      [0.2, 0.45, 0.95].map((quantile) => computeQuantileTicks(truncated, quantile)),
-      [1, 2, null],
-    );
-    assert.equal(secondsToTicks(13, 300), 44);
-    assert.equal(secondsToTicks(1.5, 300), 5);
-  },
-);
+test("computes quantiles, means and tail probabilities, and returns null for unknown quantiles and means", () => {
+  const upToFiveTicks = {
+    distribution: [0, 0.25, 0.25, 0, 0, 0.4],
+    campaigns: 0,
+    stepDowns: 0,
+    neverStableProbability: 0,
+    truncatedProbability: 0,
+  };
+  const complete = {
+    ...upToFiveTicks,
+    distribution: [...upToFiveTicks.distribution, 0, 0, 0, 0.1],
+  };
+  assert.deepEqual(
+    [0.25, 0.5, 0.9, 0.99].map((quantile) => computeQuantileTicks(complete, quantile)),
+    [1, 2, 5, 9],
+  );
+  assertNear(computeMeanTicks(complete) ?? NaN, 0.25 + 0.5 + 2 + 0.9, "meanTicks");
+  assertNear(computeTailProbability(complete, 5), 0.5, "5 or more");
+  assertNear(computeTailProbability(complete, 10), 0, "10 or more");
+  const withLivelock = { ...upToFiveTicks, neverStableProbability: 0.1 };
+  assert.deepEqual(
+    [0.9, 0.99].map((quantile) => computeQuantileTicks(withLivelock, quantile)),
+    [5, null],
+  );
+  assert.equal(computeMeanTicks(withLivelock), null);
+  assertNear(
+    computeTailProbability(withLivelock, 6),
+    0.1,
+    "the tail includes executions that never stabilize",
+  );
+  const truncated = { ...upToFiveTicks, truncatedProbability: 0.1 };
+  assert.deepEqual(
+    [0.2, 0.45, 0.95].map((quantile) => computeQuantileTicks(truncated, quantile)),
+    [1, 2, null],
+  );
+  assert.equal(secondsToTicks(13, 300), 44);
+  assert.equal(secondsToTicks(1.5, 300), 5);
+});
 
 const buildTransition = (
   state: number,
@@ -241,28 +194,25 @@ function assertTotalIsOne({
 const meanRound = ({ distribution }: LastElectionDistribution): number =>
   sum(distribution.map((probability, round) => round * probability));
 
-fastTest(
-  "computeLastElectionDistribution matches the closed form of a geometric distribution",
-  () => {
-    const chance = 0.2;
-    const chain: MarkovChain = {
-      initial: 0,
-      transitions: [
-        [buildTransition(1, chance, true, 1), buildTransition(0, 1 - chance, false, 1)],
-        [],
-      ],
-      isGoal: [false, true],
-    };
-    const result = computeLastElectionDistribution(chain);
-    for (const round of [1, 2, 7, 40]) {
-      assertNear(result.distribution[round], (1 - chance) ** (round - 1) * chance);
-    }
-    assertNear(meanRound(result), 1 / chance);
-    assertNear(result.campaigns, 1 / chance);
-    assert.ok(result.truncatedProbability < 1e-12 && result.neverStableProbability === 0);
-    assertTotalIsOne(result);
-  },
-);
+test("computeLastElectionDistribution matches the closed form of a geometric distribution", () => {
+  const chance = 0.2;
+  const chain: MarkovChain = {
+    initial: 0,
+    transitions: [
+      [buildTransition(1, chance, true, 1), buildTransition(0, 1 - chance, false, 1)],
+      [],
+    ],
+    isGoal: [false, true],
+  };
+  const result = computeLastElectionDistribution(chain);
+  for (const round of [1, 2, 7, 40]) {
+    assertNear(result.distribution[round], (1 - chance) ** (round - 1) * chance);
+  }
+  assertNear(meanRound(result), 1 / chance);
+  assertNear(result.campaigns, 1 / chance);
+  assert.ok(result.truncatedProbability < 1e-12 && result.neverStableProbability === 0);
+  assertTotalIsOne(result);
+});
 
 /**
  * Builds the gambler's ruin chain on fortunes 0 to `maxFortune`. Every bet counts as an election,
@@ -285,7 +235,7 @@ function buildGamblersRuin(start: number, maxFortune: number, isRuinGoal: boolea
   };
 }
 
-fastTest("computeLastElectionDistribution matches the closed form of the gambler's ruin", () => {
+test("computeLastElectionDistribution matches the closed form of the gambler's ruin", () => {
   for (const [start, maxFortune] of [
     [1, 2],
     [3, 7],
@@ -298,7 +248,7 @@ fastTest("computeLastElectionDistribution matches the closed form of the gambler
   }
 });
 
-fastTest("an absorbing non-goal state counts as never stable", () => {
+test("an absorbing non-goal state counts as never stable", () => {
   const result = computeLastElectionDistribution(buildGamblersRuin(3, 7, false));
   assertNear(result.neverStableProbability, 1 - 3 / 7);
   assertNear(sum(result.distribution), 3 / 7);
@@ -306,7 +256,7 @@ fastTest("an absorbing non-goal state counts as never stable", () => {
   assertTotalIsOne(result);
 });
 
-fastTest("the recovery time ends at the last election, even if the goal is reached later", () => {
+test("the recovery time ends at the last election, even if the goal is reached later", () => {
   // The transition from state 0 to state 1 always contains an election. From state 1, the chain is
   // equally likely to reach the goal or to return to state 0, so each election is the last one with
   // probability 1/2.
@@ -331,7 +281,7 @@ fastTest("the recovery time ends at the last election, even if the goal is reach
   assertTotalIsOne(result);
 });
 
-fastTest("the recovery time is zero if the initial state is a goal", () => {
+test("the recovery time is zero if the initial state is a goal", () => {
   const chain: MarkovChain = {
     initial: 0,
     transitions: [[buildTransition(0, 1, false)]],
@@ -347,7 +297,7 @@ fastTest("the recovery time is zero if the initial state is a goal", () => {
   assert.deepEqual(computeLastElectionDistribution(chain), expected);
 });
 
-fastTest("unexplored states count as truncated, not as never stable", () => {
+test("unexplored states count as truncated, not as never stable", () => {
   const chain: MarkovChain = {
     initial: 0,
     transitions: [[buildTransition(1, 0.75, true), buildTransition(2, 0.25, true)], [], []],
@@ -358,7 +308,7 @@ fastTest("unexplored states count as truncated, not as never stable", () => {
   assert.deepEqual([result.truncatedProbability, result.neverStableProbability], [0.25, 0]);
 });
 
-fastTest("computeLastElectionDistribution throws if the probabilities do not add up to 1", () => {
+test("computeLastElectionDistribution throws if the probabilities do not add up to 1", () => {
   const chain: MarkovChain = {
     initial: 0,
     transitions: [[buildTransition(1, 0.75, true)], []],
@@ -367,32 +317,29 @@ fastTest("computeLastElectionDistribution throws if the probabilities do not add
   assert.throws(() => computeLastElectionDistribution(chain), /sum to 1, got 0.75/);
 });
 
-fastTest(
-  "flagStatesReachingTargets flags exactly the states from which a target is reachable",
-  () => {
-    const successors = [[1], [2], [2], [4], [3, 0]].map((targets) =>
-      targets.map((target) => ({ to: target })),
-    );
-    const thirdIsTarget = [false, false, true, false, false];
-    assert.deepEqual(flagStatesReachingTargets(successors, thirdIsTarget), [
-      true,
-      true,
-      true,
-      true,
-      true,
-    ]);
-    const firstIsTarget = [true, false, false, false, false];
-    assert.deepEqual(flagStatesReachingTargets(successors, firstIsTarget), [
-      true,
-      false,
-      false,
-      true,
-      true,
-    ]);
-  },
-);
+test("flagStatesReachingTargets flags exactly the states from which a target is reachable", () => {
+  const successors = [[1], [2], [2], [4], [3, 0]].map((targets) =>
+    targets.map((target) => ({ to: target })),
+  );
+  const thirdIsTarget = [false, false, true, false, false];
+  assert.deepEqual(flagStatesReachingTargets(successors, thirdIsTarget), [
+    true,
+    true,
+    true,
+    true,
+    true,
+  ]);
+  const firstIsTarget = [true, false, false, false, false];
+  assert.deepEqual(flagStatesReachingTargets(successors, firstIsTarget), [
+    true,
+    false,
+    false,
+    true,
+    true,
+  ]);
+});
 
-fastTest("listPermutations lists all n! distinct orders", () => {
+test("listPermutations lists all n! distinct orders", () => {
   const three = listPermutations([0, 1, 2]).map((order) => order.join(""));
   assert.deepEqual(three, ["012", "021", "102", "120", "201", "210"]);
   assert.equal(new Set(listPermutations([0, 1, 2, 3, 4]).map(String)).size, 120);

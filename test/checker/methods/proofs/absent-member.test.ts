@@ -4,34 +4,14 @@
  */
 
 import assert from "node:assert/strict";
+import test from "node:test";
 
-import { verifyAbsentMemberCannotDisrupt } from "../../../../checker/methods/proofs/absent-member/absent-member.ts";
-import { eraseLogAndFlowControl } from "../../../../checker/methods/proofs/absent-member/timing-automaton.ts";
 import type { ModelOptions } from "../../../../checker/api.ts";
-import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
-import { Budget } from "../../../../checker/explore/budget.ts";
-import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
-import { nodeStateKey } from "../../../../model/cluster/member.ts";
-import type { Member } from "../../../../model/cluster/member.ts";
-import { memoizeByObject } from "../../../../model/memoize.ts";
-import { lastIndex } from "../../../../model/raft/log.ts";
 import { check } from "../../../support/api.ts";
-import { fastTest, slowTest } from "../../../support/suite.ts";
-import { exploreWithTestDefaults } from "../../explore/search-helpers.ts";
+import { partition, verify } from "./absent-member.support.ts";
 
-const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
-  resolveModelOptions(variant, {
-    scenario: "partition",
-    electionTick: 3,
-    noReduction: ["term-normalization"],
-    ...options,
-  });
-
-const verify = (setup: ModelSetup, maxStates = Infinity) =>
-  verifyAbsentMemberCannotDisrupt(setup, new Budget({ maxStates }));
-
-fastTest("check uses the proof to verify a cluster with PreVote and delayed messages", async () => {
+test("check uses the proof to verify a cluster with PreVote and delayed messages", async () => {
   const { results } = await check(
     { variant: "etcd-3.4+prevote", scenario: "partition", delay: 1 },
     { properties: ["liveness", "StepDowns:0"] },
@@ -41,7 +21,7 @@ fastTest("check uses the proof to verify a cluster with PreVote and delayed mess
   }
 });
 
-fastTest("the result of the proof states its bound on appended writes", async () => {
+test("the result of the proof states its bound on appended writes", async () => {
   const { results } = await check(
     { variant: "etcd-3.5", scenario: "partition", electionTick: 3, proposals: 1 },
     { properties: ["StepDowns:0"] },
@@ -49,13 +29,13 @@ fastTest("the result of the proof states its bound on appended writes", async ()
   assert.match(results[0]!.notes!.join(), /appends at most 1 write, counting each duplicate/);
 });
 
-fastTest("returns no proof if the absent member can raise its term", async () => {
+test("returns no proof if the absent member can raise its term", async () => {
   for (const variant of ["etcd-3.1.4", "etcd-3.4", "mutant:pre-vote-changes-term"]) {
     assert.equal(await verify(partition(variant)), null, variant);
   }
 });
 
-fastTest("the proof takes per-member rule overrides into account", async () => {
+test("the proof takes per-member rule overrides into account", async () => {
   const setup = partition("etcd-3.5");
   const verifyWith = (memberOverrides: NonNullable<ModelSetup["scenario"]["memberOverrides"]>) =>
     verify({ ...setup, scenario: { ...setup.scenario, memberOverrides } });
@@ -64,7 +44,7 @@ fastTest("the proof takes per-member rule overrides into account", async () => {
   assert.equal(await verifyWith({ 1: { checkQuorum: false } }), null);
 });
 
-fastTest("returns no proof if its preconditions fail or a limit is reached", async () => {
+test("returns no proof if its preconditions fail or a limit is reached", async () => {
   const cases: ModelOptions[] = [
     { targets: ["sn-2"] },
     { targets: ["mn-0", "mn-1"] },
@@ -77,59 +57,4 @@ fastTest("returns no proof if its preconditions fail or a limit is reached", asy
   for (const options of cases)
     assert.equal(await verify(partition("etcd-3.5", options)), null, JSON.stringify(options));
   assert.equal(await verify(partition("etcd-3.5"), 10), null);
-});
-
-slowTest(
-  "the proof agrees with the exact search for safe and unsafe election timeouts",
-  async () => {
-    const cases: ModelOptions[] = [
-      { delay: 0, electionTick: 2 },
-      { delay: 0, electionTick: 3 },
-      { delay: 1, electionTick: 3 },
-      { loss: 2, electionTick: 3 },
-      { dup: 1, electionTick: 3 },
-      { skew: 2, electionTick: 3 },
-    ];
-    for (const options of cases) {
-      const { results } = await check(
-        { variant: "etcd-3.5", scenario: "partition", noReduction: ["abstraction"], ...options },
-        { properties: ["ElectionRounds:0"] },
-      );
-      const proof = await verify(partition("etcd-3.5", options));
-      assert.equal(results[0]?.method, "exact-invariants");
-      assert.equal(
-        results[0]?.verdict,
-        proof === null ? "violated" : "holds",
-        JSON.stringify(options),
-      );
-    }
-  },
-);
-
-slowTest("the proof covers every state of an exact search with one client write", async () => {
-  const setup = partition("etcd-3.5", { proposals: 1, crashes: 0 });
-  const { automaton, explored } = (await verify(setup))!;
-  const nodes = new Set(automaton.nodes.map(nodeStateKey));
-  const project = memoizeByObject(eraseLogAndFlowControl);
-  const timingKey = (members: readonly Member[]): string =>
-    members
-      .toSpliced(1, 1)
-      .map(({ node }) => nodeStateKey(project(node)))
-      .join();
-  const timings = new Set(
-    Array.from({ length: explored.states }, (_, i) => timingKey(explored.stateAt(i).localStates)),
-  );
-
-  const exact = await exploreWithTestDefaults(createTransitionSystemForSetup(setup));
-  let hasStaleLog = false;
-  for (let i = 0; i < exact.states; i += 1) {
-    const { localStates } = exact.stateAt(i);
-    assert.ok(
-      localStates.every(({ up, node }) => !up || nodes.has(nodeStateKey(node))),
-      `nodes of state ${i}`,
-    );
-    assert.ok(timings.has(timingKey(localStates)), `timers of state ${i}`);
-    hasStaleLog ||= lastIndex(localStates[1]!.node.log) < localStates[2]!.node.commit;
-  }
-  assert.ok(hasStaleLog);
 });

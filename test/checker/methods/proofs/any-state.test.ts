@@ -1,15 +1,13 @@
 /** Tests the proof from any state against broken rules, the exact search and concrete executions. */
 
 import assert from "node:assert/strict";
+import test from "node:test";
 
-import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
 import { resolveQuestions } from "../../../../checker/check/questions.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { buildModel } from "../../../../checker/check/options/setup.ts";
 import { isAnyStateProofApplicable } from "../../../../checker/methods/proofs/any-state/applicability.ts";
 import { proveFromAnyState } from "../../../../checker/methods/proofs/any-state/prove.ts";
-import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
-import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
 import { getScenarioClusterSettings } from "../../../../model/cluster/scenarios.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../../../model/raft/inputs.ts";
@@ -19,10 +17,7 @@ import type { NodeState } from "../../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import type { ScenarioFile } from "../../../../traces/format/documents.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
-import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
-import { fastTest, slowTest } from "../../../support/suite.ts";
 import { runQuorate } from "../../cli/in-process.ts";
-import { auditRandomExecutions } from "./any-state-audit.ts";
 
 async function findFailure(variant: string, members = 3, step = stepNodeUnfrozen) {
   const setup = buildModel(variant, { members });
@@ -30,15 +25,12 @@ async function findFailure(variant: string, members = 3, step = stepNodeUnfrozen
   return (await proveFromAnyState({ rules, step }, new Budget())).failure;
 }
 
-fastTest(
-  "proves the releases with PreVote, also with an even size or without CheckQuorum",
-  async () => {
-    assert.equal(await findFailure("etcd-3.4+prevote", 4), null);
-    assert.equal(await findFailure("etcd-3.6+no-check-quorum"), null);
-  },
-);
+test("proves the releases with PreVote, also with an even size or without CheckQuorum", async () => {
+  assert.equal(await findFailure("etcd-3.4+prevote", 4), null);
+  assert.equal(await findFailure("etcd-3.6+no-check-quorum"), null);
+});
 
-fastTest("proves no variant that has a livelock or a deadlock", async () => {
+test("proves no variant that has a livelock or a deadlock", async () => {
   const bugs = [8243, 8501, 10355].map((issue) => `checker/examples/bugs/etcd-${issue}.json`);
   for (const variant of ["etcd-3.1.4", "etcd-3.4", "etcd-3.1.4+prevote", ...bugs])
     assert.notEqual(await findFailure(variant), null, variant);
@@ -96,7 +88,7 @@ const edits: Readonly<Record<string, Edit>> = {
   ),
 };
 
-fastTest("proves no edit that breaks elections or heartbeats", async () => {
+test("proves no edit that breaks elections or heartbeats", async () => {
   const proved: string[] = [];
   for (const [name, edit] of Object.entries(edits)) {
     const failure = await findFailure("etcd-3.6", 3, (node, input, rules) =>
@@ -123,7 +115,7 @@ const startWith = (...members: Members): ModelOptions => ({
   },
 });
 
-fastTest("applies only if every fair execution satisfies the assumptions", () => {
+test("applies only if every fair execution satisfies the assumptions", () => {
   const applies = (options: ModelOptions, variant = "etcd-3.6"): boolean =>
     isAnyStateProofApplicable(buildModel(variant, options));
   const committed = { log: [{ term: 4, last: 2 }], commit: 2 };
@@ -160,7 +152,7 @@ fastTest("applies only if every fair execution satisfies the assumptions", () =>
   assert.ok(!applies({ preVote: true }, "mutant:minority-quorum"));
 });
 
-fastTest("only a plain check asks about any state, with the largest covered delay", () => {
+test("only a plain check asks about any state, with the largest covered delay", () => {
   const findScope = (options: ModelOptions) =>
     resolveQuestions("etcd-3.6", options).find(({ isFromAnyState }) => isFromAnyState)?.scope;
   assert.equal(findScope({ members: 5, electionTick: 10 }), "any state, delay 3, 5 members");
@@ -168,7 +160,7 @@ fastTest("only a plain check asks about any state, with the largest covered dela
     assert.equal(findScope(options), undefined, JSON.stringify(options));
 });
 
-fastTest("a check with a delay names the properties that it omits", async () => {
+test("a check with a delay names the properties that it omits", async () => {
   const { out } = await runQuorate(
     ...["check", "etcd-3.6", "--delay", "1", "--max-entries", "1", "--members", "2", "--quiet"],
   );
@@ -176,42 +168,8 @@ fastTest("a check with a delay names the properties that it omits", async () => 
   assert.match(out, /Not\s+checked:\s+ElectionRounds,\s+EventuallyCommitted/);
 });
 
-fastTest("an undecided delay names the election timeout that the proof needs", async () => {
+test("an undecided delay names the election timeout that the proof needs", async () => {
   const options = "--delay 2 --property EventuallyStableLeader --max-states 10";
   const { out } = await runQuorate("check", "etcd-3.6", ...options.split(" "));
   assert.match(out, /needs\s+--election-tick\s+7\s/);
-});
-
-slowTest("the exact search agrees on both sides of the timing inequality", async () => {
-  for (const [electionTick, delay] of [
-    [3, 0],
-    [2, 0],
-    [5, 1],
-    [4, 1],
-  ] as const) {
-    const scenario = "checker/examples/leader-down.json";
-    const setup = buildModel("etcd-3.6", { scenario, electionTick, delay });
-    const question = {
-      scope: "test",
-      setup,
-      anyNetwork: null,
-      properties: [eventuallyStableLeader],
-    };
-    const { findings } = await progressSearch.run(question, new Budget());
-    const expected = isAnyStateProofApplicable(setup) ? "holds" : "violated";
-    assert.equal(deriveVerdict(findings[0]!), expected, `${electionTick} ticks, delay ${delay}`);
-  }
-});
-
-slowTest("every election of a random execution has a counterpart in the proof", (context) => {
-  const { seed, numRuns } = createSeededFastCheckOptions(context, 60);
-  const cases: [string, ModelOptions, down: number][] = [
-    ["etcd-3.6", { delay: 1 }, 0],
-    ["etcd-3.4", { delay: 1 }, 0],
-    ["etcd-3.4+prevote", { delay: 2, electionTick: 7, members: 5 }, 1],
-  ];
-  for (const [variant, options, down] of cases) {
-    const counts = auditRandomExecutions(buildModel(variant, options), down, numRuns, seed);
-    assert.ok(counts.elections > 10 && counts.stable > 10, JSON.stringify(counts));
-  }
 });

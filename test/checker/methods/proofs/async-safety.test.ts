@@ -5,82 +5,46 @@
  */
 
 import assert from "node:assert/strict";
+import test from "node:test";
 
-import type { BrokenAssumption } from "../../../../checker/methods/proofs/any-network/assumptions.ts";
-import { checkAsyncSafety } from "../../../../checker/methods/proofs/any-network/async-safety.ts";
-import type {
-  AsyncSafetyRequest,
-  AsyncSafetyOutcome,
-} from "../../../../checker/methods/proofs/any-network/async-safety.ts";
 import { currentTermPlaceholder } from "../../../../checker/methods/proofs/any-network/term-model.ts";
 import { check as checkQuestions } from "../../../../checker/check/check.ts";
-import { replay } from "../../../../checker/api.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
-import {
-  electionSafetyInvariant,
-  termMonotonicInvariant,
-} from "../../../../checker/properties/invariants.ts";
+import { electionSafetyInvariant } from "../../../../checker/properties/invariants.ts";
 import type { ClusterInvariant } from "../../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../../model/cluster/variants.ts";
-import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
-import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
-import { noNode, noTerm, decrementIndex } from "../../../../model/raft/ids.ts";
-import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../../model/raft/rules.ts";
-import { stepNode, stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { noTerm } from "../../../../model/raft/ids.ts";
+import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { check } from "../../../support/api.ts";
-import { fastTest, slowTest } from "../../../support/suite.ts";
 import { resolveQuestions } from "../../../../checker/check/questions.ts";
+import { isVerified, search, testDefaultCheckOnMutants } from "./async-safety.support.ts";
 
-type StepFunction = AsyncSafetyRequest["step"];
-
-const createAsyncNetworkSetup = (variant: Parameters<typeof resolveQuestions>[0]) =>
-  resolveQuestions(variant, {})[0]!.setup;
-
-const isVerified = ({ frontier, suspected, brokenAssumption }: AsyncSafetyOutcome): boolean =>
-  frontier === 0 && suspected.length === 0 && brokenAssumption === null;
-
-function search(request: Partial<AsyncSafetyRequest>) {
-  const defaults = {
-    setup: createAsyncNetworkSetup("etcd-3.5"),
-    properties: safetyProperties,
+test("a check on the async network runs only random schedules and the proof, and reports maxEntries and the seed", async () => {
+  const { checks, results, explorations } = await check({
+    variant: "etcd-3.5",
+    network: "async",
     maxEntries: 1,
-    electionTicks: [2, 5],
-    seed: 1,
-    effort: 1,
-    step: stepNodeUnfrozen,
-  };
-  return checkAsyncSafety({ ...defaults, ...request }, new Budget());
-}
+    seed: 7,
+  });
+  assert.deepEqual(
+    explorations.map(({ method, seed }) => [method, seed]),
+    [
+      ["random-schedules", 7],
+      ["term-by-term", undefined],
+    ],
+  );
+  assert.deepEqual(
+    checks.map(({ scope, maxEntries, complete }) => [scope, maxEntries, complete]),
+    [["any network, 1 entry", 1, true]],
+  );
+  assert.deepEqual(
+    results.map(({ verdict }) => verdict),
+    safetyProperties.map(() => "holds"),
+  );
+});
 
-fastTest(
-  "a check on the async network runs only random schedules and the proof, and reports maxEntries and the seed",
-  async () => {
-    const { checks, results, explorations } = await check({
-      variant: "etcd-3.5",
-      network: "async",
-      maxEntries: 1,
-      seed: 7,
-    });
-    assert.deepEqual(
-      explorations.map(({ method, seed }) => [method, seed]),
-      [
-        ["random-schedules", 7],
-        ["term-by-term", undefined],
-      ],
-    );
-    assert.deepEqual(
-      checks.map(({ scope, maxEntries, complete }) => [scope, maxEntries, complete]),
-      [["any network, 1 entry", 1, true]],
-    );
-    assert.deepEqual(
-      results.map(({ verdict }) => verdict),
-      safetyProperties.map(() => "holds"),
-    );
-  },
-);
-
-fastTest("reports unknown when the state limit is reached", async () => {
+test("reports unknown when the state limit is reached", async () => {
   const { results, explorations } = await check(
     { variant: "etcd-3.5", network: "async" },
     { maxStates: 2 },
@@ -89,233 +53,71 @@ fastTest("reports unknown when the state limit is reached", async () => {
   assert.ok(explorations.every(({ stopReason }) => stopReason === "states"));
 });
 
-fastTest(
-  "uses the exact search for an invariant that the term-by-term search does not support",
-  async () => {
-    // Two members can be leaders in different terms, which the term-by-term search cannot observe.
-    const oneLeader: ClusterInvariant = {
-      kind: "safety",
-      name: "OneLeader",
-      description: "At most one member is a leader.",
-      source: "test",
-      checkState: ({ localStates }) =>
-        localStates.filter(({ role }) => role === "leader").length > 1 ? "two leaders" : null,
-      checkTransition: null,
-      relevant: () => true,
-    };
-    const questions = resolveQuestions("etcd-3.4", { network: "async", maxEntries: 1 }, [
-      electionSafetyInvariant,
-      oneLeader,
-    ]);
-    const context = new Budget({ maxStates: 200 });
-    const { results } = await checkQuestions(questions, context);
-    assert.deepEqual(
-      results.map(({ property, method, verdict }) => [property, method, verdict]),
-      [
-        ["ElectionSafety", "term-by-term", "holds"],
-        ["OneLeader", "exact-invariants", "unknown"],
-      ],
-    );
-    const alone = resolveQuestions("etcd-3.4", { network: "async" }, [oneLeader]);
-    assert.deepEqual(
-      alone.map(({ anyNetwork, properties }) => [anyNetwork, properties]),
-      [[null, [oneLeader]]],
-    );
-  },
+test("uses the exact search for an invariant that the term-by-term search does not support", async () => {
+  // Two members can be leaders in different terms, which the term-by-term search cannot observe.
+  const oneLeader: ClusterInvariant = {
+    kind: "safety",
+    name: "OneLeader",
+    description: "At most one member is a leader.",
+    source: "test",
+    checkState: ({ localStates }) =>
+      localStates.filter(({ role }) => role === "leader").length > 1 ? "two leaders" : null,
+    checkTransition: null,
+    relevant: () => true,
+  };
+  const questions = resolveQuestions("etcd-3.4", { network: "async", maxEntries: 1 }, [
+    electionSafetyInvariant,
+    oneLeader,
+  ]);
+  const context = new Budget({ maxStates: 200 });
+  const { results } = await checkQuestions(questions, context);
+  assert.deepEqual(
+    results.map(({ property, method, verdict }) => [property, method, verdict]),
+    [
+      ["ElectionSafety", "term-by-term", "holds"],
+      ["OneLeader", "exact-invariants", "unknown"],
+    ],
+  );
+  const alone = resolveQuestions("etcd-3.4", { network: "async" }, [oneLeader]);
+  assert.deepEqual(
+    alone.map(({ anyNetwork, properties }) => [anyNetwork, properties]),
+    [[null, [oneLeader]]],
+  );
+});
+
+test("rejects maxEntries and seed together with a scenario, where they have no effect", async () => {
+  const options = { variant: "etcd-3.5", scenario: "rejoin" };
+  await assert.rejects(check({ ...options, maxEntries: 3 }), /--max-entries has no effect/);
+  await assert.rejects(check({ ...options, seed: 3 }), /--seed has no effect/);
+});
+
+testDefaultCheckOnMutants(
+  mutantVariants.filter(({ rules }) => rules.bug === "termNotKeptOverRestart"),
 );
 
-fastTest(
-  "rejects maxEntries and seed together with a scenario, where they have no effect",
-  async () => {
-    const options = { variant: "etcd-3.5", scenario: "rejoin" };
-    await assert.rejects(check({ ...options, maxEntries: 3 }), /--max-entries has no effect/);
-    await assert.rejects(check({ ...options, seed: 3 }), /--seed has no effect/);
-  },
-);
-
-for (const { name, caughtBy, rules } of mutantVariants) {
-  if (!safetyProperties.some((property) => property.name === caughtBy)) continue;
-  const declareTest = rules.bug === "termNotKeptOverRestart" ? fastTest : slowTest;
-  declareTest(`the default check catches ${name}, and its traces replay`, async (context) => {
-    const { traces } = await check({ variant: name });
-    // When the search starts from empty logs, a member with the leaderOverwritesItsLog bug
-    // overwrites its entries in the same step in which it becomes leader. LeaderAppendOnly does not
-    // apply to that step, so LeaderCompleteness catches the bug instead.
-    const expected = rules.bug === "leaderOverwritesItsLog" ? "LeaderCompleteness" : caughtBy;
-    assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
-    for (const trace of Object.values(traces)) {
-      assert.ok(replay(trace).ok, trace.claim.property);
-      context.diagnostic(`${trace.claim.property}: ${trace.steps.length} steps`);
-    }
+test("a violation that exists only in the abstraction gives neither a proof nor a counterexample", async () => {
+  const outcome = await search({
+    effort: 0.1,
+    step(node, input, rules) {
+      const result = stepNodeUnfrozen(node, input, rules);
+      // Keep real executions in term 0, so that only the abstraction reaches the panic below.
+      if (node.term === noTerm) return { ...result, node, sent: [] };
+      const panics = node.term === currentTermPlaceholder && input.kind === "propose";
+      return panics ? { ...result, node, sent: [], panic: "only in the abstraction" } : result;
+    },
   });
-}
+  assert.deepEqual(
+    outcome.suspected.map(({ name }) => name),
+    ["NoPanic"],
+  );
+  assert.deepEqual([isVerified(outcome), outcome.counterexamples.size], [false, 0]);
+});
 
-fastTest(
-  "a violation that exists only in the abstraction gives neither a proof nor a counterexample",
-  async () => {
-    const outcome = await search({
-      effort: 0.1,
-      step(node, input, rules) {
-        const result = stepNodeUnfrozen(node, input, rules);
-        // Keep real executions in term 0, so that only the abstraction reaches the panic below.
-        if (node.term === noTerm) return { ...result, node, sent: [] };
-        const panics = node.term === currentTermPlaceholder && input.kind === "propose";
-        return panics ? { ...result, node, sent: [], panic: "only in the abstraction" } : result;
-      },
-    });
-    assert.deepEqual(
-      outcome.suspected.map(({ name }) => name),
-      ["NoPanic"],
-    );
-    assert.deepEqual([isVerified(outcome), outcome.counterexamples.size], [false, 0]);
-  },
-);
-
-/** None of the bugs below violates this invariant, so the search builds no counterexample. */
-const unviolated = [termMonotonicInvariant];
-
-/** Changes to the rules, each named after the assumption that it breaks. */
-const assumptionViolations: Record<BrokenAssumption["name"], StepFunction> = {
-  termOrder(node, input, rules) {
-    const result = stepNodeUnfrozen(node, input, rules);
-    return {
-      ...result,
-      sent: result.sent.map((sent) =>
-        sent.type === "MsgHeartbeat" ? { ...sent, term: noTerm } : sent,
-      ),
-    };
-  },
-  oneLeader: (node, input, rules) =>
-    stepNodeUnfrozen(node, input, { ...rules, bug: "minorityQuorum" }),
-  simulation(node, input, rules) {
-    const result = stepNodeUnfrozen(node, input, rules);
-    const keepsLead = result.node.term > node.term && result.node.lead === noNode;
-    return keepsLead ? { ...result, node: { ...result.node, lead: node.lead } } : result;
-  },
-  finiteState(node, input, rules) {
-    const steps = Number(node.own?.["steps"] ?? 0);
-    const ignoresTick = input.kind === "tick" && steps < 3;
-    const result = ignoresTick ? stepWithoutOutput(node) : stepNodeUnfrozen(node, input, rules);
-    return { ...result, node: { ...result.node, own: { steps: steps + 1 } } };
-  },
-};
-
-for (const [assumption, step] of Object.entries(assumptionViolations)) {
-  slowTest(`detects a step function that breaks the ${assumption} assumption`, async () => {
-    assert.equal(
-      (await search({ step, properties: unviolated })).brokenAssumption?.name,
-      assumption,
-    );
-  });
-}
-
-/** Bugs that depend on fields or messages that the abstraction discards. */
-const hiddenBugs: Record<string, StepFunction> = {
-  "a heartbeat commits entries that were sent but not acknowledged"(node, input, rules) {
-    const progress = node.progress.map((peer) => ({ ...peer, match: decrementIndex(peer.next) }));
-    const result = stepNodeUnfrozen(node, input, rules);
-    if (input.kind !== "tick") return result;
-    return { ...result, sent: stepNodeUnfrozen({ ...node, progress }, input, rules).sent };
-  },
-  "a paused peer counts as caught up"(node, input, rules) {
-    const match = lastIndex(node.log);
-    const progress = node.progress.map((peer) => (peer.paused ? { ...peer, match } : peer));
-    return stepNodeUnfrozen({ ...node, progress }, input, rules);
-  },
-  "the hint of a rejected append is used as the match index"(node, input, rules) {
-    if (input.kind !== "deliver" || input.message.rejectHint === 0)
-      return stepNodeUnfrozen(node, input, rules);
-    const message = { ...input.message, reject: false, index: input.message.rejectHint };
-    return stepNodeUnfrozen(node, { ...input, message }, rules);
-  },
-  "a follower clears its vote when its lease expires"(node, input, rules) {
-    const expires = node.role === "follower" && node.electionElapsed === rules.electionTick - 1;
-    return stepNodeUnfrozen(expires ? { ...node, vote: noNode } : node, input, rules);
-  },
-  "a follower clears its vote when it ignores a request during its lease"(node, input, rules) {
-    const result = stepNodeUnfrozen(node, input, rules);
-    const isBlocked =
-      node.role === "follower" && result.events.some(({ kind }) => kind === "leaseNotExpired");
-    return isBlocked ? { ...result, node: { ...result.node, vote: noNode } } : result;
-  },
-  "a late pre-vote counts as a vote"(node, input, rules) {
-    const isLate =
-      input.kind === "deliver" &&
-      input.message.type === "MsgPreVoteResp" &&
-      input.message.term === node.term;
-    return stepNodeUnfrozen(
-      node,
-      isLate ? { ...input, message: { ...input.message, type: "MsgVoteResp" } } : input,
-      rules,
-    );
-  },
-};
-
-for (const [name, step] of Object.entries(hiddenBugs)) {
-  slowTest(`the proof alone does not accept a bug in which ${name}`, async () => {
-    const { suspected, brokenAssumption } = await search({ step, properties: unviolated });
-    assert.notDeepEqual([suspected, brokenAssumption], [[], null]);
-  });
-}
-
-slowTest(
-  "detects the election of a stale candidate even if the winner's log already has maxEntries entries",
-  async () => {
-    const comparesOnlyLengths: StepFunction = (node, input, rules) => {
-      if (input.kind !== "deliver" || input.message.type !== "MsgVote")
-        return stepNodeUnfrozen(node, input, rules);
-      return stepNodeUnfrozen(
-        node,
-        { ...input, message: { ...input.message, logTerm: lastTerm(node.log) } },
-        rules,
-      );
-    };
-    assert.notDeepEqual((await search({ step: comparesOnlyLengths })).suspected, []);
-  },
-);
-
-fastTest("invariants about leaders are vacuous if no leader is elected", async () => {
+test("invariants about leaders are vacuous if no leader is elected", async () => {
   const { vacuous } = await search({
     effort: 0.1,
     step: (node, input, rules) => ({ ...stepNodeUnfrozen(node, input, rules), sent: [] }),
   });
   const names = vacuous.map(({ name }) => name);
   assert.ok(names.includes("ElectionSafety") && !names.includes("VoteOncePerTerm"), names.join());
-});
-
-slowTest("safety holds for every value of every rule", async () => {
-  const { variant } = createAsyncNetworkSetup("etcd-3.5");
-  const unverified: string[] = [];
-  for (const [name, { values }] of Object.entries({
-    ...requiredRuleDefinitions,
-    ...optionalRuleDefinitions,
-  })) {
-    const current: unknown = Reflect.get(variant.rules, name) ?? values[0];
-    for (const value of values) {
-      if (value === current) continue;
-      const setup = createAsyncNetworkSetup({
-        ...variant,
-        rules: { ...variant.rules, [name]: value },
-      });
-      const outcome = await search({ setup, effort: 0.1 });
-      if (!isVerified(outcome))
-        unverified.push(`${name}=${value}: ${[...outcome.counterexamples.keys()][0]?.name}`);
-    }
-  }
-  assert.deepEqual(unverified, []);
-});
-
-slowTest("stepNodeUnfrozen agrees with stepNode, and leaves its argument unchanged", async () => {
-  const outcome = await search({
-    setup: createAsyncNetworkSetup("etcd-3.6"),
-    effort: 0.1,
-    step(node, input, rules) {
-      const before = JSON.stringify(node);
-      const result = stepNodeUnfrozen(node, input, rules);
-      assert.equal(JSON.stringify(node), before);
-      assert.deepEqual(result, stepNode(node, input, rules));
-      return result;
-    },
-  });
-  assert.ok(isVerified(outcome));
 });

@@ -1,0 +1,28 @@
+/** The slow cases of progress-search.test.ts. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { replay } from "../../../checker/api.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { buildModelSetup } from "../../support/model.ts";
+import { searchProgress } from "../../../checker/methods/exhaustive/progress-search.ts";
+import { findProgressProperty } from "../../../checker/properties/properties.ts";
+
+test("the liveness search stops at the first lasso", async () => {
+  const { findings, searches } = await searchProgress(
+    buildModelSetup("etcd-3.1.4", {
+      electionTick: 8,
+      searchConfig: { delay: "sync", abstraction: "progress" },
+    }),
+    [findProgressProperty("EventuallyStableLeader")!],
+    new Budget(),
+  );
+  assert.deepEqual(
+    searches.map(({ frontier, stopReason }) => [frontier! > 0, stopReason]),
+    [[true, null]],
+  );
+  const { trace } = findings[0]!;
+  assert.equal(trace?.claim.kind, "lasso");
+  assert.ok(replay(trace).ok);
+});

@@ -1,0 +1,5 @@
+/** The slow cases of false-verdicts.test.ts. */
+
+import { testOracles } from "./false-verdicts.support.ts";
+
+testOracles({ numRuns: 6, maxStates: 600, oddsSize: 400 });

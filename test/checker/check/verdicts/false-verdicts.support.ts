@@ -1,0 +1,41 @@
+/** Shared by false-verdicts.test.ts and false-verdicts.slow.test.ts. */
+
+import test from "node:test";
+
+import {
+  arbitraryModelConfig,
+  runComparisonOnGeneratedInputs,
+} from "../../../support/random-config.ts";
+import {
+  oraclePropertyGroups,
+  createOddsOracle,
+  createReducedVsUnreducedOracle,
+} from "./oracles.ts";
+
+export function testOracles({
+  numRuns,
+  maxStates,
+  oddsSize,
+}: {
+  numRuns: number;
+  maxStates: number;
+  oddsSize: number;
+}): void {
+  for (const [name, group] of Object.entries(oraclePropertyGroups)) {
+    test(`disabling all reductions does not change any ${name} verdict`, (context) =>
+      runComparisonOnGeneratedInputs(
+        context,
+        arbitraryModelConfig,
+        numRuns,
+        createReducedVsUnreducedOracle(group, maxStates),
+      ));
+  }
+
+  test("the computed recovery time distribution agrees with a simulation", (context) =>
+    runComparisonOnGeneratedInputs(
+      context,
+      arbitraryModelConfig,
+      numRuns,
+      createOddsOracle(oddsSize),
+    ));
+}

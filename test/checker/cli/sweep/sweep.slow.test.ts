@@ -1,0 +1,90 @@
+/** The slow cases of sweep.test.ts. */
+
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+
+import type { SweepReport } from "../../../../traces/format/sweep.ts";
+import { parseQuorateDocument } from "../../../../traces/format/read.ts";
+import { runQuorate } from "../in-process.ts";
+import { createTempDirectory } from "../../../support/temp-directory.ts";
+import { WorkerPool } from "../../../../checker/check/threads/worker-pool.ts";
+import { runSweepJob } from "../../../../checker/cli/sweep/executor.ts";
+import { createFinishedJob, createPlan } from "./sweep.support.ts";
+
+test("a sweep returns the same results as the equivalent commands, and runs only uncached jobs", async (context) => {
+  const directory = createTempDirectory(context);
+  const runSweep = async (matrix: object): Promise<SweepReport> => {
+    const path = join(directory, "plan.json");
+    const head = {
+      format: "quorate-sweep-plan",
+      version: 2,
+      name: "tiny",
+      limits: { maxStates: 500 },
+    };
+    writeFileSync(
+      path,
+      JSON.stringify({
+        ...head,
+        matrix: { variant: ["etcd-3.4"], scenario: ["rejoin"], delay: ["sync"], ...matrix },
+      }),
+    );
+    const { code, out, err } = await runQuorate(
+      "sweep",
+      path,
+      "--store",
+      join(directory, "store"),
+      "--format",
+      "json",
+      "--quiet",
+      "--jobs",
+      "1",
+    );
+    assert.equal(code, 3, `the searches should hit the state limit: ${err}`);
+    const read = parseQuorateDocument("quorate-sweep", out);
+    assert.ok(read.ok, read.ok ? "" : read.error);
+    return read.value;
+  };
+  const first = await runSweep({
+    electionTick: [3],
+    property: ["liveness", "RecoveryTime", "safety"],
+  });
+  assert.equal(first.run?.["uncachedJobs"], 3);
+  for (const { command, result } of first.cells) {
+    const { out } = await runQuorate(...command.split(" "), "--format", "json");
+    const printed = JSON.parse(out) as object;
+    assert.deepEqual(
+      { ...result, run: null, $schema: null },
+      { ...printed, run: null, $schema: null },
+      command,
+    );
+  }
+  const second = await runSweep({ electionTick: [3, 4], property: ["liveness"] });
+  assert.equal(second.run?.["uncachedJobs"], 1);
+  assert.deepEqual(second.cells[0], first.cells[0]);
+});
+
+test("a thread that dies fails only its own job", async (context) => {
+  const { cell, result } = await createFinishedJob();
+  const pool = new WorkerPool(1, new AbortController().signal);
+  context.after(() => pool.close());
+  // A job without a model makes the thread throw an uncaught TypeError.
+  const malformed = { ...cell, questions: [{ ...cell.questions[0]!, setup: null as never }] };
+  const [failed, next] = await Promise.all([runSweepJob(pool, malformed), runSweepJob(pool, cell)]);
+  assert.deepEqual([failed.result, failed.isUsageError], [null, false]);
+  assert.deepEqual(next.result, result);
+});
+
+test("the table of a sweep shows that a bound is violated", async (context) => {
+  const directory = createTempDirectory(context);
+  const path = join(directory, "plan.json");
+  const property = ["TimeToStableLeader:2,ElectionRounds"];
+  writeFileSync(
+    path,
+    JSON.stringify(createPlan({ matrix: { variant: ["etcd-3.5"], electionTick: [3], property } })),
+  );
+  const { code, out } = await runQuorate("sweep", path, "--store", directory, "--format", "csv");
+  assert.equal(code, 1);
+  assert.match(out, /^TimeToStableLeader:2,ElectionRounds,states\n"violated, up to 6",1,\d+\n$/);
+});

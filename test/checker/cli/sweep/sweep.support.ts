@@ -1,0 +1,27 @@
+/** Shared by sweep.test.ts and sweep.slow.test.ts. */
+
+import { expandSweepPlan } from "../../../../checker/cli/sweep/plan.ts";
+import type { SweepPlan } from "../../../../traces/format/sweep.ts";
+import { check } from "../../../support/api.ts";
+import { repositoryRoot } from "../../../support/repository.ts";
+import { buildCheckReport } from "../../../../checker/check/results.ts";
+
+export const createPlan = (
+  overrides: Partial<SweepPlan> & Pick<SweepPlan, "matrix">,
+): SweepPlan => ({
+  format: "quorate-sweep-plan",
+  version: 2,
+  name: "test",
+  ...overrides,
+});
+
+/** Returns a cheap job, and the report that running it gives. */
+export async function createFinishedJob() {
+  const matrix = { variant: ["etcd-3.5"], electionTick: [2], property: ["RecoveryTime"] };
+  const [cell] = expandSweepPlan(createPlan({ matrix }), repositoryRoot);
+  const checked = await check(
+    { variant: "etcd-3.5", electionTick: 2 },
+    { properties: matrix.property },
+  );
+  return { cell: cell!, result: buildCheckReport([checked]) };
+}

@@ -1,0 +1,29 @@
+/** Shared by reproduce.test.ts and reproduce.slow.test.ts. */
+
+import { fileURLToPath } from "node:url";
+
+import { splitIntoEpisodes } from "../../../../checker/histories/reproduction/episodes.ts";
+import { reproduceEpisode } from "../../../../checker/histories/reproduction/reproduce.ts";
+import type { EpisodeReproduction } from "../../../../checker/histories/reproduction/reproduce.ts";
+import type { LogHistory } from "../../../../traces/logs/history/history.ts";
+import { getVariantByName } from "../helpers.ts";
+import { Budget } from "../../../../checker/explore/budget.ts";
+import { assertTraceMatchesLogs } from "./matching.ts";
+
+export const recording = (name: string): string =>
+  fileURLToPath(new URL(`rejoins/${name}`, import.meta.url));
+
+export function reproduce(
+  history: LogHistory,
+  { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
+): EpisodeReproduction {
+  const limits = new Budget({ maxStates });
+  const result = reproduceEpisode(
+    splitIntoEpisodes(history)[episode]!,
+    getVariantByName(variant),
+    { tickMs, electionTick },
+    limits,
+  );
+  if (result.trace !== null) assertTraceMatchesLogs(result.trace, history);
+  return result;
+}

@@ -1,0 +1,171 @@
+/** Shared by lazy-timeouts.test.ts and lazy-timeouts.slow.test.ts. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import {
+  applyRestartTickAdvance,
+  tickAndDeliverAll,
+} from "../../../../checker/methods/probability/schedule.ts";
+import type { TickOutcome } from "../../../../checker/methods/probability/schedule.ts";
+import { listPermutations } from "../../../../checker/methods/probability/recovery-time.ts";
+import { buildModelSetup } from "../../../support/model.ts";
+import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
+import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
+import { noIndex } from "../../../../model/raft/ids.ts";
+import { nodeStateKey } from "../../../../model/cluster/member.ts";
+import type { NodeState } from "../../../../model/raft/node.ts";
+import { defaultSearchConfig, overrideSearchConfig } from "../../../../model/cluster/config.ts";
+import type { SearchConfigOverrides, SearchConfig } from "../../../../model/cluster/config.ts";
+import {
+  tickAllWithUpfrontTimeouts,
+  startUpfrontTimeoutCluster,
+  enumerateTimeoutDraws,
+} from "./eager-timeout-cluster.ts";
+import type { DrawTimeout, UpfrontTimeoutCluster } from "./eager-timeout-cluster.ts";
+
+export function createRejoinCluster(
+  variant: string,
+  electionTick: number,
+  overrides: SearchConfigOverrides,
+): ClusterTransitionSystem {
+  const start = { scenario: "rejoin", electionTick, budgets: {}, searchConfig: {} };
+  const setup = buildModelSetup(variant, start);
+  const searchConfig: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
+    skew: "async",
+    por: false,
+    ...overrides,
+  });
+  return createTransitionSystemForSetup({ ...setup, searchConfig });
+}
+
+type Probabilities = ReadonlyMap<string, number>;
+
+/**
+ * The fields that the comparison ignores. The timeouts differ by design, and `pendingConfIndex`
+ * matters only for membership changes, which this scenario does not have.
+ */
+const ignoredFields = { timeout: 0, timeoutOpen: false, pendingConfIndex: noIndex };
+
+/** Sums the probabilities of states that differ only in the ignored fields. */
+function toStateDistribution(
+  weighted: Iterable<readonly [readonly NodeState[], number]>,
+): Probabilities {
+  const probabilities = new Map<string, number>();
+  for (const [nodes, probability] of weighted) {
+    const key = nodes.map((node) => nodeStateKey({ ...node, ...ignoredFields })).join("|");
+    probabilities.set(key, (probabilities.get(key) ?? 0) + probability);
+  }
+  return probabilities;
+}
+
+/** Returns the state distribution after each tick round, enumerating every draw at every reset. */
+function computeEagerDistributions(
+  cluster: ClusterTransitionSystem,
+  order: readonly number[],
+  rounds: number,
+): readonly Probabilities[] {
+  const { rules } = cluster;
+  const enumerateOutcomes = (
+    priorProbability: number,
+    run: (draw: DrawTimeout) => UpfrontTimeoutCluster,
+  ): Weighted<readonly NodeState[]> =>
+    enumerateTimeoutDraws(rules.electionTick, run).map(({ result, probability }) => [
+      result.nodes,
+      priorProbability * probability,
+    ]);
+  let current = enumerateOutcomes(1, (draw) => startUpfrontTimeoutCluster(cluster, draw));
+  return Array.from({ length: rounds }, () => {
+    const all = current.flatMap(([nodes, priorProbability]) =>
+      enumerateOutcomes(priorProbability, (draw) =>
+        tickAllWithUpfrontTimeouts(nodes, order, rules, draw),
+      ),
+    );
+    current = mergeByKey(all, (nodes) => nodes.map(nodeStateKey).join("|"));
+    return toStateDistribution(current);
+  });
+}
+
+type Members = TickOutcome["members"];
+
+/**
+ * Returns the state distribution after each tick round, branching at each tick on whether a
+ * deferred timeout expires.
+ */
+function computeLazyDistributions(
+  cluster: ClusterTransitionSystem,
+  order: readonly number[],
+  rounds: number,
+): readonly Probabilities[] {
+  let current: Weighted<Members> = [[cluster.initial[0].localStates, 1]];
+  const advance = (outcomesOf: (members: Members) => readonly TickOutcome[]): void => {
+    const all = current.flatMap(([state, priorProbability]) =>
+      outcomesOf(state).map((outcome): [Members, number] => [
+        outcome.members,
+        priorProbability * outcome.probability,
+      ]),
+    );
+    current = mergeByKey(all, (members) => members.map(cluster.localStateKey).join("|"));
+  };
+  return Array.from({ length: rounds }, () => {
+    advance((state) => applyRestartTickAdvance(cluster, state));
+    for (const processIndex of order)
+      advance((state) => tickAndDeliverAll(cluster, state, processIndex));
+    return toStateDistribution(
+      current.map(([members, probability]) => [members.map(({ node }) => node), probability]),
+    );
+  });
+}
+
+type Weighted<Item> = readonly (readonly [Item, number])[];
+
+function mergeByKey<Item>(all: Weighted<Item>, keyOf: (item: Item) => string): Weighted<Item> {
+  const byKey = new Map<string, readonly [Item, number]>();
+  for (const [item, probability] of all) {
+    const key = keyOf(item);
+    byKey.set(key, [item, (byKey.get(key)?.[1] ?? 0) + probability]);
+  }
+  return [...byKey.values()];
+}
+
+function assertSameDistribution(
+  actual: Probabilities,
+  expected: Probabilities,
+  context: string,
+): void {
+  assert.deepEqual([...actual.keys()].sort(), [...expected.keys()].sort(), context);
+  for (const [key, probability] of expected) {
+    assert.ok(Math.abs((actual.get(key) ?? NaN) - probability) < 1e-12, `${context}: ${key}`);
+  }
+}
+
+export function testLazyAgainstEager(
+  cases: readonly (readonly [
+    variant: string,
+    electionTick: number,
+    rounds: number,
+    orders: readonly number[],
+  ])[],
+): void {
+  /**
+   * Each element of `orders` is an index into the permutations of the three members, and selects the
+   * order in which they tick. The slow suite includes orders in which the rejoined member ticks
+   * first, second and last.
+   */
+  for (const [variant, electionTick, rounds, orders] of cases) {
+    test(`${variant}: lazy and eager timeouts agree at electionTick ${electionTick}`, () => {
+      const cluster = createRejoinCluster(variant, electionTick, { termNormalization: false });
+      for (const orderIndex of orders) {
+        const order = listPermutations([0, 1, 2])[orderIndex] ?? [];
+        const expected = computeEagerDistributions(cluster, order, rounds);
+        for (const [round, actual] of computeLazyDistributions(cluster, order, rounds).entries()) {
+          assertSameDistribution(
+            actual,
+            expected[round] ?? new Map(),
+            `order ${order.join()}, round ${round + 1}`,
+          );
+        }
+      }
+    });
+  }
+}

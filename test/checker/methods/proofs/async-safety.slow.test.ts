@@ -1,0 +1,163 @@
+/** The slow cases of async-safety.test.ts. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import type { BrokenAssumption } from "../../../../checker/methods/proofs/any-network/assumptions.ts";
+import type { AsyncSafetyRequest } from "../../../../checker/methods/proofs/any-network/async-safety.ts";
+import { termMonotonicInvariant } from "../../../../checker/properties/invariants.ts";
+import { mutantVariants } from "../../../../model/cluster/variants.ts";
+import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
+import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
+import { noNode, noTerm, decrementIndex } from "../../../../model/raft/ids.ts";
+import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../../model/raft/rules.ts";
+import { stepNode, stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import {
+  createAsyncNetworkSetup,
+  isVerified,
+  search,
+  testDefaultCheckOnMutants,
+} from "./async-safety.support.ts";
+
+type StepFunction = AsyncSafetyRequest["step"];
+
+testDefaultCheckOnMutants(
+  mutantVariants.filter(({ rules }) => rules.bug !== "termNotKeptOverRestart"),
+);
+
+/** None of the bugs below violates this invariant, so the search builds no counterexample. */
+const unviolated = [termMonotonicInvariant];
+
+/** Changes to the rules, each named after the assumption that it breaks. */
+const assumptionViolations: Record<BrokenAssumption["name"], StepFunction> = {
+  termOrder(node, input, rules) {
+    const result = stepNodeUnfrozen(node, input, rules);
+    return {
+      ...result,
+      sent: result.sent.map((sent) =>
+        sent.type === "MsgHeartbeat" ? { ...sent, term: noTerm } : sent,
+      ),
+    };
+  },
+  oneLeader: (node, input, rules) =>
+    stepNodeUnfrozen(node, input, { ...rules, bug: "minorityQuorum" }),
+  simulation(node, input, rules) {
+    const result = stepNodeUnfrozen(node, input, rules);
+    const keepsLead = result.node.term > node.term && result.node.lead === noNode;
+    return keepsLead ? { ...result, node: { ...result.node, lead: node.lead } } : result;
+  },
+  finiteState(node, input, rules) {
+    const steps = Number(node.own?.["steps"] ?? 0);
+    const ignoresTick = input.kind === "tick" && steps < 3;
+    const result = ignoresTick ? stepWithoutOutput(node) : stepNodeUnfrozen(node, input, rules);
+    return { ...result, node: { ...result.node, own: { steps: steps + 1 } } };
+  },
+};
+
+for (const [assumption, step] of Object.entries(assumptionViolations)) {
+  test(`detects a step function that breaks the ${assumption} assumption`, async () => {
+    assert.equal(
+      (await search({ step, properties: unviolated })).brokenAssumption?.name,
+      assumption,
+    );
+  });
+}
+
+/** Bugs that depend on fields or messages that the abstraction discards. */
+const hiddenBugs: Record<string, StepFunction> = {
+  "a heartbeat commits entries that were sent but not acknowledged"(node, input, rules) {
+    const progress = node.progress.map((peer) => ({ ...peer, match: decrementIndex(peer.next) }));
+    const result = stepNodeUnfrozen(node, input, rules);
+    if (input.kind !== "tick") return result;
+    return { ...result, sent: stepNodeUnfrozen({ ...node, progress }, input, rules).sent };
+  },
+  "a paused peer counts as caught up"(node, input, rules) {
+    const match = lastIndex(node.log);
+    const progress = node.progress.map((peer) => (peer.paused ? { ...peer, match } : peer));
+    return stepNodeUnfrozen({ ...node, progress }, input, rules);
+  },
+  "the hint of a rejected append is used as the match index"(node, input, rules) {
+    if (input.kind !== "deliver" || input.message.rejectHint === 0)
+      return stepNodeUnfrozen(node, input, rules);
+    const message = { ...input.message, reject: false, index: input.message.rejectHint };
+    return stepNodeUnfrozen(node, { ...input, message }, rules);
+  },
+  "a follower clears its vote when its lease expires"(node, input, rules) {
+    const expires = node.role === "follower" && node.electionElapsed === rules.electionTick - 1;
+    return stepNodeUnfrozen(expires ? { ...node, vote: noNode } : node, input, rules);
+  },
+  "a follower clears its vote when it ignores a request during its lease"(node, input, rules) {
+    const result = stepNodeUnfrozen(node, input, rules);
+    const isBlocked =
+      node.role === "follower" && result.events.some(({ kind }) => kind === "leaseNotExpired");
+    return isBlocked ? { ...result, node: { ...result.node, vote: noNode } } : result;
+  },
+  "a late pre-vote counts as a vote"(node, input, rules) {
+    const isLate =
+      input.kind === "deliver" &&
+      input.message.type === "MsgPreVoteResp" &&
+      input.message.term === node.term;
+    return stepNodeUnfrozen(
+      node,
+      isLate ? { ...input, message: { ...input.message, type: "MsgVoteResp" } } : input,
+      rules,
+    );
+  },
+};
+
+for (const [name, step] of Object.entries(hiddenBugs)) {
+  test(`the proof alone does not accept a bug in which ${name}`, async () => {
+    const { suspected, brokenAssumption } = await search({ step, properties: unviolated });
+    assert.notDeepEqual([suspected, brokenAssumption], [[], null]);
+  });
+}
+
+test("detects the election of a stale candidate even if the winner's log already has maxEntries entries", async () => {
+  const comparesOnlyLengths: StepFunction = (node, input, rules) => {
+    if (input.kind !== "deliver" || input.message.type !== "MsgVote")
+      return stepNodeUnfrozen(node, input, rules);
+    return stepNodeUnfrozen(
+      node,
+      { ...input, message: { ...input.message, logTerm: lastTerm(node.log) } },
+      rules,
+    );
+  };
+  assert.notDeepEqual((await search({ step: comparesOnlyLengths })).suspected, []);
+});
+
+test("safety holds for every value of every rule", async () => {
+  const { variant } = createAsyncNetworkSetup("etcd-3.5");
+  const unverified: string[] = [];
+  for (const [name, { values }] of Object.entries({
+    ...requiredRuleDefinitions,
+    ...optionalRuleDefinitions,
+  })) {
+    const current: unknown = Reflect.get(variant.rules, name) ?? values[0];
+    for (const value of values) {
+      if (value === current) continue;
+      const setup = createAsyncNetworkSetup({
+        ...variant,
+        rules: { ...variant.rules, [name]: value },
+      });
+      const outcome = await search({ setup, effort: 0.1 });
+      if (!isVerified(outcome))
+        unverified.push(`${name}=${value}: ${[...outcome.counterexamples.keys()][0]?.name}`);
+    }
+  }
+  assert.deepEqual(unverified, []);
+});
+
+test("stepNodeUnfrozen agrees with stepNode, and leaves its argument unchanged", async () => {
+  const outcome = await search({
+    setup: createAsyncNetworkSetup("etcd-3.6"),
+    effort: 0.1,
+    step(node, input, rules) {
+      const before = JSON.stringify(node);
+      const result = stepNodeUnfrozen(node, input, rules);
+      assert.equal(JSON.stringify(node), before);
+      assert.deepEqual(result, stepNode(node, input, rules));
+      return result;
+    },
+  });
+  assert.ok(isVerified(outcome));
+});

@@ -1,0 +1,125 @@
+/** Shared by coverage.test.ts and coverage.slow.test.ts. */
+
+import assert from "node:assert/strict";
+
+import { AbstractProtocol } from "../../../../checker/methods/proofs/any-network/abstract-protocol.ts";
+import { MemberReachableStatesCache } from "../../../../checker/methods/proofs/any-network/local-closure.ts";
+import {
+  createLogTermRanker,
+  currentTermPlaceholder,
+  logEntriesKey,
+} from "../../../../checker/methods/proofs/any-network/term-model.ts";
+import { TermByTermSearch } from "../../../../checker/methods/proofs/any-network/term-search.ts";
+import { buildModelSetup } from "../../../support/model.ts";
+import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
+import type { ModelSetupOptions } from "../../../support/model.ts";
+import { zeroFaultBudgets } from "../../../../model/cluster/config.ts";
+import type { NodeState } from "../../../../model/raft/node.ts";
+import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { exploreWithTestDefaults } from "../../explore/search-helpers.ts";
+
+/**
+ * The abstract states, keyed by a description of the members' Raft logs. For each member, an
+ * abstract state holds the descriptions of the node states that the member may be in.
+ */
+type Coverage = Map<string, Set<string>[][]>;
+
+function describeLogs(nodes: readonly NodeState[], term: number): string {
+  const rank = createLogTermRanker(
+    nodes.map(({ log, commit }) => ({
+      commit,
+      log: { ...log, runs: log.runs.filter((run) => run.term < term) },
+    })),
+  );
+  return nodes.map(({ log }) => logEntriesKey(rank(log))).join(" ");
+}
+
+/**
+ * Describes the parts of a node that the abstraction retains. Members are named by their position
+ * in `order`.
+ */
+function describeNode(node: NodeState, term: number, order: readonly number[]): string {
+  const { role, commit, vote, lead } = node;
+  if (node.term < term) return `behind ${commit}`;
+  const votes = order.map(
+    (id) => role === "candidate" && node.votes.some(({ from, granted }) => granted && from === id),
+  );
+  const matches = order.map((id) => node.progress.find((peer) => peer.id === id)?.match);
+  return [role, commit, order.indexOf(vote), order.indexOf(lead), ...votes, ...matches].join();
+}
+
+export function computeCoverage(variant: string, maxEntries: number): Coverage {
+  const { rules } = createTransitionSystemForSetup(
+    buildModelSetup(variant, { scenario: "bootstrap" }),
+  );
+  const protocol = new AbstractProtocol(rules, stepNodeUnfrozen);
+  const local = new MemberReachableStatesCache(protocol, maxEntries);
+  const coverage: Coverage = new Map();
+  for (const { state } of new TermByTermSearch(local).run()) {
+    assert.equal(state.suspected, 0);
+    const members = state.nodes.map((set) => local.nodesIn(set));
+    const key = describeLogs(
+      members.map((nodes) => nodes[0]!),
+      currentTermPlaceholder,
+    );
+    const described = members.map((nodes, i) => {
+      // Both followers use ID 2. For the third member, swap IDs 2 and 3 to restore the real IDs.
+      const order = i === 2 ? [1, 3, 2] : [1, 2, 3];
+      return new Set(nodes.map((node) => describeNode(node, currentTermPlaceholder, order)));
+    });
+    coverage.set(key, [...(coverage.get(key) ?? []), described]);
+  }
+  assert.equal(local.brokenAssumption, null);
+  return coverage;
+}
+
+const orders = [
+  [1, 2, 3],
+  [1, 3, 2],
+  [2, 1, 3],
+  [2, 3, 1],
+  [3, 1, 2],
+  [3, 2, 1],
+];
+
+export function isCovered(coverage: Coverage, nodes: readonly NodeState[]): boolean {
+  const term = Math.max(...nodes.map((node) => node.term));
+  return orders.some((order) => {
+    const placed = order.map((id) => nodes[id - 1]!);
+    const described = placed.map((node) => describeNode(node, term, order));
+    return coverage
+      .get(describeLogs(placed, term))
+      ?.some((state) => state.every((set, i) => set.has(described[i]!)));
+  });
+}
+
+/**
+ * Explores the concrete model exhaustively, and returns the distinct combinations of node states.
+ */
+export async function searchExactly(
+  variant: string,
+  { budgets, searchConfig }: ModelSetupOptions,
+): Promise<NodeState[][]> {
+  const cluster = createTransitionSystemForSetup(
+    buildModelSetup(variant, {
+      scenario: "bootstrap",
+      budgets: { ...zeroFaultBudgets, ...budgets },
+      searchConfig: { termNormalization: false, symmetry: true, ...searchConfig },
+    }),
+  );
+  const { states, stateAt, stopReason } = await exploreWithTestDefaults(cluster, {
+    limits: { maxStates: 150_000 },
+  });
+  assert.equal(stopReason, null);
+  const distinct = new Map<string, NodeState[]>();
+  for (let i = 0; i < states; i += 1) {
+    const nodes = stateAt(i).localStates.map(({ node }) => node);
+    distinct.set(
+      nodes
+        .map((node) => [node.term, logEntriesKey(node.log), describeNode(node, 0, orders[0]!)])
+        .join(" "),
+      nodes,
+    );
+  }
+  return [...distinct.values()];
+}

@@ -1,0 +1,52 @@
+/** The slow cases of untimed.test.ts. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
+import type { ModelOptions } from "../../../../traces/format/options.ts";
+import {
+  compareWithExactSearch,
+  exampleModule,
+  provesNoPanic,
+  testAgainstExecutions,
+} from "./untimed.support.ts";
+
+test("proves the safety of the module that hides no fault", async () => {
+  assert.ok(await provesNoPanic(() => false, {}));
+});
+
+test("the exact search never contradicts the proof for two and four members", async () => {
+  const models: ModelOptions[] = [
+    { members: 2, loss: 1 },
+    { members: 2, crashes: 1, restarts: 1 },
+    { members: 2, partitions: 1, heals: 1 },
+    { members: 4 },
+  ];
+  for (const options of models) {
+    const setup = resolveModelOptions("etcd-3.5", { electionTick: 3, ...options });
+    assert.ok((await compareWithExactSearch(setup, 150_000)) > 0, JSON.stringify(options));
+  }
+});
+
+test("the exact search never contradicts the proof for modules, or without PreVote", async () => {
+  const modules = ["keep-timer", "tie-break", "priority", "eager-commit"].map(exampleModule);
+  for (const variant of ["etcd-3.1.4", "etcd-3.4", ...modules]) {
+    const setup = resolveModelOptions(variant, { electionTick: 3 });
+    assert.ok((await compareWithExactSearch(setup)) > 0, variant);
+  }
+});
+
+testAgainstExecutions({
+  setups: 8,
+  maxStates: 30_000,
+  simulatedModels: [
+    ["etcd-3.4+prevote", { members: 5, loss: 1 }],
+    ["etcd-3.5", { partitions: 1, heals: 1 }],
+    ["etcd-3.6", { crashes: 1, restarts: 1 }],
+    ["etcd-3.1.4+prevote", { scenario: "leader-crash", electionTick: 6, skew: 2 }],
+    ["etcd-3.6", { scenario: "rejoin-far-behind", loss: 1 }],
+    ["etcd-3.4", { scenario: "partition" }],
+  ],
+  walks: 40,
+});

@@ -1,0 +1,205 @@
+/** Shared by untimed.test.ts and untimed.slow.test.ts. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import fc from "fast-check";
+
+import { createUnreducedStateMachine } from "../../../../checker/methods/exhaustive/concretize.ts";
+import { invariantSearch } from "../../../../checker/methods/exhaustive/invariant-search.ts";
+import type { Finding, Method, Question } from "../../../../checker/methods/method.ts";
+import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
+import { withoutStateSpaceReductions } from "../../../../checker/methods/exhaustive/reductions.ts";
+import { untimedProof } from "../../../../checker/methods/proofs/untimed/method.ts";
+import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
+import { resolveProperties } from "../../../../checker/check/options/user-files.ts";
+import { Budget } from "../../../../checker/explore/budget.ts";
+import { exploreUntimedModel } from "../../../../checker/methods/proofs/untimed/graph.ts";
+import {
+  isUntimedModelApplicable,
+  toModelMembers,
+  untimedBudgetKinds,
+  UntimedModel,
+} from "../../../../checker/methods/proofs/untimed/model.ts";
+import type { UntimedState } from "../../../../checker/methods/proofs/untimed/model.ts";
+import { createRenumberer } from "../../../../checker/methods/proofs/untimed/renumber.ts";
+import { UntimedSteps } from "../../../../checker/methods/proofs/untimed/steps.ts";
+import { loadVariantModuleObject } from "../../../../checker/variants/load.ts";
+import type { VariantModule } from "../../../../checker/variants/types.ts";
+import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
+import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
+import type { Member } from "../../../../model/cluster/member.ts";
+import type { ModelSetup } from "../../../../model/cluster/setup.ts";
+import type { RaftVariant } from "../../../../model/cluster/variants.ts";
+import type { ModelOptions } from "../../../../traces/format/options.ts";
+import {
+  arbitraryModelConfig,
+  runComparisonOnGeneratedInputs,
+  tryResolveModel,
+} from "../../../support/random-config.ts";
+import { generateRandomWalk } from "../../../support/random-walks.ts";
+import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
+
+export const limitStates = (maxStates: number) => new Budget({ maxStates });
+
+export const provable = [
+  "safety",
+  "EventuallyStableLeader",
+  "EventuallyFollowed",
+  "EventuallyCaughtUp",
+  "EventuallyCommitted",
+  "ElectionRounds",
+  "StepDowns",
+];
+
+export const ask = (setup: ModelSetup, names: readonly string[]): Question => ({
+  scope: "test",
+  setup,
+  anyNetwork: null,
+  properties: resolveProperties(names),
+});
+
+type ModuleStep = VariantModule["step"];
+
+const loadModule = (base: string, step: ModuleStep): RaftVariant =>
+  loadVariantModuleObject(
+    { extends: base, step },
+    (name) => resolveModelOptions(name, {}).variant.rules,
+  );
+
+export type Condition = (...args: Parameters<ModuleStep>) => boolean;
+
+/** Tests whether NoPanic is proved for a module that panics if the condition holds. */
+export async function provesNoPanic(condition: Condition, options: ModelOptions): Promise<boolean> {
+  const step: ModuleStep = (node, input, rules, base) =>
+    condition(node, input, rules, base)
+      ? { node, sent: [], events: [], panic: "hidden fault" }
+      : base(node, input, rules);
+  // The source of the step function tells the audit which terms to try.
+  const variant = loadModule(
+    "etcd-3.4",
+    Object.assign(step, { toString: () => String(condition) }),
+  );
+  const question = ask(resolveModelOptions(variant, options), ["NoPanic"]);
+  return (await untimedProof.run(question, limitStates(Infinity))).findings.length > 0;
+}
+
+export const exampleModule = (name: string): string =>
+  `checker/examples/variants/${name}.variant.ts`;
+
+/** Generates setups within the proof's reach. Most have PreVote, with which it proves more. */
+const arbitrarySetup = fc
+  .tuple(arbitraryModelConfig, fc.integer({ min: 3, max: 5 }), fc.nat(3))
+  .map(([{ variant, scenario, loss, skew }, electionTick, choice]) => {
+    const { broken, flappingLinks, pauseTicks, unlimitedFaults, ...covered } = scenario;
+    const setup = tryResolveModel({
+      variant,
+      scenario: { ...covered, electionTick },
+      ...(loss !== undefined && { loss }),
+      ...(skew !== undefined && { skew }),
+    });
+    if (setup === null || choice === 0) return setup;
+    const rules = { ...setup.variant.rules, preVote: true };
+    return { ...setup, variant: { ...setup.variant, rules } };
+  })
+  .filter((setup): setup is ModelSetup => setup !== null && isUntimedModelApplicable(setup));
+
+async function runExactSearch(question: Question, maxStates: number): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  for (const method of [invariantSearch, progressSearch] as Method[]) {
+    for (const properties of method.plan(question).filter(({ length }) => length > 0)) {
+      const outcome = await method.run({ ...question, properties }, limitStates(maxStates));
+      findings.push(...outcome.findings);
+    }
+  }
+  return findings;
+}
+
+/** Returns the number of proved properties that the exact search decides, too. */
+export async function compareWithExactSearch(
+  setup: ModelSetup,
+  maxStates = 30_000,
+): Promise<number> {
+  const question = ask(setup, provable);
+  const proved = (await untimedProof.run(question, limitStates(maxStates))).findings;
+  const properties = proved.map(({ property }) => property);
+  const exact = await runExactSearch({ ...question, properties }, maxStates);
+  for (const { property, violation, largest, gaps, vacuity } of exact) {
+    const { upperBound = 0 } = proved.find((finding) => finding.property === property)!;
+    assert.equal(violation, null, property.name);
+    if (gaps.length === 0 && property.kind === "safety") assert.equal(vacuity, null, property.name);
+    assert.ok(Number(largest ?? 0) <= upperBound, `${property.name}: ${largest} > ${upperBound}`);
+  }
+  return exact.filter(({ gaps }) => gaps.length === 0).length;
+}
+
+/** Serializes a state without its timers and member IDs. */
+function describeAnonymously(members: readonly Member[], budget: RemainingBudget): string {
+  const descriptions = members.map(({ up, isolated, node }) => {
+    const { id, role, term, vote, lead, commit, log, votes, progress } = node;
+    const relations = [vote, lead].map((other) => (other === id ? "self" : Math.sign(other)));
+    const peers = progress.map((peer) => [peer.match, peer.next, peer.state, peer.recentActive]);
+    const tally = votes.map(({ granted }) => granted).sort();
+    return JSON.stringify([up, isolated, role, term, commit, log, relations, tally, peers.sort()]);
+  });
+  return [...descriptions.sort(), ...untimedBudgetKinds.map((kind) => budget[kind])].join();
+}
+
+export function testAgainstExecutions({
+  setups,
+  maxStates,
+  simulatedModels,
+  walks,
+}: {
+  setups: number;
+  maxStates: number;
+  simulatedModels: readonly (readonly [string, ModelOptions])[];
+  walks: number;
+}): void {
+  test("the exact search never contradicts the proof on generated variants and scenarios", (context) =>
+    runComparisonOnGeneratedInputs(context, arbitrarySetup, setups, (setup) =>
+      compareWithExactSearch(setup, maxStates),
+    ));
+
+  for (const [variant, options] of simulatedModels) {
+    test(`has a counterpart of each state without messages in random executions: ${variant} ${JSON.stringify(options)}`, async (context) => {
+      const reduced = resolveModelOptions(variant, options);
+      const setup = { ...reduced, searchConfig: withoutStateSpaceReductions(reduced.searchConfig) };
+      const cluster = createTransitionSystemForSetup(setup);
+      const steps = new UntimedSteps(cluster.memberRules, () => undefined);
+      const renumber = setup.variant.rules.preVote ? null : createRenumberer(setup, steps);
+      const model = new UntimedModel(setup, cluster, steps, renumber);
+      const graph = await exploreUntimedModel(
+        model,
+        [model.initial],
+        () => undefined,
+        limitStates(Infinity),
+      );
+      function describe(state: UntimedState): string {
+        const [canonical] = renumber?.(state) ?? [state];
+        return describeAnonymously(toModelMembers(canonical!), state.budget);
+      }
+      const known = new Set([...graph!.quiescent.values()].map(describe));
+      const machine = createUnreducedStateMachine(cluster);
+      const { seed, numRuns } = createSeededFastCheckOptions(context, walks);
+      for (let run = 0; run < Number(process.env["QUORATE_RUNS"] ?? numRuns); run += 1) {
+        let length = 0;
+        for (const { after } of generateRandomWalk(machine, 1000 * seed + run)) {
+          const members = after.localStates.map(({ node, up, isolated }) => ({
+            ...model.initial.members[0]!,
+            node: steps.intern(node),
+            up,
+            isolated,
+          }));
+          const description = describe({
+            members,
+            messages: [],
+            budget: after.shared.remainingBudget,
+          });
+          assert.ok(after.shared.inFlight > 0 || known.has(description), description);
+          if ((length += 1) === 80 * setup.scenario.members) break;
+        }
+      }
+    });
+  }
+}

@@ -1,0 +1,71 @@
+/** The slow cases of coverage.test.ts. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { runQuorate } from "../cli/in-process.ts";
+import { resolveExampleVariantPath, runCheckAndParseReport } from "./support.ts";
+import { checkSmall, writeModule } from "./coverage.support.ts";
+
+const harmlessChange = `if (node.role === "follower" && r.node.role === "preCandidate") return { ...r, sent: r.sent.toReversed() };`;
+const dropSnapshot = `if (input.message?.type === "MsgSnap") return { node, sent: [], events: [] };`;
+
+const smallFlags = ["--scenario", "rejoin", "--election-tick", "2", "--property", "NoPanic"];
+
+test("a narrow check notes the statements that never ran, unless they are exempt", async () => {
+  const file = writeModule(
+    harmlessChange,
+    dropSnapshot,
+    "/* c8 ignore next */",
+    "if (input.kind === 'readIndex') {",
+    "  return r; }",
+    `${dropSnapshot} // v8 ignore next`,
+    "outer: for (const id of rules.members) if (id > 0) continue outer; else",
+    "  throw new Error();",
+    "// c8 ignore start",
+    dropSnapshot,
+    "// c8 ignore stop",
+    dropSnapshot,
+  );
+  const { checks, results } = await checkSmall(file);
+  assert.deepEqual(
+    checks[0]!.unreached,
+    [3, 9, 13].map((line) => ({ file, line })),
+  );
+  assert.equal(results[0]!.verdict, "holds");
+  assert.ok(results[0]!.notes![0]!.endsWith(`${file}:3, 9, 13`));
+  const report = async (format: string) =>
+    (await runQuorate("check", file, ...smallFlags, "--format", format)).out;
+  assert.match(await report("github"), /^::warning file=.*\.variant\.ts,line=9,/m);
+  assert.match(await report("junit"), /Never ran .*\.variant\.ts:3, 9, 13/);
+});
+
+test("the suggested command reaches the missing code", async () => {
+  for (const line of [
+    dropSnapshot,
+    "return input.kind === 'readIndex' ? { ...r, sent: [] } : r;",
+  ]) {
+    const file = writeModule(
+      line.replace("{ node, sent: [], events: [] }", "{ ...r, panic: 'no' }"),
+    );
+    const { code, out } = await runQuorate("check", file, ...smallFlags, "--quiet");
+    assert.equal(code, 3);
+    const args = /This check reaches .*\n.* (check .*)/.exec(out)![1]!.split(" ");
+    const suggested = await runQuorate(...args, "--no-out", "--quiet", "--max-states", "3000");
+    assert.doesNotMatch(suggested.out, /no checked step|executed the statements/);
+  }
+});
+
+test("a plain check on a worker thread is unknown if a statement never ran", async () => {
+  const file = writeModule(harmlessChange, dropSnapshot);
+  const options = "--election-tick 3 --max-entries 1 --jobs 2";
+  const { code, result } = await runCheckAndParseReport(file, options);
+  assert.equal(code, 3);
+  assert.match(result("NoPanic").reason!, /executed the statements at .*\.variant\.ts:3;/);
+});
+
+test("the proof covers a change to pre-votes, which its abstraction omits", async () => {
+  const file = resolveExampleVariantPath("tie-break.variant.ts");
+  const { code } = await runCheckAndParseReport(file, "--network async --max-entries 1");
+  assert.equal(code, 0);
+});

@@ -1,0 +1,73 @@
+/** The slow cases of modules.test.ts. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { check } from "../../support/api.ts";
+import { runCheckAndParseReport } from "./support.ts";
+import { createCheckJob } from "../../../checker/check/threads/job.ts";
+import { WorkerPool } from "../../../checker/check/threads/worker-pool.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolveProperties } from "../../../checker/check/options/user-files.ts";
+import { unchanged, writeLoadDetectingModule, writeModule } from "./modules.support.ts";
+
+test("a worker thread rejects a job whose module has not already been loaded", async (context) => {
+  // The absent-member proof runs first here, and builds its cluster without loading the module.
+  const options = { scenario: "partition", electionTick: 3, preVote: true };
+  const properties = resolveProperties(["ElectionRounds:0"]);
+  const [question] = resolveQuestions(writeModule(""), options, properties);
+  const pool = new WorkerPool(1, new AbortController().signal);
+  context.after(() => pool.close());
+  const [result] = (await pool.run(createCheckJob([question!], {}))).results;
+  assert.match(result!.reason!, /no checked step of the module differed/);
+
+  const detector = writeLoadDetectingModule();
+  const { setup } = question!;
+  const variant = {
+    ...setup.variant,
+    name: detector.file,
+    rules: { ...setup.variant.rules, module: detector.file },
+  };
+  const forged = createCheckJob([{ ...question!, setup: { ...setup, variant } }], {});
+  await assert.rejects(pool.run(forged), { name: "UsageError", message: /not loaded/ });
+  assert.equal(detector.wasLoaded(), false);
+});
+
+test("a no-op module explores as many states as its base variant when only term normalization is enabled", async () => {
+  for (const base of ["etcd-3.1.4+prevote", "etcd-3.6"]) {
+    const config = { scenario: "rejoin", electionTick: 3 };
+    const options = { properties: ["ElectionRounds"] };
+    const actual = await check({ ...config, variant: { ...unchanged, extends: base } }, options);
+    const expected = await check(
+      { ...config, variant: base, noReduction: ["partial-order", "abstraction"] },
+      options,
+    );
+    assert.equal(actual.explorations[0]!.states, expected.explorations[0]!.states);
+    assert.equal(
+      actual.traces["ElectionRounds"]!.reason,
+      expected.traces["ElectionRounds"]!.reason,
+    );
+  }
+});
+
+test("finds a livelock that the stable-leader reduction would hide", async () => {
+  const file = writeModule(
+    "if (input.message?.type === 'MsgHeartbeatResp') return set({ progress: r.node.role === 'leader' ? node.progress : [] })",
+  );
+  const options = "--pre-vote --election-tick 3 --property EventuallyStableLeader";
+  assert.equal((await runCheckAndParseReport(file, options)).code, 1);
+});
+
+test("a module that votes twice fails the default check", async () => {
+  const file = writeModule(`if (input.message?.type === "MsgVote" && node.role === "follower") {
+    const again = base({ ...node, vote: 0 }, input, rules);
+    if (again.node.vote !== 0) return again;
+  }`);
+  const { code, report } = await runCheckAndParseReport(file, "--pre-vote");
+  assert.equal(code, 1);
+  assert.ok(
+    report.results.some(
+      ({ property, verdict }) => property === "VoteOncePerTerm" && verdict === "violated",
+    ),
+  );
+});

@@ -1,0 +1,46 @@
+/** Shared by modules.test.ts and modules.slow.test.ts. */
+
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after } from "node:test";
+
+import type { VariantModule } from "../../../checker/api.ts";
+
+export const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+after(() => rmSync(directory, { recursive: true }));
+let fileCount = 0;
+
+export function writeFile(text: string, name = `m${++fileCount}.variant.mjs`): string {
+  writeFileSync(join(directory, name), text);
+  return join(directory, name);
+}
+
+/**
+ * Writes a module whose step runs `body`. In `body`, `r` is the result of the built-in rules, and
+ * `set(fields)` returns a copy of `r` with those fields of its node replaced.
+ */
+export function writeModule(body: string, preamble = ""): string {
+  return writeFile(`${preamble}
+    export const variant = { extends: "etcd-3.4", step(node, input, rules, base) {
+      const r = base(node, input, rules);
+      const set = (fields) => ({ ...r, node: { ...r.node, ...fields } });
+      ${body};
+      return r;
+    } };`);
+}
+
+export const unchanged: VariantModule = {
+  extends: "etcd-3.4",
+  step: (node, input, rules, base) => base(node, input, rules),
+};
+
+/** Writes a module that creates a marker file when loaded, so that a test can detect loading. */
+export function writeLoadDetectingModule(): { file: string; wasLoaded: () => boolean } {
+  const marker = join(directory, `loaded-${fileCount}`);
+  const file = writeModule(
+    "",
+    `import fs from "node:fs"; fs.writeFileSync(${JSON.stringify(marker)}, "");`,
+  );
+  return { file, wasLoaded: () => existsSync(marker) };
+}

@@ -1,0 +1,5 @@
+/** The slow cases of ample-commutativity.test.ts. */
+
+import { testCommutativity } from "./ample-commutativity.support.ts";
+
+testCommutativity(250);

@@ -1,0 +1,73 @@
+/** The slow cases of faults.test.ts. */
+
+import assert from "node:assert/strict";
+import { readFileSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { spawnQuorate, pollUntil } from "../../checker/cli/sweep/processes.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+import { testAtomicWrites } from "./faults.support.ts";
+import type { ProcessResult } from "./faults.support.ts";
+
+/**
+ * The arguments of a check of two variants. The first variant fails quickly and writes a trace, and
+ * the second runs until it is interrupted. The time limit only guards against a hang.
+ */
+const twoChecks = [
+  "check",
+  "mutant:two-votes-in-one-term",
+  "etcd-3.1.4+prevote",
+  "--property",
+  "ElectionSafety",
+  "--delay",
+  "0",
+  "--max-seconds",
+  "1200",
+  "--quiet",
+];
+
+/** Sends the signal during the second search, once the first trace exists. */
+async function runAndSignal(signal: NodeJS.Signals, out: string): Promise<ProcessResult> {
+  const run = spawnQuorate([...twoChecks, "--out", out]);
+  try {
+    await pollUntil("the first trace", 600, () => listJsonFiles(out).length > 0);
+  } finally {
+    run.child.kill(signal);
+  }
+  return { status: await run.ended, stdout: run.out(), stderr: run.err() };
+}
+
+const listJsonFiles = (out: string): readonly string[] =>
+  readdirSync(out).filter((name) => name.endsWith(".json"));
+
+function assertValidTraces(out: string): void {
+  const names = listJsonFiles(out);
+  assert.notEqual(names.length, 0);
+  for (const name of names) {
+    assert.ok(
+      parseQuorateDocument("quorate-trace", readFileSync(join(out, name), "utf8")).ok,
+      name,
+    );
+  }
+}
+
+for (const signal of ["SIGINT", "SIGTERM"] as const) {
+  test(`${signal} stops a search with a partial report and valid files`, async (context) => {
+    const out = createTempDirectory(context);
+    const { status, stdout, stderr } = await runAndSignal(signal, out);
+    // A violation takes precedence over an unknown verdict.
+    assert.deepEqual([status, stderr], [1, ""]);
+    assert.match(stdout, /the search was\s+interrupted/);
+    assertValidTraces(out);
+  });
+}
+
+test("SIGKILL leaves only valid files", async (context) => {
+  const out = createTempDirectory(context);
+  assert.equal((await runAndSignal("SIGKILL", out)).status, null);
+  assertValidTraces(out);
+});
+
+testAtomicWrites([0, 1, 2, 3, 4]);

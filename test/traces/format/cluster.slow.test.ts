@@ -1,0 +1,5 @@
+/** The slow cases of cluster.test.ts. */
+
+import { testRandomWalks } from "./cluster.support.ts";
+
+testRandomWalks(40);

@@ -1,0 +1,14 @@
+/** The slow cases of exported-formats.test.ts. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+import { gzipSync } from "node:zlib";
+
+import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
+
+test("rejects a decompression bomb", async () => {
+  const chunk = gzipSync(`${"x".repeat(1 << 20)}\n`);
+  const chunks = Array.from({ length: 70 }, () => chunk);
+  const read = await readHistoryFromStreams([{ name: "bomb.gz", chunks }]);
+  assert.match(read.ok ? "" : read.error, /compression ratio exceeds/);
+});
