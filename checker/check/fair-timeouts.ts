@@ -13,7 +13,7 @@ import { asTerm } from "../../model/raft/ids.ts";
 import { createMessage } from "../../model/raft/message.ts";
 import type { MessageType } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
-import { createTransitionSystemForSetup } from "../variants/transition-system.ts";
+import { createCluster } from "../../model/reductions/compose.ts";
 import { withoutStateSpaceReductions } from "../methods/exhaustive/reductions.ts";
 
 /** A member that does not campaign within this many base election timeouts is taken never to. */
@@ -28,7 +28,7 @@ export function explainUnfairTimeouts(setup: ModelSetup): string | null {
   const { delay, skew } = setup.searchConfig.network;
   if (typeof delay !== "number" || skew === "async") return null;
   const searchConfig = withoutStateSpaceReductions(setup.searchConfig);
-  const { initial, steps, memberRules } = createTransitionSystemForSetup({
+  const { initial, steps, memberRules } = createCluster({
     ...setup,
     searchConfig,
   });

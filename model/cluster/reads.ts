@@ -11,7 +11,7 @@
  */
 
 import type { ClientReadEffect } from "./environment.ts";
-import { createEmptySharedEffect } from "./member-transition.ts";
+import { createSharedEffect } from "./member-transition.ts";
 import type { ModelMemberTransition } from "./member-transition.ts";
 import { knowsLeader } from "./member.ts";
 import type { Member, ReadIndexLoopState } from "./member.ts";
@@ -118,7 +118,7 @@ function applyReadResult(
     ...transition,
     localState: next,
     sharedEffect: {
-      ...(transition.sharedEffect ?? createEmptySharedEffect(before.node.id - 1)),
+      ...(transition.sharedEffect ?? createSharedEffect(before)),
       read,
     },
   };

@@ -1,6 +1,8 @@
 import type { SearchConfig } from "./config.ts";
 import type { Scenario } from "./scenarios.ts";
+import { defaultMemberIdentities } from "./scenarios.ts";
 import type { RaftVariant } from "./variants.ts";
+import type { RaftRules } from "../raft/rules.ts";
 
 /**
  * A fully resolved model: the protocol rules, the scenario, and the network, bounds and reductions.
@@ -10,3 +12,16 @@ export interface ModelSetup {
   readonly scenario: Scenario;
   readonly searchConfig: SearchConfig;
 }
+
+/** Combines the variant's rules with the scenario's settings, before any overrides for a member. */
+export const resolveSetupRules = ({
+  variant,
+  scenario,
+}: Pick<ModelSetup, "variant" | "scenario">): RaftRules => ({
+  ...variant.rules,
+  members: defaultMemberIdentities(scenario.members).map(({ node }) => node),
+  electionTick: scenario.electionTick,
+  heartbeatTick: 1,
+  maxInflight: 256,
+  oneEntryPerAppend: scenario.oneEntryPerAppend,
+});

@@ -11,9 +11,12 @@
  */
 
 import type { NodeId } from "../raft/ids.ts";
+import { createSnapshotStatusMessage } from "../raft/step.ts";
 import type { NetworkModel } from "./config.ts";
 import type { ModelMemberTransition } from "./member-transition.ts";
 import type { Member } from "./member.ts";
+import { expandStep } from "./transition-context.ts";
+import type { TransitionContext } from "./transition-context.ts";
 
 /** Returns the first peer whose snapshot must be reported before the next tick, or null. */
 export function findOverdueSnapshotPeer(
@@ -42,4 +45,28 @@ export function countSnapshotTicks(
   const snapshotTicks = isWaiting ? before + Number(isCounted) : 0;
   if (snapshotTicks === before) return transition;
   return { ...transition, localState: snapshotTicks === 0 ? others : { ...others, snapshotTicks } };
+}
+
+/** Lists the reports that the transfer of a snapshot to member `to` has failed, or has succeeded. */
+export function listSnapshotReports(
+  member: Member,
+  to: NodeId,
+  context: TransitionContext,
+): ModelMemberTransition[] {
+  return [true, false].flatMap((hasFailed) => {
+    const message = createSnapshotStatusMessage(member.node, to, hasFailed);
+    const action = { kind: "reportSnapshot", member: member.node.id, to, hasFailed } as const;
+    return expandStep(member, { kind: "deliver", message }, action, { clock: "waits" }, context);
+  });
+}
+
+/** Lists the reports that may come at any time because, with unbounded skew, none is ever overdue. */
+export function listUntimedSnapshotReports(
+  member: Member,
+  context: TransitionContext,
+): ModelMemberTransition[] {
+  if (!context.hasBudget("compactions") || context.searchConfig.network.skew !== "async") return [];
+  return member.node.progress
+    .filter(({ state }) => state === "snapshot")
+    .flatMap(({ id }) => listSnapshotReports(member, id, context));
 }

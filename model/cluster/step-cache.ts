@@ -55,10 +55,10 @@ export function createStepCache(
   /** The cached outcomes, indexed by interned node ID and then by input. */
   const outcomesByNode: Map<number | string, readonly StepOutcomeWithProbability[]>[] = [];
   const hashCons = createHashConsTables();
-  const rulesOf = ({ id }: NodeState): RaftRules => rulesForMember(memberRules, id - 1);
+  const rulesOf = ({ id }: NodeState): RaftRules => memberRules[id - 1]!;
   const run: RunStep = (node, input, draws) =>
     stepNode(node, withTimeoutDraws(input, draws), rulesOf(node));
-  const module = getVariantModuleTransitions(rulesForMember(memberRules, 0));
+  const module = getVariantModuleTransitions(memberRules[0]!);
   const options = { timeouts, normalizedFromTerm };
   const expiryByNode: number[] = [];
   function branchesOf(
@@ -103,13 +103,6 @@ export function createStepCache(
       return computed;
     },
   };
-}
-
-/** Returns the rules of the member with this process index. Throws if there is no such member. */
-export function rulesForMember(memberRules: readonly RaftRules[], processIndex: number): RaftRules {
-  const rules = memberRules[processIndex];
-  if (rules === undefined) throw new Error(`process ${processIndex} has no rules`);
-  return rules;
 }
 
 type RunStep = (

@@ -35,7 +35,7 @@ import type { Message, MessageType } from "../raft/message.ts";
 import type { ModelMemberTransition } from "../cluster/member-transition.ts";
 import { nodeStateKey } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
-import type { TransitionContext } from "../cluster/transitions.ts";
+import type { TransitionContext } from "../cluster/transition-context.ts";
 import type { NodeState } from "../raft/node.ts";
 
 const responseTypes: readonly MessageType[] = [
@@ -62,10 +62,9 @@ export interface AmpleConditions {
 
 /** Returns the index of the first ample transition, or null. */
 export function findAmpleTransition(
-  processIndex: number,
   member: Member,
   transitions: readonly ModelMemberTransition[],
-  { searchConfig, hasBudget, isTarget, steps, changes, faultConfig }: TransitionContext,
+  { searchConfig, hasBudget, isTarget, steps, changes, scenario }: TransitionContext,
 ): number | null {
   // Nothing else can happen to a member during its tick advance, so a tick without effect is ample.
   if (member.advancing) {
@@ -76,15 +75,15 @@ export function findAmpleTransition(
   }
   // A paused member cannot receive messages, so a pause does not commute with any delivery to that
   // member.
-  const mayPause = faultConfig.pauseTicks !== undefined && hasBudget("partitions");
-  if (mayPause && isTarget(processIndex)) return null;
+  const mayPause = scenario.pauseTicks !== undefined && hasBudget("partitions");
+  if (mayPause && isTarget(member)) return null;
   const mayChangeMembers = changes.length > 0 && searchConfig.network.delay !== "sync";
   // Reads also rule out case 2: a heartbeat response may confirm a read that is requested after the
   // response was sent (etcd#20418), so the order of the two matters.
   const mayReceiveRequests = requestBudgets.some(hasBudget) || mayChangeMembers;
   const deliversBeforeTick =
     getMaxMessageDelayTicks(searchConfig.network) === 0 && member.pendingAdvanceTicks === 0;
-  const mayLose = hasBudget("losses") || (isTarget(processIndex) && hasBudget("partitions"));
+  const mayLose = hasBudget("losses") || (isTarget(member) && hasBudget("partitions"));
   const areResponsesIndependent =
     searchConfig.network.order === "fifo" && deliversBeforeTick && !mayReceiveRequests;
   const index = transitions.findIndex(({ action }) => {

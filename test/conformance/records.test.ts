@@ -11,17 +11,15 @@ import {
 } from "./records.ts";
 import type { RecordedInitialState, RecordedMessage } from "./records.ts";
 import { buildModelSetup } from "../support/model.ts";
-import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import { messageKey, nodeStateKey } from "../../model/cluster/member.ts";
+import { createCluster } from "../../model/reductions/compose.ts";
 import { createUnreducedStateMachine } from "../../checker/methods/exhaustive/concretize.ts";
 import { createSeededRandom } from "../support/random-walks.ts";
 
 test("round-trips the states and messages of random walks", () => {
   let [states, messages] = [0, 0];
   for (let seed = 1; seed <= 6; seed += 1) {
-    const cluster = createTransitionSystemForSetup(
-      buildModelSetup("etcd-3.4+prevote", { scenario: "bootstrap" }),
-    );
+    const cluster = createCluster(buildModelSetup("etcd-3.4+prevote", { scenario: "bootstrap" }));
     const { rules } = cluster;
     const machine = createUnreducedStateMachine(cluster);
     const random = createSeededRandom(seed);

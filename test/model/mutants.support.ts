@@ -8,7 +8,6 @@ import { computeReducedSuccessors } from "../checker/explore/naive-search.ts";
 import type { InvariantProperty } from "../../checker/explore/system.ts";
 import { findInvariant, safetyProperties } from "../../checker/properties/properties.ts";
 import { buildModelSetup } from "../support/model.ts";
-import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { clusterStateKey } from "../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
@@ -16,6 +15,7 @@ import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import type { ObservableEnvironmentState } from "../../model/cluster/environment.ts";
 import type { ObservableMemberState } from "../../model/cluster/member.ts";
+import { createCluster } from "../../model/reductions/compose.ts";
 import { exploreWithTestDefaults } from "../checker/explore/search-helpers.ts";
 
 type ObservedInvariant = InvariantProperty<ObservableMemberState, ObservableEnvironmentState>;
@@ -87,7 +87,7 @@ export function testMutantsAndVariants({
     test(`${mutant.name} violates ${mutant.caughtBy}, and its base variant does not`, async (context) => {
       const setup = resolveMutantSetup(mutant);
       const property = getInvariant(mutant.caughtBy);
-      const system = createTransitionSystemForSetup(setup);
+      const system = createCluster(setup);
       const limits = limitStates(1_000_000);
       const explored = await exploreWithTestDefaults(system, {
         properties: [property],
@@ -102,13 +102,10 @@ export function testMutantsAndVariants({
       assertCounterexample(system, property, path);
       context.diagnostic(`${violation.depth} steps, ${explored.states} states`);
 
-      const baseline = await exploreWithTestDefaults(
-        createTransitionSystemForSetup(withoutBug(setup)),
-        {
-          properties: [property],
-          limits: limitStates(500 + Math.ceil(1.2 * explored.states)),
-        },
-      );
+      const baseline = await exploreWithTestDefaults(createCluster(withoutBug(setup)), {
+        properties: [property],
+        limits: limitStates(500 + Math.ceil(1.2 * explored.states)),
+      });
       assert.deepEqual(baseline.violations, [null]);
       assert.ok(
         baseline.frontier === 0 || baseline.depth > violation.depth,
@@ -121,7 +118,7 @@ export function testMutantsAndVariants({
     test(`${variant.name} satisfies every invariant, and exercises each in at least one scenario`, async () => {
       const unexercised = new Set(safetyProperties.map(({ name }) => name));
       for (const scenario of scenarioNames) {
-        const system = createTransitionSystemForSetup(
+        const system = createCluster(
           buildModelSetup(variant.name, { scenario, budgets: {}, searchConfig: {} }),
         );
         const limits = limitStates(maxStates);

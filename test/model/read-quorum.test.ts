@@ -10,11 +10,11 @@ import {
   listEnabledSteps,
 } from "../../checker/methods/exhaustive/concretize.ts";
 import { buildModelSetup } from "../support/model.ts";
-import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import { addReadRequest, receiveReadAck } from "../../model/raft/read-only.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
+import { createCluster } from "../../model/reductions/compose.ts";
 import { withInvariantReductions } from "../../checker/methods/exhaustive/reductions.ts";
 import { linearizableReadsInvariant } from "../../checker/properties/invariants.ts";
 import { buildModel } from "../../checker/check/options/setup.ts";
@@ -24,7 +24,7 @@ const [voter, learner, leader] = [1, 2, 3] as [NodeId, NodeId, NodeId];
 /** Creates a leader with one other voter and one learner. */
 function createLeader(overrides: Partial<RaftRules> = {}) {
   const setup = buildModelSetup("etcd-3.6", { scenario: "reads" });
-  const cluster = createTransitionSystemForSetup(setup);
+  const cluster = createCluster(setup);
   const rules = { ...cluster.rules, ...overrides };
   const initial = cluster.initial[0].localStates[leader - 1]!.node;
   const base = {
@@ -87,7 +87,7 @@ const describeAction = (action: ClusterAction): string =>
 function reachesStaleRead(variant: string): boolean {
   const setup = buildModel(variant, { scenario: "reads" });
   const searchConfig = withInvariantReductions(setup.searchConfig, linearizableReadsInvariant);
-  const cluster = createTransitionSystemForSetup({ ...setup, searchConfig });
+  const cluster = createCluster({ ...setup, searchConfig });
   let states = [...cluster.initial];
   for (const expected of staleReadSteps) {
     states = states

@@ -14,9 +14,10 @@ import type { Member } from "../../model/cluster/member.ts";
 import { builtInScenarios } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { etcd3_4RaftRules } from "../../model/cluster/variants.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import type { RaftLog, NodeState, PeerProgress } from "../../model/raft/node.ts";
-import type { RaftRules } from "../../model/raft/rules.ts";
+import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
 
 /** A copy of type `T` that replaces branded terms, indexes and member IDs with plain numbers. */
 export type Unbranded<T> = T extends number ? number : { [Key in keyof T]: Unbranded<T[Key]> };
@@ -49,6 +50,22 @@ export function buildScenario(fields: ScenarioFixtureOverrides = {}): Scenario {
   const rejoin = builtInScenarios.find(({ name }) => name === "rejoin")!;
   return { ...rejoin, ...fields, budgets: { ...rejoin.budgets, ...fields.budgets } } as Scenario;
 }
+
+/** Builds a setup from the fields in which it differs from etcd 3.4 in the rejoin scenario. */
+export const buildFixtureSetup = (
+  config: SearchConfigOverrides = {},
+  scenario: ScenarioFixtureOverrides = {},
+  rules: Partial<VersionRules> = {},
+): ModelSetup => ({
+  variant: {
+    name: "test",
+    description: "",
+    rules: { ...etcd3_4RaftRules, ...rules },
+    caughtBy: null,
+  },
+  scenario: buildScenario(scenario),
+  searchConfig: buildSearchConfig(config),
+});
 
 /**
  * Builds a log from a string with one digit per entry, which gives the entry's term. Entries before

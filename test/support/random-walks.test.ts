@@ -3,8 +3,8 @@ import test from "node:test";
 
 import { createUnreducedStateMachine } from "../../checker/methods/exhaustive/concretize.ts";
 import { buildModelSetup } from "./model.ts";
-import { createTransitionSystemForSetup } from "../../checker/variants/transition-system.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
+import { createCluster } from "../../model/reductions/compose.ts";
 import type { ClusterStepWithOutputs } from "../../traces/format/record.ts";
 import { listRandomWalkActions } from "../checker/explore/search-helpers.ts";
 import { createSeededRandom } from "./random-walks.ts";
@@ -42,9 +42,7 @@ const manyFaults = {
 
 test("random walks are determined by their seed and cover every kind of enabled action", () => {
   const options = { scenario: "bootstrap", electionTick: 4, ...manyFaults };
-  const machine = createUnreducedStateMachine(
-    createTransitionSystemForSetup(buildModelSetup("etcd-3.4", options)),
-  );
+  const machine = createUnreducedStateMachine(createCluster(buildModelSetup("etcd-3.4", options)));
   const walks = Array.from({ length: 16 }, (_, seed) => listRandomWalkActions(machine, seed, 120));
   assert.deepEqual(walks[3], listRandomWalkActions(machine, 3, 150).slice(0, 120));
   assert.notDeepEqual(walks[3], walks[4]);

@@ -9,8 +9,6 @@ import { defaultSearchConfig } from "../../../model/cluster/config.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import type { FaultBudgets } from "../../../model/cluster/config.ts";
 import {
-  getScenarioClusterSettings,
-  createInitialState,
   resolveMemberRules,
   builtInScenarios,
   listScenarioConfChanges,
@@ -32,6 +30,8 @@ import { UsageError } from "../../usage-error.ts";
 import { toFlagName } from "../../../traces/format/options.ts";
 import type { Property } from "../../properties/properties.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { resolveSetupRules } from "../../../model/cluster/setup.ts";
+import { createInitialState } from "../../../model/cluster/initial-state.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.
@@ -94,7 +94,7 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
 
 /** Describes the first of a scenario's membership changes that can never be made, if any. */
 function findChangeProblem({ variant, scenario, searchConfig }: ModelSetup): string | null {
-  const { module, ...rules } = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
+  const { module, ...rules } = resolveSetupRules({ variant, scenario });
   const nodes = createInitialState(rules, scenario, searchConfig).localStates.map(
     ({ node }) => node,
   );
@@ -123,7 +123,7 @@ export function findUnusableBudgets({
   } = scenario;
   // Build the initial state without the variant module, which does not affect which members are up.
   // Errors in the module's restart handling are reported later, by the search.
-  const { module, ...rules } = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
+  const { module, ...rules } = resolveSetupRules({ variant, scenario });
   const members = createInitialState(rules, scenario, searchConfig).localStates;
   const targets = members.filter(({ node }) => scenario.targets.includes(node.id));
   // A member that is about to be added can start even if the restart budget is 0.
@@ -187,7 +187,7 @@ function canAnyMemberKnowLeader(
   mayStart: boolean,
 ): boolean {
   const { targets, budgets, flappingLinks = [], unlimitedFaults = false } = scenario;
-  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
+  const rules = resolveSetupRules({ variant, scenario });
   if (members.some(({ up, node }) => up && knowsLeader(node))) return true;
   // A variant module or a membership change may redefine the quorum, and a flapping link may heal.
   if (

@@ -16,7 +16,6 @@ import type { Member } from "../../../model/cluster/member.ts";
 import {
   createTransitionFromRaftStep,
   createTransitionWithoutRaftStep,
-  noEnvironmentEffects,
 } from "../../../model/cluster/member-transition.ts";
 import type { ModelMemberTransition } from "../../../model/cluster/member-transition.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
@@ -219,10 +218,9 @@ export class GuidedExecution {
       const outcome = cluster.steps.outcomes(member.node, { kind: "deliver", message })[0]!;
       const transition = createTransitionFromRaftStep(
         { kind: "deliver", member: member.node.id, message, draws: outcome.draws },
-        i,
         dequeueMessage(member, position),
         outcome,
-        noEnvironmentEffects,
+        {},
       );
       const lines = transition.events.filter(({ kind }) => electionLineKinds.has(kind));
       return {
@@ -371,7 +369,7 @@ export class GuidedExecution {
       if (awaitsVote || this.countAlike(member, message) <= needed) continue;
       const after = dequeueMessage(member, member.inbox.indexOf(envelope));
       const action = { kind: "lose", member: member.node.id, message } as const;
-      this.apply(i, createTransitionWithoutRaftStep(action, after, null));
+      this.apply(i, createTransitionWithoutRaftStep(action, after));
     }
   }
 }

@@ -17,13 +17,11 @@ import {
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 import { nodeStateKey, messageKey } from "../../../model/cluster/member.ts";
 import { extractRaftStepEffects } from "../../../model/cluster/member-transition.ts";
-import {
-  createInitialState,
-  getScenarioClusterSettings,
-} from "../../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import type { StepCache } from "../../../model/cluster/step-cache.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
+import { resolveSetupRules } from "../../../model/cluster/setup.ts";
+import { createInitialState } from "../../../model/cluster/initial-state.ts";
 import { withTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
@@ -193,7 +191,7 @@ function createContext(
   given: Scenario,
   { isPunctual }: Strategy,
 ): GuidedExecutionContext {
-  const rules = { ...variant.rules, ...getScenarioClusterSettings(given) };
+  const rules = resolveSetupRules({ variant, scenario: given });
   const timing = new EpisodeTimingConstraints(episode, { ...given, isPunctual });
   const lookAhead = new LookAhead(episode, rules, timing);
   const scenario: Scenario = {
@@ -201,12 +199,8 @@ function createContext(
     ...(lookAhead.hasRequestAcrossRestart() && { queuesWhileDown: true }),
   };
   const cluster = createUnreducedCluster(
-    variant.name,
-    rules,
-    allowAllFaults(scenario),
-    guidedSearchConfig,
-    undefined,
-    createUncachedSteps(rules),
+    { variant, scenario: allowAllFaults(scenario), searchConfig: guidedSearchConfig },
+    { steps: createUncachedSteps(rules) },
   );
   return { episode, scenario, cluster, timing, lookAhead };
 }

@@ -8,7 +8,6 @@ import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import { zeroFaultBudgets, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
-import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import { stepNode } from "../../../model/raft/step.ts";
@@ -22,8 +21,9 @@ import {
   findFirstViolation,
   listStates,
 } from "../../methods/exhaustive/concretize.ts";
-import { createReferenceSystem } from "../../variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { resolveSetupRules } from "../../../model/cluster/setup.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { applyTransition } from "../../explore/successors.ts";
 import { findInvariant } from "../../properties/properties.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
@@ -100,7 +100,7 @@ export function reproduceEpisode(
       ? recordRoundsCounterexample(setup, actions, electionRounds)
       : recordTrace(
           { ...setup, claim: { kind: "walk", property: "MatchesLogs" }, reason: summary },
-          createUnreducedStateMachine(createReferenceSystem(setup)),
+          createUnreducedStateMachine(createCluster(setup, stepNode)),
           path,
         );
   const timedSteps = trace.steps.map((step, i) => ({ ...step, timeMs: stepTimesMs[i]! }));
@@ -198,19 +198,11 @@ const stricterNetworks: readonly (readonly SearchConfigOverrides[])[] = [
  * action is not enabled.
  */
 function takeActions(
-  { variant, scenario, searchConfig }: ModelSetup,
+  setup: ModelSetup,
   actions: readonly ClusterAction[],
 ): ClusterStepWithOutputs[] | null {
-  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
-  const steps = createUncachedSteps(rules, stepNode);
-  const cluster = createUnreducedCluster(
-    variant.name,
-    rules,
-    scenario,
-    searchConfig,
-    undefined,
-    steps,
-  );
+  const steps = createUncachedSteps(resolveSetupRules(setup), stepNode);
+  const cluster = createUnreducedCluster(setup, { steps });
   const path: ClusterStepWithOutputs[] = [];
   for (const action of actions) {
     const state = path.at(-1)?.after ?? cluster.initial[0];
@@ -242,7 +234,7 @@ function recordRoundsCounterexample(
     searchConfig: overrideSearchConfig(baseSetup.searchConfig, { maxCampaigns: rounds }),
   };
   const property = findInvariant(`ElectionRounds:${rounds - 1}`)!;
-  const cluster = createReferenceSystem(setup);
+  const cluster = createCluster(setup, stepNode);
   const machine = createUnreducedStateMachine(cluster);
   const path = takeActions(setup, actions) ?? [];
   const found = findFirstViolation(cluster, property, listStates(cluster, path));

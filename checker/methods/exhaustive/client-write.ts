@@ -20,7 +20,7 @@ import {
   leaderChangeLabels,
 } from "../../../model/cluster/edge-labels.ts";
 import type { ClusterEnvironment, SharedEffect } from "../../../model/cluster/environment.ts";
-import { createEmptySharedEffect } from "../../../model/cluster/member-transition.ts";
+import { createSharedEffect } from "../../../model/cluster/member-transition.ts";
 import type { ModelMemberTransition } from "../../../model/cluster/member-transition.ts";
 import { knowsLeader } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -136,7 +136,7 @@ export function withClientWrite(
         ordersDeliveries ? transition.kind === "deliver" : transition === transitions[ample ?? -1],
       );
       return {
-        transitions: allowed.map((transition) => trackWrite(processIndex, member, transition)),
+        transitions: allowed.map((transition) => trackWrite(member, transition)),
         ample: first === -1 ? null : first,
         refused,
       };
@@ -159,16 +159,12 @@ export function withClientWrite(
   };
 }
 
-function trackWrite(
-  processIndex: number,
-  { node }: Member,
-  transition: ModelMemberTransition,
-): ModelMemberTransition {
+function trackWrite({ node }: Member, transition: ModelMemberTransition): ModelMemberTransition {
   const after = transition.localState.node;
   const staysLeader = node.role === "leader" && after.role === "leader";
   const appends = staysLeader && lastIndex(after.log) > lastIndex(node.log);
   if (!appends && transition.kind !== "propose") return transition;
-  const effect = transition.sharedEffect ?? createEmptySharedEffect(processIndex);
+  const effect = transition.sharedEffect ?? createSharedEffect(transition.localState);
   const sharedEffect: EffectWithWrite = { ...effect, appends, isLeaderless: !knowsLeader(node) };
   return { ...transition, sharedEffect };
 }

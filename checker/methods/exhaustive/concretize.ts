@@ -7,6 +7,9 @@ import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
+import { stepNode } from "../../../model/raft/step.ts";
+import { ensureVariantModuleLoaded } from "../../variants/load.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { readScenario } from "../../../traces/format/record.ts";
 import type {
@@ -16,7 +19,6 @@ import type {
 } from "../../../traces/format/record.ts";
 import { canonicalizeState, computeSuccessors, applyRelabeling } from "../../explore/successors.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
-import { createReferenceSystem } from "../../variants/transition-system.ts";
 
 const hashDigits = 12;
 
@@ -240,9 +242,11 @@ function sortedSignatures(
 /** Creates the transition system in which a trace was recorded. */
 export function createClusterForTrace(trace: Trace): ClusterTransitionSystem {
   const { variant, rules, network, bounds, reductions } = trace;
-  return createReferenceSystem({
-    variant: { name: variant, rules, description: "", caughtBy: null },
-    scenario: readScenario(trace),
-    searchConfig: { network, bounds, reductions },
-  });
+  const recorded = { name: variant, rules, description: "", caughtBy: null };
+  ensureVariantModuleLoaded(recorded);
+  const searchConfig = { network, bounds, reductions };
+  return createCluster(
+    { variant: recorded, scenario: readScenario(trace), searchConfig },
+    stepNode,
+  );
 }

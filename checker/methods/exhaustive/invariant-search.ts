@@ -9,6 +9,8 @@ import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
+import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import { listSearchGaps, withinCampaignBound } from "./search-gaps.ts";
@@ -24,10 +26,6 @@ import {
   findFirstViolation,
   listStates,
 } from "./concretize.ts";
-import {
-  createReferenceSystem,
-  createTransitionSystemForSetup,
-} from "../../variants/transition-system.ts";
 import { labelSearch, toMethodSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import type { FinishedSearch } from "./finished-search.ts";
@@ -130,12 +128,14 @@ export async function searchInvariants(
   return { findings, searches: [toMethodSearch(search)] };
 }
 
-const createClusterForProperties = (
+function createClusterForProperties(
   setup: ModelSetup,
   properties: readonly ClusterInvariant[],
-  create = createTransitionSystemForSetup,
-): ClusterTransitionSystem =>
-  properties.some(isUserProperty) ? withFullStateObservation(create(setup)) : create(setup);
+  step?: typeof stepNode,
+): ClusterTransitionSystem {
+  const cluster = createCluster(setup, step);
+  return properties.some(isUserProperty) ? withFullStateObservation(cluster) : cluster;
+}
 
 /**
  * Describes what a search that found no violation of an invariant has shown.
@@ -233,7 +233,7 @@ function recordCounterexample(
   { setup, explored, violation }: Counterexample,
   property: ClusterInvariant,
 ): Trace | null {
-  const cluster = createClusterForProperties(setup, [property], createReferenceSystem);
+  const cluster = createClusterForProperties(setup, [property], stepNode);
   const path = concretizePath(
     cluster,
     violation.path().slice(1),

@@ -6,6 +6,7 @@
 import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
 import { toObservableMemberState } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import { listTimeoutAssignments, withFixedTimeouts } from "./fixed-timeouts.ts";
 import { analyzeProgressProperties } from "./progress-analysis.ts";
@@ -13,7 +14,6 @@ import type { Budget } from "../../explore/budget.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
-import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import { exploreStateGraph, labelSearch } from "./finished-search.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import { selectScenarioProperties } from "../method.ts";
@@ -60,7 +60,7 @@ async function searchForLassos(
   properties: readonly ProgressProperty[],
   budget: Budget,
 ): Promise<MethodOutcome> {
-  const unrestricted = createTransitionSystemForSetup(setup);
+  const unrestricted = createCluster(setup);
   const findings: Finding[] = [];
   const searches: MethodSearch[] = [];
   for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
@@ -87,7 +87,7 @@ export async function listExercisedInvariants(
   budget: Budget,
 ): Promise<ClusterInvariant[]> {
   const setup = { ...original, searchConfig: withoutStateSpaceReductions(original.searchConfig) };
-  const unrestricted = createTransitionSystemForSetup(setup);
+  const unrestricted = createCluster(setup);
   const open = new Set(invariants);
   for (const hasFaults of [false, true]) {
     for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {

@@ -6,6 +6,7 @@ import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { analyzeProgressProperties } from "./progress-analysis.ts";
@@ -20,7 +21,6 @@ import {
   eventuallyStableLeader,
 } from "../../properties/progress-properties.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
-import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import { exploreStateGraph, labelSearch, toMethodSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import type { FinishedSearch } from "./finished-search.ts";
@@ -132,7 +132,7 @@ export async function searchProgress(
   properties: readonly ProgressProperty[],
   budget: Budget,
 ): Promise<MethodOutcome> {
-  const cluster = createTransitionSystemForSetup(setup);
+  const cluster = createCluster(setup);
   const label = labelSearch(setup);
   let latest: readonly Finding[] | undefined;
   let checkpoint = firstCheckpointStates;

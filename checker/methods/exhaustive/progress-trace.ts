@@ -3,6 +3,8 @@
 import { memberKey } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
+import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace, TraceClaim } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import type {
@@ -14,7 +16,6 @@ import type { StatePathEdge } from "./concretize.ts";
 import { findShortestPath } from "./paths.ts";
 import type { GraphPath } from "./paths.ts";
 import type { WorstCasePathOrLasso } from "./progress-analysis.ts";
-import { createReferenceSystem } from "../../variants/transition-system.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import { withoutAbstraction } from "./reductions.ts";
 
@@ -71,7 +72,7 @@ export function recordProgressTrace(
     searchConfig: withoutAbstraction(setup.searchConfig),
   };
   const header = { ...concreteSetup, reason };
-  const machine = createUnreducedStateMachine(createReferenceSystem(concreteSetup));
+  const machine = createUnreducedStateMachine(createCluster(concreteSetup, stepNode));
   const concretize = (paths: readonly GraphPath[]): readonly ClusterStepWithOutputs[] | null => {
     const steps = concretizeSearchPath(search, paths);
     return steps && repeatSteps(machine, [...prefix, ...steps]);

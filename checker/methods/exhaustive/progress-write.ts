@@ -6,6 +6,7 @@
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import {
@@ -19,7 +20,6 @@ import { findStateOnFairCycle, flagStatesWhere } from "./progress-analysis.ts";
 import { listSearchGaps } from "./search-gaps.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { eventuallyCommitted } from "../../properties/progress-properties.ts";
-import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import { exploreStateGraph, findInitialStateIndex, toMethodSearch } from "./finished-search.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import type { Finding, MethodOutcome } from "../method.ts";
@@ -48,7 +48,7 @@ export async function searchClientWrite(
   const { abstraction, timeouts } = setup.searchConfig.reductions;
   const ordersDeliveries =
     abstraction !== "none" && timeouts === "lazy" && setup.variant.rules.module === undefined;
-  const cluster = withClientWrite(createTransitionSystemForSetup(setup), ordersDeliveries);
+  const cluster = withClientWrite(createCluster(setup), ordersDeliveries);
   const initial = [first, ...others] as const;
   const explored = await exploreStateGraph({ ...cluster, initial }, budget);
   const { reductions = [], ...size } = toMethodSearch({ setup, cluster, explored });

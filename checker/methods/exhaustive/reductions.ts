@@ -11,8 +11,8 @@ import {
   defaultMaxCampaignsWithoutNormalization,
 } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
-import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { resolveSetupRules } from "../../../model/cluster/setup.ts";
 import { selectReductions } from "../../../model/reductions/registry.ts";
 import type { ReductionName } from "../../../model/reductions/registry.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
@@ -109,11 +109,7 @@ export function listAppliedReductions({
   scenario,
   searchConfig,
 }: ModelSetup): ReductionName[] {
-  return selectReductions(
-    { ...variant.rules, ...getScenarioClusterSettings(scenario) },
-    scenario,
-    searchConfig,
-  );
+  return selectReductions(resolveSetupRules({ variant, scenario }), scenario, searchConfig);
 }
 
 /** Returns the total number of faults and client requests that a setup allows. */

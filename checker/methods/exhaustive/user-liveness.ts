@@ -4,6 +4,7 @@ import { basename } from "node:path";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { replayTraceSteps } from "../../../traces/format/replay.ts";
 import { createUnreducedStateMachine } from "./concretize.ts";
 import { analyzeGoal } from "./progress-analysis.ts";
@@ -11,7 +12,6 @@ import type { Budget } from "../../explore/budget.ts";
 import { repeatCycle, sampledCycleNote } from "../../properties/growing-cycle.ts";
 import { userLivenessViolationText } from "../../properties/user-property.ts";
 import type { UserLivenessProperty } from "../../properties/user-property.ts";
-import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import { exploreStateGraph, toMethodSearch } from "./finished-search.ts";
 import { selectScenarioProperties } from "../method.ts";
 import type { Finding, Method, MethodOutcome } from "../method.ts";
@@ -53,7 +53,7 @@ async function search(
   property: UserLivenessProperty,
   budget: Budget,
 ): Promise<MethodOutcome> {
-  const cluster = createTransitionSystemForSetup(setup);
+  const cluster = createCluster(setup);
   const finished = { setup, cluster, explored: await exploreStateGraph(cluster, budget) };
   const searches = [toMethodSearch(finished)];
   const isGoal = property.createGoal(cluster.members);

@@ -22,8 +22,8 @@ import {
 } from "./statistics.ts";
 import type { LastElectionDistribution } from "./distribution.ts";
 import { createMarkovChainBuilder } from "./chain.ts";
-import { createTransitionSystemForSetup } from "../../variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 
 export interface OddsOptions {
   /**
@@ -138,7 +138,7 @@ const maxSingleEntries = 50;
 
 function sendsSingleEntries(setup: ModelSetup): boolean {
   if (!setup.scenario.oneEntryPerAppend) return false;
-  const lastIndexes = createTransitionSystemForSetup(setup).initial[0].localStates.map(({ node }) =>
+  const lastIndexes = createCluster(setup).initial[0].localStates.map(({ node }) =>
     lastIndex(node.log),
   );
   return Math.max(...lastIndexes) - Math.min(...lastIndexes) <= maxSingleEntries;
@@ -204,7 +204,7 @@ const listOddsAssumptions = (orders: number): readonly string[] => [
  */
 function createChainCluster(setup: ModelSetup): ClusterTransitionSystem {
   const oneEntryPerAppend = sendsSingleEntries(setup);
-  return createTransitionSystemForSetup({
+  return createCluster({
     variant: setup.variant,
     scenario: { ...setup.scenario, budgets: zeroFaultBudgets, oneEntryPerAppend },
     searchConfig: overrideSearchConfig(defaultSearchConfig, {

@@ -9,11 +9,9 @@ import { createMember, toObservableMemberState } from "../../../model/cluster/me
 import type { Member, ObservableMemberState } from "../../../model/cluster/member.ts";
 import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
 import { advanceReadLoop, createNextReadIndexRequest } from "../../../model/cluster/reads.ts";
-import {
-  createInitialState,
-  getScenarioClusterSettings,
-} from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { resolveSetupRules } from "../../../model/cluster/setup.ts";
+import { createInitialState } from "../../../model/cluster/initial-state.ts";
 import { noIndex, noNode, noTerm } from "../../../model/raft/ids.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import { withTimeoutDraws } from "../../../model/raft/inputs.ts";
@@ -112,11 +110,6 @@ export function drawTimeouts(draw: number, { electionTick }: RaftRules, count = 
     timeouts.push(electionTick + (rest % electionTick));
   return timeouts;
 }
-
-export const resolveSetupRules = ({ variant, scenario }: ModelSetup): RaftRules => ({
-  ...variant.rules,
-  ...getScenarioClusterSettings(scenario),
-});
 
 /** Applies actions to a cluster, and checks invariants after each of them. */
 export class ScheduleRunner {

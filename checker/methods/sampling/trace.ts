@@ -9,6 +9,8 @@ import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import type { Message } from "../../../model/raft/message.ts";
+import { stepNode } from "../../../model/raft/step.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import type {
@@ -22,7 +24,6 @@ import {
 } from "../exhaustive/concretize.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../variants/step-call.ts";
-import { createReferenceSystem } from "../../variants/transition-system.ts";
 import { isPlainDataEqual } from "./plain-data.ts";
 import { ScheduleRunner } from "./runner.ts";
 import type { ScheduleAction, ScheduleStart } from "./runner.ts";
@@ -52,7 +53,7 @@ export function recordCounterexample(
 ): Trace | null {
   const steps = listModelSteps({ start, schedule, property }, step);
   const setup = allowFaults(start.setup, steps);
-  const cluster = createReferenceSystem(setup);
+  const cluster = createCluster(setup, stepNode);
   const machine = createUnreducedStateMachine(cluster);
   const path = followSteps(machine, steps);
   const found = findFirstViolation(cluster, property, listStates(cluster, path));

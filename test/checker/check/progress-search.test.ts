@@ -13,10 +13,10 @@ import { check } from "../../support/api.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { exploreStateGraph } from "../../../checker/methods/exhaustive/finished-search.ts";
 import { continueWithFixedTimeouts } from "../../../checker/methods/exhaustive/progress-continuation.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { searchProgress } from "../../../checker/methods/exhaustive/progress-search.ts";
 import { findProgressProperty } from "../../../checker/properties/properties.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 
 test("a restart that the budget still allows need not happen", async () => {
   const { results, traces } = await check(
@@ -90,7 +90,7 @@ test("a scope is not complete if only a stricter network was searched", async ()
 
 test("the continuation finds nothing if there is no state to continue from", async () => {
   const setup = buildModelSetup("etcd-3.5", { scenario: "partition" });
-  const cluster = createTransitionSystemForSetup(setup);
+  const cluster = createCluster(setup);
   // Each of these states has a leader.
   const explored = await exploreStateGraph(cluster, new Budget({ maxStates: 5 }));
   const properties = [findProgressProperty("EventuallyFollowed")!];

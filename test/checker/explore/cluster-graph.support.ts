@@ -10,13 +10,13 @@ import type { ModelSetupOptions } from "../../support/model.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { assertForRandomSetups } from "../../support/random-config.ts";
 import { computeReducedSuccessors, runNaiveSearch } from "./naive-search.ts";
 import { exploreWithTestDefaults, listOutgoingEdges, pickSearchCounts } from "./search-helpers.ts";
@@ -26,7 +26,7 @@ type ClusterResult = SearchResult<Member, ClusterEnvironment>;
 const limitTo = (maxStates: number) => ({ limits: { maxStates } });
 
 const exploreWithGraph = (setup: ModelSetup, maxStates: number): Promise<ClusterResult> =>
-  exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
+  exploreWithTestDefaults(createCluster(setup), {
     properties: safetyProperties,
     keepsGraph: true,
     ...limitTo(maxStates),
@@ -41,7 +41,7 @@ async function assertExplorerMatchesNaiveSearch(
   setup: ModelSetup,
   maxStates: number,
 ): Promise<void> {
-  const system = createTransitionSystemForSetup(setup);
+  const system = createCluster(setup);
   const first = await exploreWithGraph(setup, maxStates);
   const isComplete = first.stopReason === null;
   if (isComplete) {
@@ -51,7 +51,7 @@ async function assertExplorerMatchesNaiveSearch(
     assert.deepEqual(omit(first.boundHits, ["largeGap"]), naive.refused);
   }
   assertEdgesMatchNaiveSuccessors(system, first, isComplete ? first.states : maxStates / 4);
-  const result = await exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
+  const result = await exploreWithTestDefaults(createCluster(setup), {
     properties: safetyProperties,
     ...limitTo(maxStates),
   });
@@ -139,9 +139,7 @@ export function testAgainstNaiveSearch({
     scenario: string,
     options: Options,
   ): Promise<void> {
-    const system = createTransitionSystemForSetup(
-      buildModelSetup(variant, { scenario, ...options }),
-    );
+    const system = createCluster(buildModelSetup(variant, { scenario, ...options }));
     const limits = { maxStates };
     const explored = await exploreWithTestDefaults(system, { limits, keepsGraph: true });
     assert.ok(explored.graph !== null && explored.graph.states > 0);

@@ -7,13 +7,13 @@ import fc from "fast-check";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { describeStepViolation } from "../../../checker/methods/exhaustive/concretize.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { RaftLog } from "../../../model/raft/node.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { arbitraryModelSetup } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
@@ -129,7 +129,7 @@ export function testOnRandomWalks(runs: number): void {
         (setup, bug, walkChoices) => {
           const { variant, searchConfig, scenario } = setup;
           const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
-          const system = createTransitionSystemForSetup({
+          const system = createCluster({
             variant: { ...variant, rules: { ...variant.rules, bug } },
             scenario: { ...scenario, budgets },
             searchConfig: overrideSearchConfig(searchConfig, { maxCampaigns: null }),

@@ -8,9 +8,9 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { buildModelSetup } from "../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { testOnRandomWalks } from "./reference-invariants.support.ts";
 import type { State } from "./reference-invariants.support.ts";
 
@@ -34,15 +34,13 @@ const faults = {
 } as const;
 
 test("a crash drops the messages in flight to the member", () => {
-  const system = createTransitionSystemForSetup(
-    buildModelSetup("etcd-3.4", { ...faults, searchConfig: {} }),
-  );
+  const system = createCluster(buildModelSetup("etcd-3.4", { ...faults, searchConfig: {} }));
   const crashed = runSteps(system, "propose", "crash").localStates.find(({ up }) => !up);
   assert.deepEqual(crashed?.inbox, []);
 });
 
 test("a restarted etcd 3.4 member advances electionTick - 2 ticks once its peers connect", () => {
-  const system = createTransitionSystemForSetup(
+  const system = createCluster(
     buildModelSetup("etcd-3.4", { ...faults, electionTick: 10, searchConfig: {} }),
   );
   const pendingTicks = runSteps(system, "crash", "restart").localStates.map(
@@ -53,9 +51,7 @@ test("a restarted etcd 3.4 member advances electionTick - 2 ticks once its peers
 
 test("a channel holds no more messages than its capacity", () => {
   const searchConfig = { capacity: 2, delay: "async", skew: "async" } as const;
-  const system = createTransitionSystemForSetup(
-    buildModelSetup("etcd-3.4", { ...faults, searchConfig }),
-  );
+  const system = createCluster(buildModelSetup("etcd-3.4", { ...faults, searchConfig }));
   const refusedAfter = (...proposals: readonly string[]): readonly string[] =>
     computeSuccessors(system, runSteps(system, ...proposals)).refused;
   assert.deepEqual(refusedAfter("propose"), []);

@@ -13,20 +13,13 @@ import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { toObservableMemberState } from "../../../model/cluster/member.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
-  buildSearchConfig,
   buildLeader,
   buildMembers,
-  buildRules,
-  buildScenario,
   buildInFlightMessage,
+  buildFixtureSetup,
 } from "../../support/builders.ts";
 
-const unreduced = createUnreducedCluster(
-  "test",
-  buildRules(),
-  buildScenario(),
-  buildSearchConfig(),
-);
+const unreduced = createUnreducedCluster(buildFixtureSetup());
 const cluster = withFullStateObservation(unreduced);
 const members = buildMembers([
   { ...buildLeader(), inbox: [buildInFlightMessage("MsgVote")] },

@@ -4,20 +4,17 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { buildModelSetup } from "../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
+import { resolveSetupRules } from "../../../model/cluster/setup.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import { incrementIndex } from "../../../model/raft/ids.ts";
 import { stepNode } from "../../../model/raft/step.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 
 const setup = buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: {} });
-const [{ node }] = createTransitionSystemForSetup(setup).initial[0].localStates as readonly [
-  Member,
-  ...Member[],
-];
-const rules = { ...setup.variant.rules, ...getScenarioClusterSettings(setup.scenario) };
+const [{ node }] = createCluster(setup).initial[0].localStates as readonly [Member, ...Member[]];
+const rules = resolveSetupRules(setup);
 
 test("a panic leaves the member unchanged and sends no messages", () => {
   const commit = incrementIndex(lastIndex(node.log));

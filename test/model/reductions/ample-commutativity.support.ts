@@ -8,10 +8,10 @@ import fc from "fast-check";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { arbitraryModelSetup } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
@@ -125,7 +125,7 @@ function assertCommutesWithAdvance(
 }
 
 function checkRandomWalk(setup: ModelSetup, choices: readonly number[]): number {
-  const system = createTransitionSystemForSetup(setup);
+  const system = createCluster(setup);
   let compared = 0;
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { assertForRandomSetups } from "../../support/random-config.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
@@ -89,7 +89,7 @@ export function testAmpleConditions(runs: number): void {
   test("the chosen ample step commutes with every other step", async (context) => {
     let compared = 0;
     await assertForRandomSetups(context, runs, async (setup, choices) => {
-      const cluster = createTransitionSystemForSetup(setup);
+      const cluster = createCluster(setup);
       let state: State = cluster.initial[0];
       for (const choice of choices) {
         const steps = listSteps(cluster, state);

@@ -8,7 +8,6 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { buildModelSetup } from "../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import { noNode, noTerm, asTerm } from "../../../model/raft/ids.ts";
@@ -18,11 +17,12 @@ import { createMessage } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { isAmpleDelivery } from "../../../model/reductions/partial-order.ts";
 import type { AmpleConditions } from "../../../model/reductions/partial-order.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { testAmpleConditions } from "./ample-conditions.support.ts";
 
 testAmpleConditions(8);
 
-const [follower, , leader] = createTransitionSystemForSetup(
+const [follower, , leader] = createCluster(
   buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: {} }),
 ).initial[0].localStates.map(({ node }) => node) as [NodeState, NodeState, NodeState];
 
@@ -243,7 +243,7 @@ test("a response is not ample if a partition or the tick advance after a restart
       searchConfig,
     });
     const scenario = { ...setup.scenario, targets: [leader.id] };
-    const { initial, transitions } = createTransitionSystemForSetup({ ...setup, scenario });
+    const { initial, transitions } = createCluster({ ...setup, scenario });
     const processIndex = leader.id - 1;
     const member = {
       ...initial[0].localStates[processIndex],

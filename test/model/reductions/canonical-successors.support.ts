@@ -8,9 +8,9 @@ import fc from "fast-check";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { canonicalizeState, computeSuccessors } from "../../../checker/explore/successors.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { arbitraryModelSetup } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
@@ -61,7 +61,7 @@ function walk(
   choices: readonly number[],
   visit: (system: ClusterTransitionSystem, state: State) => void,
 ): void {
-  const system = createTransitionSystemForSetup(setup);
+  const system = createCluster(setup);
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {
     if (state === undefined || hitsBound(system, state)) return;

@@ -7,12 +7,12 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { buildModelSetup } from "../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { asLogIndex, asNodeId } from "../../../model/raft/ids.ts";
 import { enqueueMessage } from "../../../model/cluster/member.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { canonicalKeyOf, testCanonicalForms } from "./canonical-successors.support.ts";
 
 test("the canonical order of unordered messages is the same for small and large indexes", () => {
@@ -20,7 +20,7 @@ test("the canonical order of unordered messages is the same for small and large 
     budgets: {},
     searchConfig: { order: "any" },
   });
-  const system = createTransitionSystemForSetup({ variant, ...setup });
+  const system = createCluster({ variant, ...setup });
   const [initial] = system.initial;
   const buildResponse = (from: NodeState, index: number): Message =>
     createMessage(asNodeId(3), "MsgAppResp", from, { index: asLogIndex(index) });

@@ -1,5 +1,5 @@
 /**
- * Tests the reductions that prune transitions, as createReducedCluster combines them. An "ample"
+ * Tests the reductions that prune transitions, as createCluster combines them. An "ample"
  * transition is one that can be explored instead of all others (see partial-order.ts), and a "dead"
  * message is one that can never have an effect (see dead-messages.ts).
  */
@@ -11,8 +11,7 @@ import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { stepWithoutOutput } from "../../../model/raft/inputs.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import type { RaftRules } from "../../../model/raft/rules.ts";
-import { createReducedCluster } from "../../../model/reductions/compose.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { createDeadMessageFilter } from "../../../model/reductions/dead-messages.ts";
 import { isAmpleDelivery } from "../../../model/reductions/partial-order.ts";
 import { selectReductions } from "../../../model/reductions/registry.ts";
@@ -26,24 +25,12 @@ import {
   buildRules,
   buildScenario,
   buildInFlightMessage,
+  buildFixtureSetup,
 } from "../../support/builders.ts";
-import type {
-  FixtureOverrides,
-  MemberFixtureOverrides,
-  ScenarioFixtureOverrides,
-} from "../../support/builders.ts";
+import type { MemberFixtureOverrides, ScenarioFixtureOverrides } from "../../support/builders.ts";
 
-const createCluster = (
-  config: SearchConfigOverrides = {},
-  scenario: ScenarioFixtureOverrides = {},
-  rules: FixtureOverrides<RaftRules> = {},
-) =>
-  createReducedCluster(
-    "test",
-    buildRules(rules),
-    buildScenario(scenario),
-    buildSearchConfig(config),
-  );
+const buildCluster = (...args: Parameters<typeof buildFixtureSetup>) =>
+  createCluster(buildFixtureSetup(...args));
 const withMessage = (
   node: MemberFixtureOverrides,
   ...args: Parameters<typeof buildInFlightMessage>
@@ -51,7 +38,7 @@ const withMessage = (
   ...node,
   inbox: [buildInFlightMessage(...args)],
 });
-const hasAmple = (fields: MemberFixtureOverrides, cluster = createCluster()) =>
+const hasAmple = (fields: MemberFixtureOverrides, cluster = buildCluster()) =>
   cluster.transitions(0, buildMember(fields)).ample !== null;
 const leader = buildLeader();
 const oldVote = withMessage({}, "MsgVote", { term: 4 });
@@ -105,15 +92,14 @@ test("a delivery that panics or changes the member is never ample", () => {
 
 test("delivering a response is not ample if a conflicting step can happen first", () => {
   assertAcceptsAndRejects(
-    (config: SearchConfigOverrides) => hasAmple(heartbeatResponse, createCluster(config)),
+    (config: SearchConfigOverrides) => hasAmple(heartbeatResponse, buildCluster(config)),
     {
       yes: [{ delay: "sync" }],
       no: [{ por: false }, { delay: 1 }, { order: "any" }, { loss: 1 }],
     },
   );
   assertAcceptsAndRejects(
-    (scenario: ScenarioFixtureOverrides) =>
-      hasAmple(heartbeatResponse, createCluster({}, scenario)),
+    (scenario: ScenarioFixtureOverrides) => hasAmple(heartbeatResponse, buildCluster({}, scenario)),
     {
       yes: [{ budgets: { partitions: 1 }, targets: [2] }],
       no: ["proposals", "transfers", "reads", "partitions"].map((name) => ({
@@ -122,10 +108,10 @@ test("delivering a response is not ample if a conflicting step can happen first"
     },
   );
   const replacement: ScenarioFixtureOverrides = { start: "replace-member", steps: ["add"] };
-  assert.ok(!hasAmple(heartbeatResponse, createCluster({}, replacement)));
-  assert.ok(hasAmple(heartbeatResponse, createCluster({ delay: "sync" }, replacement)));
-  assert.ok(hasAmple(lateGrant, createCluster({ order: "any" })));
-  assert.ok(!hasAmple(withMessage({}, "MsgPreVoteResp"), createCluster({ order: "any" })));
+  assert.ok(!hasAmple(heartbeatResponse, buildCluster({}, replacement)));
+  assert.ok(hasAmple(heartbeatResponse, buildCluster({ delay: "sync" }, replacement)));
+  assert.ok(hasAmple(lateGrant, buildCluster({ order: "any" })));
+  assert.ok(!hasAmple(withMessage({}, "MsgPreVoteResp"), buildCluster({ order: "any" })));
 });
 
 test("a fast-forward tick after a restart is ample unless the timeout may expire", () => {
@@ -145,7 +131,7 @@ function isDead(
   config: SearchConfigOverrides = {},
 ) {
   const filter = createDeadMessageFilter(
-    createCluster(config, scenario),
+    buildCluster(config, scenario),
     buildScenario(scenario),
     buildSearchConfig(config),
     (node) => node,
@@ -202,17 +188,17 @@ test("an abstraction is applied only if it is requested and sound", () => {
     assert.equal(isAbstracted({ loss, abstraction: "safety", dup: 1 }), false);
     assert.equal(isAbstracted({ loss, abstraction: "safety" }), true);
   }
-  assert.equal(createCluster({ termNormalization: false }).canonical, null);
-  assert.deepEqual(createCluster().canonical!.symmetries, []);
-  assert.deepEqual(createCluster({ abstraction: "progress" }).canonical!.symmetries, []);
+  assert.equal(buildCluster({ termNormalization: false }).canonical, null);
+  assert.deepEqual(buildCluster().canonical!.symmetries, []);
+  assert.deepEqual(buildCluster({ abstraction: "progress" }).canonical!.symmetries, []);
   assert.equal(
-    createCluster({ symmetry: true, abstraction: "safety", loss: 1 }).canonical!.symmetries.length,
+    buildCluster({ symmetry: true, abstraction: "safety", loss: 1 }).canonical!.symmetries.length,
     5,
   );
 });
 
 const receive = (config: SearchConfigOverrides, fields: MemberFixtureOverrides, message: Message) =>
-  createCluster(config).receive(0, buildMember(fields), message).outcomes[0]!.localState;
+  buildCluster(config).receive(0, buildMember(fields), message).outcomes[0]!.localState;
 
 test("with free timers, a dead message is dropped on arrival", () => {
   const free = { timers: "free", delay: "async", skew: "async" } as const;
@@ -237,14 +223,14 @@ test("a safety search explores one delivery order in a stable cluster with lossl
   const stable = withMessage({ isInStableCluster: true }, "MsgHeartbeat");
   const safety = { abstraction: "safety" } as const;
   assertAcceptsAndRejects(
-    (config: SearchConfigOverrides) => hasAmple(stable, createCluster(config)),
+    (config: SearchConfigOverrides) => hasAmple(stable, buildCluster(config)),
     {
       yes: [safety],
       no: [{}, { ...safety, order: "any" }, { ...safety, loss: 1 }],
     },
   );
-  assert.ok(!hasAmple(withMessage({}, "MsgHeartbeat"), createCluster(safety)));
-  assert.ok(!hasAmple({ isInStableCluster: true }, createCluster(safety)));
+  assert.ok(!hasAmple(withMessage({}, "MsgHeartbeat"), buildCluster(safety)));
+  assert.ok(!hasAmple({ isInStableCluster: true }, buildCluster(safety)));
 });
 
 test("a fast-forward tick after a restart is not ample if it sends pre-vote requests", () => {
@@ -254,5 +240,5 @@ test("a fast-forward tick after a restart is not ample if it sends pre-vote requ
     electionElapsed: 4,
     timeoutOpen: false,
   };
-  assert.ok(!hasAmple(expiring, createCluster({}, {}, { preVote: true })));
+  assert.ok(!hasAmple(expiring, buildCluster({}, {}, { preVote: true })));
 });

@@ -6,13 +6,13 @@ import test from "node:test";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import {
   exploreWithTestDefaults,
   analyzeProgressVerdicts,
@@ -25,7 +25,7 @@ import {
 type ClusterResult = SearchResult<Member, ClusterEnvironment>;
 
 const exploreWithGraph = (setup: ModelSetup, maxStates: number): Promise<ClusterResult> =>
-  exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
+  exploreWithTestDefaults(createCluster(setup), {
     properties: safetyProperties,
     keepsGraph: true,
     limits: { maxStates },
@@ -109,7 +109,7 @@ function assertSameCanonicalStates(
   full: ClusterResult,
   reduced: ClusterResult,
 ): void {
-  const system = createTransitionSystemForSetup(setup);
+  const system = createCluster(setup);
   const keysOf = ({ states, stateAt }: ClusterResult): ReadonlySet<string> =>
     new Set(
       Array.from({ length: states }, (_, i) =>

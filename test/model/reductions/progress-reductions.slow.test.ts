@@ -12,7 +12,6 @@ import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { buildModelSetup, checkSetup } from "../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
@@ -21,6 +20,7 @@ import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { recordsAction } from "../../../traces/format/record.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
 import type { MutationName } from "../../../model/raft/rules.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";
 import {
   buildSetup,
@@ -44,13 +44,10 @@ test("no campaign or step-down is reachable from a state detected as stable, eve
   ] as const) {
     const setup = buildSetup(variant, electionTick, searchConfig);
     const limits = { maxStates: 600_000 };
-    const { graph, states, stateAt } = await exploreWithTestDefaults(
-      createTransitionSystemForSetup(setup),
-      {
-        keepsGraph: true,
-        limits,
-      },
-    );
+    const { graph, states, stateAt } = await exploreWithTestDefaults(createCluster(setup), {
+      keepsGraph: true,
+      limits,
+    });
     assert.ok(graph !== null);
     const destabilizing = edgeLabelFlags.campaign | edgeLabelFlags.stepDown;
     const flags = flagStatesWithEdge(graph, 0, (labels) => (labels & destabilizing) !== 0);
@@ -109,7 +106,7 @@ test("the safety abstraction reaches every combination of roles, terms and logs 
       searchConfig: SearchConfigOverrides,
     ): Promise<ReadonlySet<string>> => {
       const { states, stateAt } = await exploreWithTestDefaults(
-        createTransitionSystemForSetup(
+        createCluster(
           buildSetup(variant, "loss" in bounds ? 4 : 3, { ...bounds, ...searchConfig }),
         ),
       );
@@ -133,9 +130,7 @@ async function listViolatedProperties(
   variant: string,
   searchConfig: SearchConfigOverrides,
 ): Promise<readonly string[]> {
-  const system = createTransitionSystemForSetup(
-    buildSetup(variant, 4, { delay: "sync", ...searchConfig }),
-  );
+  const system = createCluster(buildSetup(variant, 4, { delay: "sync", ...searchConfig }));
   (system.rules as { bug: MutationName | null }).bug = bug;
   const { violations } = await exploreWithTestDefaults(system, { properties: safetyProperties });
   return safetyProperties.flatMap(({ name }, i) => (violations[i] === null ? [] : [name]));
@@ -175,7 +170,7 @@ test("a lasso found on a network without delay, reordering or loss also replays 
     results.map(({ verdict }) => verdict),
     progress.map(() => "violated"),
   );
-  const permissive = createUnreducedStateMachine(createTransitionSystemForSetup(setup));
+  const permissive = createUnreducedStateMachine(createCluster(setup));
   for (const trace of Object.values(traces)) {
     assert.ok(verifyTrace(trace, null).ok);
     const states = [permissive.initial];

@@ -5,12 +5,12 @@ import test from "node:test";
 
 import { findStableStates } from "../../../checker/methods/exhaustive/liveness.ts";
 import { buildModelSetup } from "../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import { getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
+import { resolveSetupRules } from "../../../model/cluster/setup.ts";
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { progressProperties } from "../../../checker/properties/progress-properties.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { countBisimulationClasses } from "./bisimulation.ts";
@@ -26,12 +26,9 @@ export const buildSetup = (
 ) => buildModelSetup(variant, { electionTick, budgets: {}, searchConfig });
 
 const exploreGraph = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
-  exploreWithTestDefaults(
-    createTransitionSystemForSetup(buildSetup(variant, electionTick, searchConfig)),
-    {
-      keepsGraph: true,
-    },
-  );
+  exploreWithTestDefaults(createCluster(buildSetup(variant, electionTick, searchConfig)), {
+    keepsGraph: true,
+  });
 
 type Case = readonly [variant: string, electionTick: number, searchConfig: SearchConfigOverrides];
 
@@ -41,7 +38,7 @@ export function createStabilityDetector({
   scenario,
   searchConfig,
 }: ModelSetup): (state: ModelClusterState) => boolean {
-  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
+  const rules = resolveSetupRules({ variant, scenario });
   const reduction = createStableLeaderReduction(rules, searchConfig);
   return ({ localStates }) =>
     reduction !== null && reduction.findStableLeader(localStates.map(reduction.localView)) !== null;

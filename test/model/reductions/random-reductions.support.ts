@@ -7,7 +7,6 @@ import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
 import { buildModelSetup } from "../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -15,6 +14,7 @@ import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { ObservableEnvironmentState } from "../../../model/cluster/environment.ts";
 import type { ObservableMemberState } from "../../../model/cluster/member.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import {
   exploreWithTestDefaults,
@@ -74,7 +74,7 @@ export async function summarizeSearch(
 ): Promise<SearchSummary> {
   const limits = { maxStates };
   const { states, stopReason, depth, violations } = await exploreWithTestDefaults(
-    createTransitionSystemForSetup(setup),
+    createCluster(setup),
     {
       properties,
       limits,
@@ -121,9 +121,7 @@ const depthPreservingReductions: readonly (readonly [
 const comparable = { por: false, capacity: 8 } as const;
 
 const createUnnormalizedCluster = (setup: ModelSetup): ClusterTransitionSystem =>
-  createTransitionSystemForSetup(
-    withSearchOverrides(setup, { ...comparable, termNormalization: false }),
-  );
+  createCluster(withSearchOverrides(setup, { ...comparable, termNormalization: false }));
 
 /**
  * Makes canonicalization unsound by clearing `lead`, which merges followers that know a leader with
@@ -154,7 +152,7 @@ function withoutLeadField(cluster: ClusterTransitionSystem): ClusterTransitionSy
 
 async function computeProgressVerdicts(setup: ModelSetup, maxStates: number): Promise<unknown> {
   const limits = { maxStates };
-  const explored = await exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
+  const explored = await exploreWithTestDefaults(createCluster(setup), {
     limits,
     keepsGraph: true,
   });
@@ -224,7 +222,7 @@ export function testRandomSetups({
   test("term normalization finds the canonical form of every state at its minimum depth", async (context) => {
     await assertForRandomSetups(context, scaleRuns(3), async (randomSetup) => {
       const [reduced, full] = [
-        createTransitionSystemForSetup(withSearchOverrides(randomSetup, comparable)),
+        createCluster(withSearchOverrides(randomSetup, comparable)),
         createUnnormalizedCluster(randomSetup),
       ];
       const actual = [
@@ -240,7 +238,7 @@ export function testRandomSetups({
       budgets: zeroFaultBudgets,
       searchConfig: comparable,
     });
-    const unsound = withoutLeadField(createTransitionSystemForSetup(setup));
+    const unsound = withoutLeadField(createCluster(setup));
     const actual = await computeCanonicalDepths(unsound, unsound);
     const expected = await computeCanonicalDepths(createUnnormalizedCluster(setup), unsound);
     assert.ok(

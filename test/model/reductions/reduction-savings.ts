@@ -4,10 +4,10 @@
  */
 
 import { buildModelSetup } from "../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetupOptions } from "../../support/model.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";
 
 type Reductions = Required<Omit<SearchConfig["reductions"], "abstraction">>;
@@ -99,7 +99,7 @@ export async function measureReductionSavings({
       ...options,
       searchConfig: { ...options.searchConfig, ...reductions },
     });
-    const result = await exploreWithTestDefaults(createTransitionSystemForSetup(setup), {
+    const result = await exploreWithTestDefaults(createCluster(setup), {
       properties: safetyProperties,
     });
     const isViolated = result.violations.some((violation) => violation !== null);

@@ -6,11 +6,11 @@ import test from "node:test";
 import { buildModelSetup } from "../../support/model.ts";
 import type { ModelSetupOptions } from "../../support/model.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import {
   analyzeProgressVerdicts,
   exploreWithTestDefaults,
 } from "../../checker/explore/search-helpers.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 
 export const buildOptions = (
   electionTick: number,
@@ -22,7 +22,7 @@ export const buildOptions = (
 });
 
 export async function analyze(variant: string, options: ModelSetupOptions, maxStates = Infinity) {
-  const cluster = createTransitionSystemForSetup(buildModelSetup(variant, options));
+  const cluster = createCluster(buildModelSetup(variant, options));
   const limits = { maxStates };
   const explored = await exploreWithTestDefaults(cluster, { limits, keepsGraph: true });
   return { progress: analyzeProgressVerdicts(explored), states: explored.states };

@@ -9,7 +9,6 @@ import test from "node:test";
 
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { buildModelSetup } from "../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { asLogIndex, noTerm, asTerm } from "../../../model/raft/ids.ts";
@@ -19,6 +18,7 @@ import {
   computeTermIndexRenumbering,
   serializeTermIndexSignature,
 } from "../../../model/reductions/renumbering.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
@@ -85,7 +85,7 @@ test("mayBeSmall is set only if exactly one gap of length largeGap has shrunk, a
 });
 
 const createAsyncCluster = (): ClusterTransitionSystem =>
-  createTransitionSystemForSetup(
+  createCluster(
     buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: { delay: "async", skew: "async" } }),
   );
 

@@ -13,7 +13,6 @@ import {
   applyRelabeling,
 } from "../../../checker/explore/successors.ts";
 import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -25,6 +24,7 @@ import {
   listSymmetryPermutations,
   createMemberPermuter,
 } from "../../../model/reductions/symmetry.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import type { ObservableMemberState } from "../../../model/cluster/member.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
@@ -34,7 +34,7 @@ import { withInvariantReductions } from "../../../checker/methods/exhaustive/red
 type State = ClusterTransitionSystem["initial"][number];
 
 export const createSymmetricCluster = (setup: ModelSetup): ClusterTransitionSystem =>
-  createTransitionSystemForSetup(withSearchOverrides(setup, { symmetry: true }));
+  createCluster(withSearchOverrides(setup, { symmetry: true }));
 
 /**
  * Returns a sorted description of the steps from a state, for comparison with a permuted state. It
@@ -251,10 +251,7 @@ export function testSymmetryOnRandomSetups({
     let [orbitCount, reducedSetups] = [0, 0];
     await assertForRandomSetups(context, scaleRuns(5), async (randomSetup) => {
       const setup = withSearchOverrides(randomSetup, { por: false });
-      const [unreduced, symmetric] = [
-        createTransitionSystemForSetup(setup),
-        createSymmetricCluster(setup),
-      ];
+      const [unreduced, symmetric] = [createCluster(setup), createSymmetricCluster(setup)];
       const orbitOf = createOrbitKeyFunction(unreduced, setup);
       const [full, reduced] = [
         await computeOrbitDepths(unreduced, orbitOf),

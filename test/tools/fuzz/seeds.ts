@@ -5,12 +5,12 @@ import { fileURLToPath } from "node:url";
 
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { buildModelSetup } from "../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../checker/variants/transition-system.ts";
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import { formatTraceAsLogLines } from "../../../traces/render/text-export.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import { toyLassoTrace } from "../../traces/format/toy-traces.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 
 const resolvePath = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -81,7 +81,7 @@ const setup = buildModelSetup("etcd-3.1.4", {
   budgets,
   searchConfig: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 });
-const machine = createUnreducedStateMachine(createTransitionSystemForSetup(setup));
+const machine = createUnreducedStateMachine(createCluster(setup));
 const steps = generateRandomWalk(machine, 5);
 const path = Array.from({ length: 40 }, () => steps.next().value ?? []).flat();
 const header = {

@@ -5,10 +5,10 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { createReducedCluster } from "../../../model/reductions/compose.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
-import { builtInScenarios, getScenarioClusterSettings } from "../../../model/cluster/scenarios.ts";
+import { builtInScenarios } from "../../../model/cluster/scenarios.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { formatTraceAsLogLines } from "../../../traces/render/text-export.ts";
@@ -29,12 +29,11 @@ type Setup = Pick<TraceHeader, "variant" | "scenario" | "searchConfig">;
 
 export const createMachine = ({ variant, scenario, searchConfig }: Setup): RecordableClusterModel =>
   adaptClusterToStateMachine(
-    createReducedCluster(
-      variant.name,
-      { ...variant.rules, ...getScenarioClusterSettings(scenario) },
+    createCluster({
+      variant: { ...variant, description: "", caughtBy: null },
       scenario,
       searchConfig,
-    ),
+    }),
   );
 
 export const replay = (trace: Trace): TraceReplayResult =>

@@ -35,13 +35,11 @@ import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import {
   crashMember,
   createTransitionFromRaftStep,
-  noEnvironmentEffects,
   extractRaftStepEffects,
 } from "../../../../model/cluster/member-transition.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
 import type { StepCache } from "../../../../model/cluster/step-cache.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/config.ts";
-import { getScenarioClusterSettings } from "../../../../model/cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
 import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
 import { incrementTerm, asNodeId } from "../../../../model/raft/ids.ts";
@@ -91,14 +89,9 @@ export async function verifyAbsentMemberCannotDisrupt(
   budget: Budget,
 ): Promise<AbsentMemberProof | null> {
   if (!hasOneFaultyMember(setup)) return null;
-  const { variant, scenario, searchConfig } = setup;
+  const { scenario, searchConfig } = setup;
   const absent = asNodeId(scenario.targets[0]!);
-  const exact = createUnreducedCluster(
-    variant.name,
-    { ...variant.rules, ...getScenarioClusterSettings(scenario) },
-    scenario,
-    searchConfig,
-  );
+  const exact = createUnreducedCluster(setup);
   if (!startsHealthy(exact.initial[0].localStates, absent - 1)) return null;
 
   // A forwarded write that the network duplicates is appended twice, so each duplicate counts
@@ -170,7 +163,7 @@ function startsHealthy(members: readonly Member[], absent: number): boolean {
 
 /** Builds a cluster in which the absent member is down and the others follow the automaton. */
 function buildTimedCluster(
-  { scenario, searchConfig }: ModelSetup,
+  { variant, scenario, searchConfig }: ModelSetup,
   automaton: MemberTimingAutomaton,
 ): ClusterTransitionSystem {
   const { cluster: exact, absent } = automaton;
@@ -188,19 +181,9 @@ function buildTimedCluster(
       };
     });
   const faultless = { ...scenario, budgets: zeroFaultBudgets, targets: [] };
-  const timed = createUnreducedCluster(
-    exact.name,
-    exact.rules,
-    faultless,
-    searchConfig,
-    undefined,
-    {
-      ...exact.steps,
-      // Any value strictly between 0 and 1 enables both the expiring and the non-expiring tick.
-      expiryProbability: () => 0.5,
-      outcomes,
-    },
-  );
+  // Any value strictly between 0 and 1 enables both the expiring and the non-expiring tick.
+  const steps = { ...exact.steps, expiryProbability: () => 0.5, outcomes };
+  const timed = createUnreducedCluster({ variant, scenario: faultless, searchConfig }, { steps });
   const [{ localStates, shared }] = timed.initial;
   const members = localStates.map((member) =>
     member.node.id === absent
@@ -219,13 +202,7 @@ function buildTimedCluster(
       // single proposal action represents them. Like faults, they never keep time from passing.
       const action = { kind: "propose", member: member.node.id, draws: "open" } as const;
       const untimed = outcomes(member.node, action).map((outcome) => ({
-        ...createTransitionFromRaftStep(
-          action,
-          processIndex,
-          member,
-          outcome,
-          noEnvironmentEffects,
-        ),
+        ...createTransitionFromRaftStep(action, member, outcome, {}),
         edgeLabels: edgeLabelFlags.fault,
       }));
       return { ...timedTransitions, transitions: [...timedTransitions.transitions, ...untimed] };

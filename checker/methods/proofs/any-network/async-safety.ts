@@ -10,7 +10,7 @@ import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
 import { createRandomChooser, generatePlans, listNotableTerms } from "../../sampling/random.ts";
 import type { SamplingOptions } from "../../sampling/random.ts";
-import { resolveSetupRules, ScheduleRunner } from "../../sampling/runner.ts";
+import { ScheduleRunner } from "../../sampling/runner.ts";
 import { shrinkCounterexample } from "../../sampling/shrink.ts";
 import { recordCounterexample } from "../../sampling/trace.ts";
 import { runWithoutCoverage } from "../../../variants/coverage.ts";
@@ -22,6 +22,7 @@ import { MemberReachableStatesCache } from "./local-closure.ts";
 import { SimulationAudit } from "./simulation-audit.ts";
 import { TermByTermSearch } from "./term-search.ts";
 import type { ClusterStateAtTermStart } from "./term-search.ts";
+import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 
 export interface AsyncSafetyRequest extends SamplingOptions {
   /**

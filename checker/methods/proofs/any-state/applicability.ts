@@ -5,12 +5,10 @@ import { getMaxMessageDelayTicks } from "../../../../model/cluster/config.ts";
 import { toObservableEnvironmentState } from "../../../../model/cluster/environment.ts";
 import { toObservableMemberState } from "../../../../model/cluster/member.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
-import {
-  createInitialState,
-  getScenarioClusterSettings,
-} from "../../../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
+import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
+import { createInitialState } from "../../../../model/cluster/initial-state.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
 import * as logs from "../../../../model/raft/log.ts";
 import { quorumSize } from "../../../../model/raft/node.ts";
@@ -43,7 +41,7 @@ export function isAnyStateProofApplicable({
     delay <= computeMaxCoveredDelay(scenario.electionTick, network.skew);
   if (!isCovered) return false;
 
-  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
+  const rules = resolveSetupRules({ variant, scenario });
   const { localStates, shared } = createInitialState(rules, scenario, searchConfig);
   const observed = {
     localStates: localStates.map(toObservableMemberState),

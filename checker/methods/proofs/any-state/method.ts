@@ -3,7 +3,7 @@
  * does not depend on the delay, the faults or the election timeout. It only reports "holds".
  */
 
-import { getScenarioClusterSettings } from "../../../../model/cluster/scenarios.ts";
+import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { isAnyStateProofApplicable } from "./applicability.ts";
 import { proveFromAnyState } from "./prove.ts";
@@ -20,7 +20,7 @@ export const anyStateProof: Method = {
       : [],
 
   async run({ setup: { variant, scenario } }, budget) {
-    const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
+    const rules = resolveSetupRules({ variant, scenario });
     const { states, failure } = await proveFromAnyState({ rules, step: stepNodeUnfrozen }, budget);
     if (failure !== null) return { findings: [], searches: [] };
     return {

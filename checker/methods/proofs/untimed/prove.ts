@@ -10,12 +10,12 @@ import type { Member } from "../../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 import { countEdgesWithLabel, findWorstCasePath } from "../../exhaustive/worst-case.ts";
 import { BudgetSpentError } from "../../../explore/budget.ts";
 import type { Budget } from "../../../explore/budget.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { VariantModuleContractError } from "../../../variants/step-call.ts";
-import { createTransitionSystemForSetup } from "../../../variants/transition-system.ts";
 import { proveWriteCommits } from "./client-write.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
 import type { UntimedGraph } from "./graph.ts";
@@ -62,7 +62,7 @@ export async function proveWithoutTickCounters(
   budget: Budget,
   isSymmetric = true,
 ): Promise<UntimedProof | null> {
-  const cluster = createTransitionSystemForSetup(setup);
+  const cluster = createCluster(setup);
   const nodes = cluster.initial[0].localStates.map(({ node }) => node);
   // Term 0 is never renumbered.
   const lowestTerm = Math.min(...nodes.map(({ term }) => term));

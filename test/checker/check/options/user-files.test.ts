@@ -17,8 +17,8 @@ import {
 } from "../../../../checker/properties/user-property.ts";
 import { check } from "../../../support/api.ts";
 import { buildModelSetup } from "../../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import type { SearchConfig } from "../../../../model/cluster/config.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 import { createTempDirectory } from "../../../support/temp-directory.ts";
 import { withInvariantReductions } from "../../../../checker/methods/exhaustive/reductions.ts";
 
@@ -60,15 +60,12 @@ async function findsViolation(
   searchConfig: SearchConfig,
 ): Promise<boolean> {
   const setup = { ...buildModelSetup(syncRejoin.variant, syncRejoin), searchConfig };
-  const explored = await exploreStateSpace(
-    withFullStateObservation(createTransitionSystemForSetup(setup)),
-    {
-      properties: [adaptUserInvariant(property, "test")],
-      budget: new Budget(),
-      keepsGraph: false,
-      exploresAll: false,
-    },
-  );
+  const explored = await exploreStateSpace(withFullStateObservation(createCluster(setup)), {
+    properties: [adaptUserInvariant(property, "test")],
+    budget: new Budget(),
+    keepsGraph: false,
+    exploresAll: false,
+  });
   assert.equal(explored.stopReason, null);
   return explored.violations[0] !== null;
 }

@@ -9,7 +9,6 @@ import type { ModelConfig, ScenarioFile, Trace } from "../../../../checker/api.t
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
 import { check } from "../../../support/api.ts";
 import { buildModelSetup, checkRecoveryTime } from "../../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import { createUnreducedStateMachine } from "../../../../checker/methods/exhaustive/concretize.ts";
 import { verifyTrace } from "../../../../checker/check/replay.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
@@ -23,6 +22,7 @@ import {
   computeKsDistance,
   sampleRecoveryTicks,
 } from "./sample-recovery.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 
 type Cluster = NonNullable<ScenarioFile["cluster"]>;
 
@@ -162,7 +162,7 @@ test("a custom scenario with membership changes stores the initial membership in
   const setup = buildModelSetup("etcd-3.4", {
     scenario: scenario({ extends: "replace-member", cluster }),
   });
-  const [{ localStates }] = createTransitionSystemForSetup(setup).initial;
+  const [{ localStates }] = createCluster(setup).initial;
   const membership = { voters: [1, 2, 3], learners: [] };
   for (const { node } of localStates) assert.deepEqual(node.log.base.membership, membership);
 });
@@ -211,7 +211,7 @@ function forgeLasso(property: string, reason: string): Trace {
     restarts: 0,
     proposals: 0,
   });
-  const machine = createUnreducedStateMachine(createTransitionSystemForSetup(setup));
+  const machine = createUnreducedStateMachine(createCluster(setup));
   const startsNoElection = ({ events }: ClusterStepWithOutputs): boolean =>
     !events.some(({ kind }) => kind === "startingElection");
   const path: ClusterStepWithOutputs[] = [];

@@ -5,15 +5,13 @@
 
 import { createSeededRandom } from "../../../support/random-walks.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
+import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 import { hasLeaderWithQuorum } from "../../../../checker/properties/invariants.ts";
 import { isLinkUp } from "../../../../model/cluster/member.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
 import { defaultSearchConfig, zeroFaultBudgets } from "../../../../model/cluster/config.ts";
-import {
-  createInitialState,
-  resolveMemberRules,
-  getScenarioClusterSettings,
-} from "../../../../model/cluster/scenarios.ts";
+import { resolveMemberRules } from "../../../../model/cluster/scenarios.ts";
+import { createInitialState } from "../../../../model/cluster/initial-state.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
@@ -48,7 +46,7 @@ export function sampleRecoveryTicks(
 ): SampledRecoveryTicks {
   const { below } = createSeededRandom(seed);
   const random = (): number => below(2 ** 32) / 2 ** 32;
-  const rules = { ...variant.rules, ...getScenarioClusterSettings(scenario) };
+  const rules = resolveSetupRules({ variant, scenario });
   const memberRules = resolveMemberRules(rules, scenario);
   const start = createInitialState(
     rules,

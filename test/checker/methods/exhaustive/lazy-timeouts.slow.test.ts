@@ -14,10 +14,10 @@ import {
 import { createSeededRandom } from "../../../support/random-walks.ts";
 import type { SeededRandom } from "../../../support/random-walks.ts";
 import { buildModelSetup } from "../../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import { tickAllWithUpfrontTimeouts, startUpfrontTimeoutCluster } from "./eager-timeout-cluster.ts";
 import type { RecoveryTimeOdds } from "../../../../traces/format/documents.ts";
 import { createRejoinCluster, testLazyAgainstEager } from "./lazy-timeouts.support.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 
 testLazyAgainstEager([
   ["etcd-3.1.4", 2, 8, [1, 3]],
@@ -61,7 +61,7 @@ interface Sample {
  * Simulates one execution with a random tick order and random timeouts, until the leader is stable.
  */
 function simulateExecution(
-  cluster: ReturnType<typeof createTransitionSystemForSetup>,
+  cluster: ReturnType<typeof createCluster>,
   random: SeededRandom,
 ): Sample {
   const orders = listPermutations([0, 1, 2]);
@@ -107,7 +107,7 @@ for (const [variant, count] of [
     const start = { scenario: "rejoin", electionTick, budgets: {}, searchConfig: {} };
     const setup = buildModelSetup(variant, start);
     const odds = computeRecoveryTimeOdds(setup);
-    const [random, cluster] = [createSeededRandom(seed), createTransitionSystemForSetup(setup)];
+    const [random, cluster] = [createSeededRandom(seed), createCluster(setup)];
     const samples = Array.from({ length: count }, () => simulateExecution(cluster, random));
     const values = (field: keyof Sample): readonly number[] =>
       samples.map((sample) => sample[field]);

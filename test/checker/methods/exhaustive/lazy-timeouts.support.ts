@@ -10,13 +10,13 @@ import {
 import type { TickOutcome } from "../../../../checker/methods/probability/schedule.ts";
 import { listPermutations } from "../../../../checker/methods/probability/recovery-time.ts";
 import { buildModelSetup } from "../../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
 import { noIndex } from "../../../../model/raft/ids.ts";
 import { nodeStateKey } from "../../../../model/cluster/member.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "../../../../model/cluster/config.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../../model/cluster/config.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 import {
   tickAllWithUpfrontTimeouts,
   startUpfrontTimeoutCluster,
@@ -36,7 +36,7 @@ export function createRejoinCluster(
     por: false,
     ...overrides,
   });
-  return createTransitionSystemForSetup({ ...setup, searchConfig });
+  return createCluster({ ...setup, searchConfig });
 }
 
 type Probabilities = ReadonlyMap<string, number>;

@@ -16,38 +16,31 @@ import type { SearchConfigOverrides } from "../../../../model/cluster/config.ts"
 import type { Member } from "../../../../model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
-import { createReducedCluster } from "../../../../model/reductions/compose.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 import { assertApproximatelyEqual, assertFieldsEqual } from "../../../support/assertions.ts";
 import {
-  buildSearchConfig,
   buildLeader,
   buildLog,
   buildMembers,
-  buildRules,
-  buildScenario,
   buildMemberBrokenLinkFields,
+  buildFixtureSetup,
 } from "../../../support/builders.ts";
-import type { FixtureOverrides, MemberFixtureOverrides } from "../../../support/builders.ts";
+import type { MemberFixtureOverrides } from "../../../support/builders.ts";
 
 const leader = buildLeader();
 const down = { up: false };
 const leaderless = { lead: 0 };
 
-function createCluster(
+function createClusterOf(
   members: MemberFixtureOverrides[],
-  rules: FixtureOverrides<RaftRules> = {},
+  { electionTick = 5, ...rules }: Partial<RaftRules> = {},
   config: SearchConfigOverrides = {},
 ): ClusterTransitionSystem {
-  const cluster = createReducedCluster(
-    "test",
-    buildRules(rules),
-    buildScenario(),
-    buildSearchConfig(config),
-  );
+  const cluster = createCluster(buildFixtureSetup(config, { electionTick }, rules));
   return { ...cluster, initial: [{ ...cluster.initial[0], localStates: buildMembers(members) }] };
 }
-const tickFirst = (...args: Parameters<typeof createCluster>) =>
-  tickAndDeliverAll(createCluster(...args), buildMembers(args[0]), 0);
+const tickFirst = (...args: Parameters<typeof createClusterOf>) =>
+  tickAndDeliverAll(createClusterOf(...args), buildMembers(args[0]), 0);
 
 test("a tick branches on whether the timeout expires, and delivers all resulting messages", () => {
   const expiring = { electionElapsed: 4 };
@@ -79,7 +72,7 @@ test("a tick branches on whether the timeout expires, and delivers all resulting
 
 test("restarted members fast-forward their timers as soon as their peers connect", () => {
   const connect = (...members: MemberFixtureOverrides[]) =>
-    applyRestartTickAdvance(createCluster(members), buildMembers(members));
+    applyRestartTickAdvance(createClusterOf(members), buildMembers(members));
   const restarted = { pendingAdvanceTicks: 3, lead: 0 };
   const waiting = { pendingAdvanceTicks: 3, node: { electionElapsed: 0 } };
   assertFieldsEqual(
@@ -95,7 +88,7 @@ test("restarted members fast-forward their timers as soon as their peers connect
 test("the first of two leaderless followers to time out wins the election", () => {
   const waiting = { lead: 0, timeout: 2 };
   const builder = createMarkovChainBuilder(
-    createCluster([waiting, waiting, down], { electionTick: 2 }),
+    createClusterOf([waiting, waiting, down], { electionTick: 2 }),
     100,
   );
   const chain = builder.build([0, 1, 2]);
@@ -110,7 +103,7 @@ test("the first of two leaderless followers to time out wins the election", () =
 
 test("a chain is truncated at its state limit, and only states with a stable leader are goal states", () => {
   const build = (members: MemberFixtureOverrides[], maxStates: number) =>
-    createMarkovChainBuilder(createCluster(members), maxStates).build([0, 1, 2]);
+    createMarkovChainBuilder(createClusterOf(members), maxStates).build([0, 1, 2]);
   assertFieldsEqual(build([leader, {}, {}], 2), {
     isTruncated: true,
     isGoal: [false, false, false],
@@ -126,7 +119,7 @@ test("merging the outcomes of a tick round preserves the expected counts", () =>
     [expiring, { ...expiring, term: 6 }, { ...expiring, term: 9, timeoutOpen: false }],
     [expiring, expiring, { ...leader, lead: 3 }],
   ]) {
-    const cluster = createCluster(members, { checkQuorum: false });
+    const cluster = createClusterOf(members, { checkQuorum: false });
     const expected = { campaigns: 0, elections: 0, stepDowns: 0 };
     const counters = ["campaigns", "elections", "stepDowns"] as const;
     const visit = (state: readonly Member[], index: number, weight: number) => {
@@ -151,7 +144,7 @@ test("merging the outcomes of a tick round preserves the expected counts", () =>
 
 test("the builder records the bounds that canonicalizing a state exceeds", () => {
   const listBoundHits = (first: MemberFixtureOverrides) =>
-    createMarkovChainBuilder(createCluster([first]), 1).boundHits();
+    createMarkovChainBuilder(createClusterOf([first]), 1).boundHits();
   assert.deepEqual(listBoundHits({}), []);
   const log = { base: { term: 4, last: 2 ** 20 }, runs: [] };
   assert.deepEqual(listBoundHits({ commit: 0, log }), ["largeGap"]);
@@ -159,7 +152,11 @@ test("the builder records the bounds that canonicalizing a state exceeds", () =>
 
 test("states that are equal after renumbering are one state of the chain", () => {
   // Every campaign fails, because the other members have longer logs and are never ticked.
-  const cluster = createCluster([{ ...leaderless, log: buildLog("444") }, leaderless, leaderless]);
+  const cluster = createClusterOf([
+    { ...leaderless, log: buildLog("444") },
+    leaderless,
+    leaderless,
+  ]);
   const isTruncated = (system: ClusterTransitionSystem) =>
     createMarkovChainBuilder(system, 50).build([0]).isTruncated;
   assert.deepEqual([cluster, { ...cluster, canonical: null }].map(isTruncated), [false, true]);

@@ -24,8 +24,8 @@ import type {
 } from "../../../../checker/methods/probability/distribution.ts";
 import { createMarkovChainBuilder } from "../../../../checker/methods/probability/chain.ts";
 import { buildModelSetup } from "../../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import { crashMember } from "../../../../model/cluster/member-transition.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 import { parseQuorateDocument } from "../../../../traces/format/read.ts";
 import { runQuorate } from "../../cli/in-process.ts";
 import { assertNear, computeOddsFor, sumProbabilities } from "./odds.support.ts";
@@ -65,7 +65,7 @@ test("a cluster without a quorum never stabilizes, and the truncated probability
     searchConfig: {},
   });
   const searchConfig = overrideSearchConfig(setup.searchConfig, { skew: "async", por: false });
-  const cluster = createTransitionSystemForSetup({ ...setup, searchConfig });
+  const cluster = createCluster({ ...setup, searchConfig });
   const [{ localStates, shared }] = cluster.initial;
   const crashed = localStates.map((member, processIndex) =>
     processIndex === 0 ? member : crashMember(member),

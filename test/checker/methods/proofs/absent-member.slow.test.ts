@@ -5,11 +5,11 @@ import test from "node:test";
 
 import { eraseLogAndFlowControl } from "../../../../checker/methods/proofs/absent-member/timing-automaton.ts";
 import type { ModelOptions } from "../../../../checker/api.ts";
-import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import { nodeStateKey } from "../../../../model/cluster/member.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
 import { memoizeByObject } from "../../../../model/memoize.ts";
 import { lastIndex } from "../../../../model/raft/log.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 import { check } from "../../../support/api.ts";
 import { exploreWithTestDefaults } from "../../explore/search-helpers.ts";
 import { partition, verify } from "./absent-member.support.ts";
@@ -52,7 +52,7 @@ test("the proof covers every state of an exact search with one client write", as
     Array.from({ length: explored.states }, (_, i) => timingKey(explored.stateAt(i).localStates)),
   );
 
-  const exact = await exploreWithTestDefaults(createTransitionSystemForSetup(setup));
+  const exact = await exploreWithTestDefaults(createCluster(setup));
   let hasStaleLog = false;
   for (let i = 0; i < exact.states; i += 1) {
     const { localStates } = exact.stateAt(i);

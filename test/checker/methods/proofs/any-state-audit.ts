@@ -10,7 +10,6 @@ import { range } from "es-toolkit";
 import { createElectionModel } from "../../../../checker/methods/proofs/any-state/prove.ts";
 import type { AbstractMember } from "../../../../checker/methods/proofs/any-state/steps.ts";
 import { withoutStateSpaceReductions } from "../../../../checker/methods/exhaustive/reductions.ts";
-import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import { awaitsElectionMessage } from "../../../../model/cluster/collisions.ts";
 import { overrideSearchConfig } from "../../../../model/cluster/config.ts";
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
@@ -24,6 +23,7 @@ import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../../model/r
 import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 import { createSeededRandom } from "../../../support/random-walks.ts";
 
 type Pick = <Item>(items: readonly Item[]) => Item;
@@ -141,9 +141,9 @@ export function auditRandomExecutions(setup: ModelSetup, down: number, runs: num
   const searchConfig = overrideSearchConfig(withoutStateSpaceReductions(setup.searchConfig), {
     capacity: Infinity,
   });
-  const calm = createTransitionSystemForSetup({ ...setup, searchConfig });
+  const calm = createCluster({ ...setup, searchConfig });
   const budgets = { crashes: 1, restarts: 1, proposals: 1, transfers: 1, compactions: 1 };
-  const chaotic = createTransitionSystemForSetup({
+  const chaotic = createCluster({
     ...setup,
     scenario: { ...setup.scenario, budgets: { ...setup.scenario.budgets, ...budgets } },
     searchConfig: overrideSearchConfig(searchConfig, { delay: "async", dup: 1 }),

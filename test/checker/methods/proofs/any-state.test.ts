@@ -8,7 +8,7 @@ import { Budget } from "../../../../checker/explore/budget.ts";
 import { buildModel } from "../../../../checker/check/options/setup.ts";
 import { isAnyStateProofApplicable } from "../../../../checker/methods/proofs/any-state/applicability.ts";
 import { proveFromAnyState } from "../../../../checker/methods/proofs/any-state/prove.ts";
-import { getScenarioClusterSettings } from "../../../../model/cluster/scenarios.ts";
+import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../../../model/raft/inputs.ts";
 import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
@@ -21,7 +21,7 @@ import { runQuorate } from "../../cli/in-process.ts";
 
 async function findFailure(variant: string, members = 3, step = stepNodeUnfrozen) {
   const setup = buildModel(variant, { members });
-  const rules = { ...setup.variant.rules, ...getScenarioClusterSettings(setup.scenario) };
+  const rules = resolveSetupRules(setup);
   return (await proveFromAnyState({ rules, step }, new Budget())).failure;
 }
 

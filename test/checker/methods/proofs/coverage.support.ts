@@ -11,11 +11,11 @@ import {
 } from "../../../../checker/methods/proofs/any-network/term-model.ts";
 import { TermByTermSearch } from "../../../../checker/methods/proofs/any-network/term-search.ts";
 import { buildModelSetup } from "../../../support/model.ts";
-import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import type { ModelSetupOptions } from "../../../support/model.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/config.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 import { exploreWithTestDefaults } from "../../explore/search-helpers.ts";
 
 /**
@@ -49,9 +49,7 @@ function describeNode(node: NodeState, term: number, order: readonly number[]): 
 }
 
 export function computeCoverage(variant: string, maxEntries: number): Coverage {
-  const { rules } = createTransitionSystemForSetup(
-    buildModelSetup(variant, { scenario: "bootstrap" }),
-  );
+  const { rules } = createCluster(buildModelSetup(variant, { scenario: "bootstrap" }));
   const protocol = new AbstractProtocol(rules, stepNodeUnfrozen);
   const local = new MemberReachableStatesCache(protocol, maxEntries);
   const coverage: Coverage = new Map();
@@ -100,7 +98,7 @@ export async function searchExactly(
   variant: string,
   { budgets, searchConfig }: ModelSetupOptions,
 ): Promise<NodeState[][]> {
-  const cluster = createTransitionSystemForSetup(
+  const cluster = createCluster(
     buildModelSetup(variant, {
       scenario: "bootstrap",
       budgets: { ...zeroFaultBudgets, ...budgets },

@@ -26,11 +26,11 @@ import { createRenumberer } from "../../../../checker/methods/proofs/untimed/ren
 import { UntimedSteps } from "../../../../checker/methods/proofs/untimed/steps.ts";
 import { loadVariantModuleObject } from "../../../../checker/variants/load.ts";
 import type { VariantModule } from "../../../../checker/variants/types.ts";
-import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import {
   arbitraryModelConfig,
@@ -165,7 +165,7 @@ export function testAgainstExecutions({
     test(`has a counterpart of each state without messages in random executions: ${variant} ${JSON.stringify(options)}`, async (context) => {
       const reduced = resolveModelOptions(variant, options);
       const setup = { ...reduced, searchConfig: withoutStateSpaceReductions(reduced.searchConfig) };
-      const cluster = createTransitionSystemForSetup(setup);
+      const cluster = createCluster(setup);
       const steps = new UntimedSteps(cluster.memberRules, () => undefined);
       const renumber = setup.variant.rules.preVote ? null : createRenumberer(setup, steps);
       const model = new UntimedModel(setup, cluster, steps, renumber);

@@ -11,13 +11,13 @@ import { exploreUntimedModel } from "../../../../checker/methods/proofs/untimed/
 import { UntimedModel } from "../../../../checker/methods/proofs/untimed/model.ts";
 import { UntimedSteps } from "../../../../checker/methods/proofs/untimed/steps.ts";
 import { electionSafetyInvariant } from "../../../../checker/properties/invariants.ts";
-import { createTransitionSystemForSetup } from "../../../../checker/variants/transition-system.ts";
 import type { Scenario } from "../../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import { asNodeId } from "../../../../model/raft/ids.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import { stepWithoutOutput, withTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { checkSetup } from "../../../support/model.ts";
 import {
@@ -32,7 +32,7 @@ import type { Condition } from "./untimed.support.ts";
 
 /** Returns the steps of a cluster whose built-in rules are replaced. */
 const replaceRules = (setup: ModelSetup, stepNode: typeof stepNodeUnfrozen): UntimedSteps =>
-  new UntimedSteps(createTransitionSystemForSetup(setup).memberRules, () => undefined, {
+  new UntimedSteps(createCluster(setup).memberRules, () => undefined, {
     step: (node, input, rules) => stepNode(node, withTimeoutDraws(input, "open"), rules),
   });
 
@@ -81,7 +81,7 @@ test("proves only the invariants that a real execution exercises", async () => {
 
 test("runs a leader's tick at every timer value", () => {
   const setup = resolveModelOptions("etcd-3.5", {});
-  const cluster = createTransitionSystemForSetup(setup);
+  const cluster = createCluster(setup);
   const leader = cluster.initial[0].localStates.find(({ node }) => node.role === "leader")!;
   const seen = new Set<number>();
   const steps = replaceRules(setup, (node, input, rules) => {
@@ -116,7 +116,7 @@ test("is not planned where its argument does not apply, or an exact result is ch
 
 test("gives up if the step function breaks an assumption", async () => {
   const setup = resolveModelOptions("etcd-3.5", { proposals: 1, electionTick: 10 });
-  const cluster = createTransitionSystemForSetup(setup);
+  const cluster = createCluster(setup);
   const exploreWith = (stepNode: typeof stepNodeUnfrozen) => {
     const model = new UntimedModel(setup, cluster, replaceRules(setup, stepNode));
     return exploreUntimedModel(model, [model.initial], () => undefined, limitStates(Infinity));

@@ -1,0 +1,175 @@
+/** The transitions that inject a fault, and those that repair one. budgets.ts limits their number. */
+
+import { noIndex } from "../raft/ids.ts";
+import { compactNode } from "../raft/membership.ts";
+import { countImmediateRestartTicks } from "../raft/restart.ts";
+import type { ClusterAction } from "./actions.ts";
+import { edgeLabelFlags } from "./edge-labels.ts";
+import { crashMember, createTransitionWithoutRaftStep } from "./member-transition.ts";
+import type { ModelMemberTransition, StepEnvironmentEffects } from "./member-transition.ts";
+import {
+  dequeueMessage,
+  findDeliverableInboxPositions,
+  nodeStateKey,
+  setLinkBroken,
+  untilResumed,
+} from "./member.ts";
+import type { Member } from "./member.ts";
+import { expandStep } from "./transition-context.ts";
+import type { TransitionContext } from "./transition-context.ts";
+
+/** Lists the faults of a running member and of its links, and their repairs. */
+export function listFaults(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  return [
+    ...listPeerConnections(member),
+    ...listCrashes(member, context),
+    ...listPartitions(member, context),
+    ...listLinkFaults(member, context),
+  ];
+}
+
+/** Lists the loss of each message that could be delivered next. */
+export function listLosses(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  if (!context.hasBudget("losses")) return [];
+  const effects = { spends: "losses", removedMessages: 1 } as const;
+  return findDeliverableInboxPositions(member, context.searchConfig).map((position) => {
+    const { message } = member.inbox[position]!;
+    const action = { kind: "lose", member: member.node.id, message } as const;
+    return createTransitionWithoutRaftStep(action, dequeueMessage(member, position), effects);
+  });
+}
+
+export function listCompactions(
+  member: Member,
+  context: TransitionContext,
+): ModelMemberTransition[] {
+  const node = context.hasBudget("compactions") ? compactNode(member.node) : null;
+  if (node === null) return [];
+  const action = { kind: "compact", member: node.id } as const;
+  return [createTransitionWithoutRaftStep(action, { ...member, node }, { spends: "compactions" })];
+}
+
+function listCrashes(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  if (!context.isTarget(member) || !context.hasBudget("crashes")) return [];
+  const action = { kind: "crash", member: member.node.id } as const;
+  const effects = {
+    clock: "stops",
+    spends: "crashes",
+    removedMessages: member.inbox.length,
+  } as const;
+  return [createTransitionWithoutRaftStep(action, crashBeforeRestart(member, context), effects)];
+}
+
+/**
+ * Returns the member after a crash. The restart step of a variant module sees the state from before
+ * the crash, so that it can discard what was not yet on disk. A member that is down takes no other
+ * step, so its volatile state is cleared unless that changes the outcome of its restart.
+ */
+function crashBeforeRestart(member: Member, { rulesOf, steps }: TransitionContext): Member {
+  const crashed = crashMember(member);
+  const rules = rulesOf(member);
+  if (rules.module === undefined) return crashed;
+  const input = { kind: "restart", advance: countImmediateRestartTicks(rules) } as const;
+  const describeRestart = ({ node }: Member): string =>
+    JSON.stringify(
+      steps
+        .outcomes(node, input)
+        .map(({ step }) => [nodeStateKey(step.node), step.sent, step.panic]),
+    );
+  const isUnread = describeRestart(member) === describeRestart(crashed);
+  return isUnread ? crashed : { ...crashed, node: member.node };
+}
+
+/** Lists the transitions of a member that is down. */
+export function listRestarts(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  // A member that has never run may start at any time.
+  const isFirstStart = member.node.applied === noIndex;
+  if (!isFirstStart && !(context.isTarget(member) && context.hasBudget("restarts"))) return [];
+  const rules = context.rulesOf(member);
+  const advance = countImmediateRestartTicks(rules);
+  const pendingAdvanceTicks =
+    rules.restartTicks === "electionTickLess2OncePeersConnect" ? rules.electionTick - 2 : 0;
+  const up = { ...member, up: true, panic: null, pendingAdvanceTicks };
+  const action = { kind: "restart", member: member.node.id, advance } as const;
+  const effects = { clock: "starts", spends: isFirstStart ? null : "restarts" } as const;
+  return expandStep(up, { kind: "restart", advance }, action, effects, context);
+}
+
+/** Lets a restarted member reach its peers, which starts the fast-forward of its election timer. */
+function listPeerConnections(member: Member): ModelMemberTransition[] {
+  if (member.pendingAdvanceTicks === 0 || member.isolated) return [];
+  const action = { kind: "peersConnect", member: member.node.id } as const;
+  return [
+    createTransitionWithoutRaftStep(action, { ...member, advancing: true, peerWaitTicks: 0 }),
+  ];
+}
+
+/** Lists the transitions that isolate, pause or reconnect the member. A pause counts as a partition. */
+function listPartitions(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  const { pauseTicks, openEndedPauses, flappingLinks, unlimitedFaults } = context.scenario;
+  const spends = member.isolated ? "heals" : "partitions";
+  if (!context.isTarget(member) || !context.hasBudget(spends)) return [];
+  // With flapping links, unlimited faults apply to those links only.
+  if (unlimitedFaults === true && flappingLinks !== undefined) return [];
+  const create = (
+    kind: "isolate" | "heal" | "pause",
+    after: Member,
+    effects: StepEnvironmentEffects,
+  ) =>
+    createPartitionTransition(
+      { kind, member: member.node.id },
+      after,
+      { ...effects, spends },
+      context,
+    );
+
+  if (member.isolated) return [create("heal", { ...member, isolated: false }, {})];
+  const pause = (paused: number) => create("pause", { ...member, paused }, { clock: "ticks" });
+  if (pauseTicks !== undefined) return [pause(pauseTicks - 1)];
+  const isolated = { ...member, isolated: true, peerWaitTicks: 0, inbox: [] };
+  const isolation = create("isolate", isolated, { removedMessages: member.inbox.length });
+  return openEndedPauses === true ? [isolation, pause(untilResumed)] : [isolation];
+}
+
+/**
+ * Lists the transitions that cut or heal the member's flapping links. Messages already in flight
+ * still arrive.
+ */
+function listLinkFaults(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  const { flappingLinks = [] } = context.scenario;
+  const links = flappingLinks.filter(({ from }) => from === member.node.id);
+  return links.flatMap(({ to, oneWay }) => {
+    const link = { to, oneWay };
+    const isBroken = member.broken?.some((known) => known.to === to) === true;
+    const spends = isBroken ? "heals" : "partitions";
+    if (!context.hasBudget(spends)) return [];
+    const action = { kind: isBroken ? "heal" : "cut", member: member.node.id, link } as const;
+    const after = setLinkBroken(member, link, !isBroken);
+    return [createPartitionTransition(action, after, { clock: "waits", spends }, context)];
+  });
+}
+
+/** Creates a partition or a heal. If those are unlimited, it is a flap and spends no budget. */
+function createPartitionTransition(
+  action: ClusterAction,
+  after: Member,
+  effects: StepEnvironmentEffects,
+  { scenario }: TransitionContext,
+): ModelMemberTransition {
+  if (scenario.unlimitedFaults !== true)
+    return createTransitionWithoutRaftStep(action, after, effects);
+  const flap = createTransitionWithoutRaftStep(action, after, { ...effects, spends: null });
+  return { ...flap, edgeLabels: edgeLabelFlags.flap };
+}
+
+/**
+ * Lists the transitions of a member that has `ticks` more ticks to miss. When it resumes, its timers
+ * are unchanged, and the messages that were sent to it count as in flight.
+ */
+export function listPauseSteps(member: Member, ticks: number): ModelMemberTransition[] {
+  const action = { kind: ticks > 0 ? "pause" : "resume", member: member.node.id } as const;
+  const after = { ...member, paused: ticks > 0 ? ticks - 1 : undefined };
+  const effects: StepEnvironmentEffects =
+    ticks > 0 ? { clock: "ticks" } : { removedMessages: -member.inbox.length };
+  return [createTransitionWithoutRaftStep(action, after, effects)];
+}

@@ -1,0 +1,91 @@
+/**
+ * The transitions in which a client or an operator makes a request.
+ *
+ * With the built-in rules, proposals are enabled only at a member that has a known leader, and
+ * transfers only at the leader. A variant module may handle requests that the built-in rules drop
+ * or forward, so with a variant module, proposals and transfers are enabled at every member.
+ */
+
+import type { ConfChange } from "../raft/node.ts";
+import { edgeLabelFlags } from "./edge-labels.ts";
+import type { BudgetKind } from "./environment.ts";
+import type { ModelMemberTransition } from "./member-transition.ts";
+import { knowsLeader } from "./member.ts";
+import type { Member } from "./member.ts";
+import { findAcceptableChanges, listArbitraryChanges } from "./membership-changes.ts";
+import { createNextReadIndexRequest } from "./reads.ts";
+import { expandStep } from "./transition-context.ts";
+import type { TransitionContext } from "./transition-context.ts";
+
+/** Lists the proposals, leader transfers, membership changes and reads that a member can receive. */
+export function listClientRequests(
+  member: Member,
+  context: TransitionContext,
+): ModelMemberTransition[] {
+  return [
+    ...listProposals(member, context),
+    ...listTransfers(member, context),
+    ...listChanges(member, context),
+    ...listReads(member, context),
+  ];
+}
+
+function listProposals(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  if (!context.hasBudget("proposals")) return [];
+  if (context.rulesOf(member).module === undefined && !knowsLeader(member.node)) return [];
+  const action = { kind: "propose", member: member.node.id } as const;
+  return expandStep(member, { kind: "propose" }, action, { spends: "proposals" }, context);
+}
+
+function listTransfers(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  if (!context.hasBudget("transfers")) return [];
+  const { id, role } = member.node;
+  const { members, module } = context.rulesOf(member);
+  const targets = members.filter((to) => module !== undefined || (role === "leader" && to !== id));
+  return targets.flatMap((to) => {
+    const action = { kind: "transfer", member: id, to } as const;
+    return expandStep(
+      member,
+      { kind: "transferLeader", to },
+      action,
+      { spends: "transfers" },
+      context,
+    );
+  });
+}
+
+/** Lists the scenario's own membership changes, and then the arbitrary ones. */
+function listChanges(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  const { node } = member;
+  const { changes, hasBudget, rulesOf } = context;
+  if (node.role !== "leader" || node.applied === undefined) return [];
+  const rules = rulesOf(member);
+  function request(change: ConfChange, spends: BudgetKind | null) {
+    const action = { kind: "change", member: node.id, change } as const;
+    // On a synchronous network, the operator waits until no message is in flight.
+    const effects = { clock: "waits", spends } as const;
+    return expandStep(member, { kind: "propose", change }, action, effects, context);
+  }
+  // Label membership changes as faults, so that a leader counts as stable even if a later
+  // membership change could depose it.
+  const planned = findAcceptableChanges(node, changes, rules).flatMap((i) =>
+    request(changes[i]!, null).map((transition) => ({
+      ...transition,
+      sharedEffect: { ...transition.sharedEffect!, change: i + 1 },
+      edgeLabels: transition.edgeLabels | edgeLabelFlags.fault,
+    })),
+  );
+  const arbitrary = hasBudget("reconfigurations") ? listArbitraryChanges(node, rules) : [];
+  return [...planned, ...arbitrary.flatMap((change) => request(change, "reconfigurations"))];
+}
+
+/** Lists the transitions that send a ReadIndex request, for a new client read or as a retry. */
+function listReads(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  if (!context.hasBudget("reads")) return [];
+  const request = createNextReadIndexRequest(member, context.rulesOf(member));
+  const spends = request?.kind === "retryRead" ? "readRetries" : "reads";
+  if (request === null || !context.hasBudget(spends)) return [];
+  const { kind, context: id, member: after } = request;
+  const action = { kind, member: member.node.id, context: id };
+  return expandStep(after, { kind: "readIndex", context: id }, action, { spends }, context);
+}
