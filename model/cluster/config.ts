@@ -1,4 +1,4 @@
-/** The configuration of a search: network model, bounds, reductions and fault budgets. */
+/** The configuration of a search: network model, bounds and reductions. */
 
 /** Assumptions about messages and clocks. A verdict applies to the executions that they allow. */
 export interface NetworkModel {
@@ -134,66 +134,6 @@ export function getMaxMessageDelayTicks({ delay }: NetworkModel): number | null 
 /** Tests whether channels are FIFO and lose no messages. */
 export const isLosslessFifo = ({ network: { loss, order } }: SearchConfig): boolean =>
   loss === 0 && order === "fifo";
-
-/** Help texts for the budgets that every scenario has. */
-export const faultBudgetDescriptions = {
-  crashes: "crashes",
-  restarts: "restarts of a member that is down",
-  partitions: "partitions that isolate one member",
-  heals: "healed partitions",
-  soloCampaigns: "campaigns of partitioned members",
-  proposals: "client writes",
-  transfers: "leader transfers",
-  compactions: "compactions of a member's log",
-  reconfigurations: "arbitrary single membership changes",
-};
-
-/** Help texts for the budgets of client reads and of timer expiries (see `NetworkModel.timers`). */
-export const readAndExpiryBudgetDescriptions = {
-  reads: "client reads",
-  readRetries: "retries of a ReadIndex request",
-  expiries: "election timeouts (only with --network async)",
-  heartbeats: "periodic heartbeats (only with --expiries); default: 0",
-};
-
-/** The maximum number of each fault and client request in one execution. */
-export interface FaultBudgets {
-  readonly crashes: number;
-  readonly restarts: number;
-  /** The number of partitions, each of which isolates one member. */
-  readonly partitions: number;
-  readonly heals: number;
-  /** The number of campaigns that isolated members may start. If absent, it is unlimited. */
-  readonly soloCampaigns?: number;
-  /** The number of client writes. */
-  readonly proposals: number;
-  /** The number of leader transfers. */
-  readonly transfers: number;
-  /** The number of times that a member compacts its log. The default is 0. */
-  readonly compactions?: number;
-  /** The number of requests for any single membership change. The default is 0. */
-  readonly reconfigurations?: number;
-  /** The number of client reads. The default is 0. */
-  readonly reads?: number;
-  /** The number of ReadIndex retries. The default is 0. */
-  readonly readRetries?: number;
-  /**
-   * The number of times that an election timer may expire on an asynchronous network. If absent,
-   * the model counts ticks and does not limit timeouts.
-   */
-  readonly expiries?: number;
-  /** The number of periodic heartbeats. It applies only if `expiries` is set. The default is 0. */
-  readonly heartbeats?: number;
-}
-
-export const zeroFaultBudgets: FaultBudgets = {
-  crashes: 0,
-  restarts: 0,
-  partitions: 0,
-  heals: 0,
-  proposals: 0,
-  transfers: 0,
-};
 
 /**
  * The default configuration. It models a LAN whose round-trip time is shorter than a tick, with

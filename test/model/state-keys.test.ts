@@ -16,7 +16,8 @@ import {
 import type { Member } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { NodeState, PeerProgress } from "../../model/raft/node.ts";
-import { defaultSearchConfig, zeroFaultBudgets } from "../../model/cluster/config.ts";
+import { defaultSearchConfig } from "../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../model/cluster/budgets.ts";
 
 const peer: PeerProgress = {
   id: asNodeId(1),

@@ -11,10 +11,11 @@ import type { ModelConfig, ScenarioFile, VariantFile } from "../../checker/api.t
 import { resolveModelOptions } from "../../checker/check/options/setup.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { UsageError } from "../../checker/usage-error.ts";
-import { zeroFaultBudgets, overrideSearchConfig } from "../../model/cluster/config.ts";
+import { overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
+import { zeroFaultBudgets } from "../../model/cluster/budgets.ts";
 import {
   mutationNames,
   optionalRuleDefinitions,

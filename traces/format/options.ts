@@ -4,16 +4,14 @@
  * camelCase form of that flag.
  */
 
-import { mapValues, omit, pickBy } from "es-toolkit";
+import { mapValues, pickBy } from "es-toolkit";
 import Type from "typebox";
 import type { TSchema } from "typebox";
 
-import {
-  faultBudgetDescriptions,
-  memberReplacementStepNames,
-  readAndExpiryBudgetDescriptions,
-} from "../../model/cluster/config.ts";
-import type { FaultBudgets, MemberReplacementStep } from "../../model/cluster/config.ts";
+import { memberReplacementStepNames } from "../../model/cluster/config.ts";
+import type { MemberReplacementStep } from "../../model/cluster/config.ts";
+import type { FaultBudgets, BudgetNameWith } from "../../model/cluster/budgets.ts";
+import { budgetDefinitions } from "../../model/cluster/budgets.ts";
 import { reductionSwitchNames } from "../../model/reductions/registry.ts";
 import type { ReductionSwitch } from "../../model/reductions/registry.ts";
 import type { ScenarioFile } from "./documents.ts";
@@ -30,7 +28,7 @@ import { countSchema, createIntegerSchema, nameSchema, stringEnum } from "./shar
  * The options that define a model. Omitted values come from the scenario. A fault budget, such as
  * `crashes`, is the maximum number of faults of that kind in one execution.
  */
-export interface ModelOptions extends Partial<Omit<FaultBudgets, "soloCampaigns">> {
+export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<"help">>> {
   /**
    * The name of a built-in scenario, the path of a scenario file, or the parsed contents of such a
    * file. Default: "rejoin".
@@ -205,11 +203,12 @@ const networkOptions = {
   },
 } as const;
 
+const budgetOptions = Object.fromEntries(
+  budgetDefinitions.flatMap(({ name, help }) => (help ? [[name, defineCount(help)]] : [])),
+) as Record<BudgetNameWith<"help">, ReturnType<typeof defineCount>>;
+
 const faultOptions = {
-  ...mapValues(
-    { ...omit(faultBudgetDescriptions, ["soloCampaigns"]), ...readAndExpiryBudgetDescriptions },
-    (help) => defineCount(help),
-  ),
+  ...budgetOptions,
   targets: {
     schema: listOf(nameSchema, "members"),
     syntax: "list",

@@ -7,7 +7,6 @@ import { maxBy } from "es-toolkit";
 
 import { defaultSearchConfig } from "../../../model/cluster/config.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
-import type { FaultBudgets } from "../../../model/cluster/config.ts";
 import {
   resolveMemberRules,
   builtInScenarios,
@@ -15,6 +14,7 @@ import {
   scenarioHasMembershipChanges,
   startsWithNewMember,
 } from "../../../model/cluster/scenarios.ts";
+import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import { knowsLeader, isLinkUp } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import {
@@ -32,6 +32,8 @@ import type { Property } from "../../properties/properties.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { resolveSetupRules } from "../../../model/cluster/setup.ts";
 import { createInitialState } from "../../../model/cluster/initial-state.ts";
+import type { FaultBudgets } from "../../../model/cluster/budgets.ts";
+import { listBudgets } from "../../../model/cluster/budgets.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.
@@ -39,57 +41,63 @@ import { createInitialState } from "../../../model/cluster/initial-state.ts";
  * `--crashes 0` is valid even if it leaves the scenario's restart budget unusable.
  */
 export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions): void {
-  const { scenario } = setup;
-  const { budgets, targets, pauseTicks, flappingLinks = [], unlimitedFaults = false } = scenario;
-  const reject = (name: string, problem: string): never => {
+  const { scenario, searchConfig } = setup;
+  const reject: Reject = (name, problem) => {
     const location = name in given ? `--${toFlagName(name)}` : `scenario ${scenario.name}: ${name}`;
     throw new UsageError(`${location} has no effect: ${problem}.`);
   };
-
-  const inherited = builtInScenarios.find(({ name }) => name === scenario.start)?.budgets;
-  for (const [name, problem] of findUnusableBudgets(setup)) {
-    const count = budgets[name] ?? 0;
-    // The expiry and heartbeat budgets apply only when timers can fire at any time. When clocks
-    // drive the timers, such a budget would be silently ignored, so reject it even if it is 0.
-    const isTimerLimit =
-      (name === "expiries" || name === "heartbeats") && budgets[name] !== undefined;
-    if ((count > 0 || isTimerLimit) && count !== inherited?.[name]) reject(name, problem);
-  }
-  if (unlimitedFaults && flappingLinks.length > 0 && budgets.partitions > 0 && targets.length > 0) {
-    throw new UsageError(
-      "flapping links cannot be combined with partitions that isolate a member; add --partitions 0.",
-    );
-  }
-  const mayPartition = unlimitedFaults ? flappingLinks.length === 0 : budgets.partitions > 0;
-  if (pauseTicks !== undefined && (!mayPartition || targets.length === 0)) {
-    reject("pauseTicks", "pauses use the partition budget, which is 0; add --partitions 1");
-  }
-  if (
-    given.targets !== undefined &&
-    !mayPartition &&
-    budgets.crashes + budgets.restarts + budgets.heals === 0
-  ) {
-    reject("targets", "all fault budgets are 0; add --crashes or --partitions");
-  }
-  if (unlimitedFaults && targets.length + flappingLinks.length === 0) {
-    reject("unlimitedFaults", "it requires targets or flappingLinks");
-  }
-  if (!unlimitedFaults && flappingLinks.length > 0 && budgets.partitions + budgets.heals === 0) {
-    reject("flappingLinks", "it requires unlimitedFaults, or a budget for partitions or heals");
-  }
+  rejectUnusableBudgets(setup, reject);
+  rejectIneffectiveFaultSettings(scenario, given, reject);
   const problem = scenario.steps && findChangeProblem(setup);
   if (problem) reject("changes", problem);
   if (scenario.removedMembers !== undefined && !scenarioHasMembershipChanges(scenario))
     reject("removedMembers", "the membership never changes");
-  if (given.fairTimeouts === false && typeof setup.searchConfig.network.delay !== "number") {
+  if (given.fairTimeouts === false && typeof searchConfig.network.delay !== "number")
     throw new UsageError("--no-fair-timeouts has no effect: it applies only with --delay N.");
+  const overrides = Object.values(scenario.memberOverrides ?? {});
+  const opposed = overrides.filter(({ preVote }) => preVote === !given.preVote);
+  if (given.preVote !== undefined && opposed.length === scenario.members)
+    reject("preVote", "the scenario overrides it for every member");
+}
+
+/** Throws a `UsageError` that names the option or the field of the scenario. */
+type Reject = (name: string, problem: string) => never;
+
+function rejectUnusableBudgets(setup: ModelSetup, reject: Reject): void {
+  const { budgets, start } = setup.scenario;
+  const inherited = builtInScenarios.find(({ name }) => name === start)?.budgets;
+  for (const [name, problem] of findUnusableBudgets(setup)) {
+    const count = budgets[name];
+    if (count === undefined || count === inherited?.[name]) continue;
+    // The budgets of timers apply only when timers can fire at any time. When clocks drive the
+    // timers, such a budget would be silently ignored, so reject it even if it is 0.
+    if (count > 0 || listBudgets("timer").some((timer) => timer.name === name))
+      reject(name, problem);
   }
-  if (given.preVote !== undefined) {
-    const overrides = Object.values(scenario.memberOverrides ?? {});
-    if (overrides.filter(({ preVote }) => preVote === !given.preVote).length === scenario.members) {
-      reject("preVote", "the scenario overrides it for every member");
-    }
+}
+
+/** Rejects the settings that say where and how faults occur, if no such fault can. */
+function rejectIneffectiveFaultSettings(
+  scenario: Scenario,
+  given: ModelOptions,
+  reject: Reject,
+): void {
+  const { budgets, targets, pauseTicks, flappingLinks = [], unlimitedFaults = false } = scenario;
+  const { crashes, restarts, partitions, heals } = budgets;
+  if (unlimitedFaults && flappingLinks.length > 0 && partitions > 0 && targets.length > 0) {
+    throw new UsageError(
+      "flapping links cannot be combined with partitions that isolate a member; add --partitions 0.",
+    );
   }
+  const mayPartition = unlimitedFaults ? flappingLinks.length === 0 : partitions > 0;
+  if (pauseTicks !== undefined && (!mayPartition || targets.length === 0))
+    reject("pauseTicks", "pauses use the partition budget, which is 0; add --partitions 1");
+  if (given.targets !== undefined && !mayPartition && crashes + restarts + heals === 0)
+    reject("targets", "all fault budgets are 0; add --crashes or --partitions");
+  if (unlimitedFaults && targets.length + flappingLinks.length === 0)
+    reject("unlimitedFaults", "it requires targets or flappingLinks");
+  if (!unlimitedFaults && flappingLinks.length > 0 && partitions + heals === 0)
+    reject("flappingLinks", "it requires unlimitedFaults, or a budget for partitions or heals");
 }
 
 /** Describes the first of a scenario's membership changes that can never be made, if any. */
@@ -109,11 +117,8 @@ function findChangeProblem({ variant, scenario, searchConfig }: ModelSetup): str
 }
 
 /** Returns the fault budgets that no execution can use, each mapped to the reason. */
-export function findUnusableBudgets({
-  variant,
-  scenario,
-  searchConfig,
-}: ModelSetup): Map<keyof FaultBudgets, string> {
+export function findUnusableBudgets(setup: ModelSetup): Map<keyof FaultBudgets, string> {
+  const { variant, scenario, searchConfig } = setup;
   const {
     budgets,
     pauseTicks,
@@ -155,7 +160,7 @@ export function findUnusableBudgets({
       unusable.set(name, "with --flapping or unlimitedFaults, partitions and heals are unlimited");
     }
   }
-  if (!canAnyMemberKnowLeader({ variant, scenario, searchConfig }, members, mayStart)) {
+  if (!canAnyMemberKnowLeader(setup, members, mayStart)) {
     for (const name of ["proposals", "transfers", "reads", "reconfigurations"] as const)
       unusable.set(
         name,

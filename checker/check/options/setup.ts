@@ -7,11 +7,7 @@ import {
   withLeaseReads,
 } from "../../../model/cluster/variants.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
-import type {
-  FaultBudgets,
-  SearchConfigOverrides,
-  SearchConfig,
-} from "../../../model/cluster/config.ts";
+import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import {
   listScenarioMembers,
   scenarioNames,
@@ -26,6 +22,7 @@ import type {
 } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
+import type { FaultBudgets } from "../../../model/cluster/budgets.ts";
 import { reductionSwitches } from "../../../model/reductions/registry.ts";
 import type { ScenarioFile, VariantFile } from "../../../traces/format/documents.ts";
 import { budgetFieldSchemas } from "../../../traces/format/model-schema.ts";

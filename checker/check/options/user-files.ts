@@ -127,41 +127,18 @@ function buildScenario(text: string, where: string): Scenario {
   const names = listMemberNames(file.cluster, size, where);
   const cluster =
     file.cluster === undefined ? null : parseInitialMembers(file.cluster, names, where);
-  const { minMembers, minTerm } = initialStatesByScenario[base.start];
-  if (cluster === null && size < minMembers) {
-    throw new UsageError(
-      `${where}: members: expected at least ${minMembers} for the initial state of ${base.name}. Describe a smaller cluster in "cluster".`,
-    );
-  }
-  if (cluster !== null && file.term !== undefined) {
-    throw new UsageError(
-      `${where}: remove the top-level "term" field, because each member in "cluster" has its own term.`,
-    );
-  }
-  if (minTerm === null && (file.term ?? base.term) !== base.term) {
-    throw new UsageError(
-      `${where}: remove the "term" field, because the initial term of scenario ${base.name} cannot be changed.`,
-    );
-  }
-  if (minTerm !== null && (file.term ?? base.term) < minTerm)
-    throw new UsageError(`${where}: term: expected at least ${minTerm}.`);
-  if (cluster === null && file.voters !== undefined)
-    throw new UsageError(`${where}: the "voters" field can only be used together with "cluster".`);
-  if (file.changes?.some((step) => typeof step === "string") && cluster === null && !base.steps)
-    throw new UsageError(
-      `${where}: changes: ${base.name} replaces no member; expected changes with a "kind" and a "member".`,
-    );
-  if (file.learners && !file.voters?.every((name) => !file.learners!.includes(name)))
-    throw new UsageError(`${where}: learners: expected only members that are not in "voters".`);
+  const problem = findInitialStateProblem(file, base, size) ?? findMembershipProblem(file, base);
+  if (problem !== null) throw new UsageError(`${where}: ${problem}.`);
   for (const field of ["voters", "learners", "targets", "broken", "flappingLinks"] as const)
     rejectDuplicate(file[field] ?? [], `${where}: ${field}:`);
-  const { description, term, electionTick, tickMs, budgets, targets, oneEntryPerAppend } = file;
   const ids = cluster && listScenarioMembers({ members: size, cluster }).map(({ id }) => id);
   rejectDuplicate(ids ?? [], `${where}: cluster: the ID`);
-  const highest = cluster === null ? base.term : Math.max(...cluster.map((member) => member.term));
   const unknown = file.properties?.find((name) => !propertyGroups.has(name) && !findProperty(name));
   if (unknown !== undefined)
     throw new UsageError(`${where}: properties: "${unknown}" is not a built-in property or group.`);
+
+  const { description, term, electionTick, tickMs, budgets, targets, oneEntryPerAppend } = file;
+  const highest = cluster === null ? base.term : Math.max(...cluster.map((member) => member.term));
   const { properties, ...inherited } = base;
   return {
     ...inherited,
@@ -181,6 +158,37 @@ function buildScenario(text: string, where: string): Scenario {
     ...(cluster === null ? {} : { cluster }),
     ...parseMembershipFields(file, names, where),
   };
+}
+
+/** Describes a size or a term for which the file's initial state is not defined, if any. */
+function findInitialStateProblem(
+  { cluster, term }: ScenarioFile,
+  base: Scenario,
+  size: number,
+): string | null {
+  const { minMembers, minTerm } = initialStatesByScenario[base.start];
+  if (cluster === undefined && size < minMembers)
+    return `members: expected at least ${minMembers} for the initial state of ${base.name}. Describe a smaller cluster in "cluster"`;
+  if (term === undefined) return null;
+  if (cluster !== undefined)
+    return 'remove the top-level "term" field, because each member in "cluster" has its own term';
+  if (minTerm === null && term !== base.term)
+    return `remove the "term" field, because the initial term of scenario ${base.name} cannot be changed`;
+  return minTerm !== null && term < minTerm ? `term: expected at least ${minTerm}` : null;
+}
+
+/** Describes a conflict between the file's membership fields and its initial state, if any. */
+function findMembershipProblem(
+  { cluster, voters, learners, changes }: ScenarioFile,
+  base: Scenario,
+): string | null {
+  if (cluster === undefined && voters !== undefined)
+    return 'the "voters" field can only be used together with "cluster"';
+  if (cluster === undefined && !base.steps && changes?.some((step) => typeof step === "string"))
+    return `changes: ${base.name} replaces no member; expected changes with a "kind" and a "member"`;
+  if (learners && !voters?.every((name) => !learners.includes(name)))
+    return 'learners: expected only members that are not in "voters"';
+  return null;
 }
 
 function parseMembershipFields(

@@ -9,11 +9,7 @@
  */
 
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
-import {
-  defaultSearchConfig,
-  zeroFaultBudgets,
-  overrideSearchConfig,
-} from "../../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 import { nodeStateKey, messageKey } from "../../../model/cluster/member.ts";
 import { extractRaftStepEffects } from "../../../model/cluster/member-transition.ts";
@@ -22,6 +18,7 @@ import type { StepCache } from "../../../model/cluster/step-cache.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import { resolveSetupRules } from "../../../model/cluster/setup.ts";
 import { createInitialState } from "../../../model/cluster/initial-state.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { withTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";

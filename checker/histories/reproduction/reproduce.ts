@@ -5,7 +5,7 @@
  */
 
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import { zeroFaultBudgets, overrideSearchConfig } from "../../../model/cluster/config.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
@@ -23,6 +23,7 @@ import {
 } from "../../methods/exhaustive/concretize.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { resolveSetupRules } from "../../../model/cluster/setup.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { applyTransition } from "../../explore/successors.ts";
 import { findInvariant } from "../../properties/properties.ts";

@@ -13,7 +13,6 @@
  */
 
 import type { ClusterActionKind } from "../../../model/cluster/actions.ts";
-import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import {
   edgeLabelFlags,
   faultOrRepairLabels,
@@ -25,6 +24,7 @@ import type { ModelMemberTransition } from "../../../model/cluster/member-transi
 import { knowsLeader } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { isLogCommittedOnAll, listMembersLinkedToLeader } from "../../properties/invariants.ts";

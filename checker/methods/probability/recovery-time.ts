@@ -3,11 +3,7 @@
 import { range, sumBy } from "es-toolkit";
 
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import {
-  defaultSearchConfig,
-  zeroFaultBudgets,
-  overrideSearchConfig,
-} from "../../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import type { RecoveryTimeOdds } from "../../../traces/format/documents.ts";
@@ -23,6 +19,7 @@ import {
 import type { LastElectionDistribution } from "./distribution.ts";
 import { createMarkovChainBuilder } from "./chain.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { zeroFaultBudgets, listBudgets } from "../../../model/cluster/budgets.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 
 export interface OddsOptions {
@@ -49,15 +46,7 @@ export function listFaultsWithoutProbability({
   steps,
   unlimitedFaults,
 }: Scenario): string[] {
-  const kinds = [
-    "crashes",
-    "restarts",
-    "partitions",
-    "heals",
-    "transfers",
-    "compactions",
-    "reconfigurations",
-  ] as const;
+  const kinds = listBudgets("fault", "repair").map(({ name }) => name);
   const faults: string[] = kinds.filter((kind) => (budgets[kind] ?? 0) > 0);
   if (unlimitedFaults === true) faults.push("recurring faults");
   if (steps !== undefined) faults.push("membership changes");

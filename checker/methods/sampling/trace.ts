@@ -3,9 +3,10 @@
 import { pickBy, sumBy } from "es-toolkit";
 
 import type { ClusterActionKind } from "../../../model/cluster/actions.ts";
-import { zeroFaultBudgets, overrideSearchConfig } from "../../../model/cluster/config.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { zeroFaultBudgets, budgetDefinitions } from "../../../model/cluster/budgets.ts";
 import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import type { Message } from "../../../model/raft/message.ts";
@@ -93,17 +94,15 @@ function allowFaults(
 ): ModelSetup {
   const count = (kind: ClusterActionKind): number =>
     steps.filter((step) => step.kind === kind).length;
+  const spent = budgetDefinitions.map(
+    ({ name, action }) => [name, action && count(action)] as const,
+  );
   const needed = {
-    crashes: count("crash"),
-    restarts: count("restart"),
-    proposals: count("propose"),
-    transfers: count("transfer"),
+    ...Object.fromEntries(spent),
     // A snapshot can be reported only in a scenario with compactions.
     compactions: Math.max(count("compact"), Math.sign(count("reportSnapshot"))),
     // This budget also makes the members track their membership, as they did in the schedule.
     reconfigurations: Math.max(count("change"), scenario.budgets.reconfigurations ?? 0),
-    reads: count("read"),
-    readRetries: count("retryRead"),
   };
   const sent = sumBy(steps, ({ call }) => call?.result.sent.length ?? 0);
   return {

@@ -9,7 +9,7 @@ import test from "node:test";
 
 import { buildModelSetup } from "../../support/model.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { noNode, noTerm, asTerm } from "../../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createInitialEnvironment } from "../../../model/cluster/environment.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { createCanonicalizer } from "../../../model/reductions/canonical.ts";
 import type { CanonicalizerOptions } from "../../../model/reductions/canonical.ts";
 import { assertFieldsEqual } from "../../support/assertions.ts";

@@ -10,10 +10,10 @@ import { buildModelSetup } from "../../support/model.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { ObservableEnvironmentState } from "../../../model/cluster/environment.ts";
 import type { ObservableMemberState } from "../../../model/cluster/member.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import {

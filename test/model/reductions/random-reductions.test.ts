@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { buildModelSetup } from "../../support/model.ts";
-import { zeroFaultBudgets } from "../../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { withSearchOverrides } from "../../support/random-config.ts";
 import { properties, summarizeSearch, testRandomSetups } from "./random-reductions.support.ts";
 

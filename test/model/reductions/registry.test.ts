@@ -5,13 +5,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import {
-  faultBudgetDescriptions,
-  readAndExpiryBudgetDescriptions,
-} from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
+import { budgetDefinitions } from "../../../model/cluster/budgets.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { isReductionApplicable, mayTermsDiverge } from "../../../model/reductions/applicability.ts";
@@ -93,10 +90,7 @@ test("disables a reduction if its soundness argument does not cover the scenario
     assert.deepEqual(listExcluded({}, fault), ["stableTimers"]);
   assert.deepEqual(listExcluded({}, { steps: ["add"] }), ["symmetry", "stableTimers"]);
   assert.deepEqual(listExcluded({}, { voters: [1, 2] }), ["symmetry", "stableTimers"]);
-  for (const name of Object.keys({
-    ...faultBudgetDescriptions,
-    ...readAndExpiryBudgetDescriptions,
-  })) {
+  for (const name of budgetDefinitions.map(({ name }): string => name)) {
     assert.deepEqual(
       listExcluded({}, { budgets: { [name]: 1 } }),
       [

@@ -39,7 +39,6 @@ import {
 } from "../../../../model/cluster/member-transition.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
 import type { StepCache } from "../../../../model/cluster/step-cache.ts";
-import { zeroFaultBudgets } from "../../../../model/cluster/config.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
 import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
 import { incrementTerm, asNodeId } from "../../../../model/raft/ids.ts";
@@ -48,6 +47,7 @@ import { listSearchGaps } from "../../exhaustive/search-gaps.ts";
 import type { ClusterSearchResult } from "../../exhaustive/search-gaps.ts";
 import type { Budget } from "../../../explore/budget.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
+import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import { exploreStateSpace } from "../../../explore/explore.ts";
 import { VariantModuleContractError } from "../../../variants/step-call.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";

@@ -8,7 +8,7 @@
 
 import { groupBy } from "es-toolkit";
 
-import { zeroFaultBudgets } from "../../../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import type { Budget } from "../../../explore/budget.ts";
 import { hasLeaderWithQuorum, isLogCommittedOnAll } from "../../../properties/invariants.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";

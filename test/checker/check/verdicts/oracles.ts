@@ -13,8 +13,8 @@ import {
 import { verifyTrace } from "../../../../checker/check/replay.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
-import { zeroFaultBudgets } from "../../../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import type { RandomModelConfig } from "../../../support/random-config.ts";
 import { tryResolveModel, withSearchOverrides } from "../../../support/random-config.ts";
 import {

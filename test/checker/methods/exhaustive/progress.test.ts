@@ -21,9 +21,9 @@ import {
 } from "../../../../checker/methods/exhaustive/scc.ts";
 import { findWorstCasePath } from "../../../../checker/methods/exhaustive/worst-case.ts";
 import { findProgressProperty } from "../../../../checker/properties/properties.ts";
-import { zeroFaultBudgets } from "../../../../model/cluster/config.ts";
 import { createInitialEnvironment } from "../../../../model/cluster/environment.ts";
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
+import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../../support/assertions.ts";
 import {
   buildSearchConfig,

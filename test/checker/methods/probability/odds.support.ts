@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { sumBy } from "es-toolkit";
 
-import { zeroFaultBudgets } from "../../../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import { computeRecoveryTimeOdds } from "../../../../checker/methods/probability/recovery-time.ts";
 import type { OddsOptions } from "../../../../checker/methods/probability/recovery-time.ts";
 import { buildModelSetup } from "../../../support/model.ts";

@@ -12,7 +12,7 @@ import {
 import { TermByTermSearch } from "../../../../checker/methods/proofs/any-network/term-search.ts";
 import { buildModelSetup } from "../../../support/model.ts";
 import type { ModelSetupOptions } from "../../../support/model.ts";
-import { zeroFaultBudgets } from "../../../../model/cluster/config.ts";
+import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";

@@ -1,0 +1,141 @@
+/**
+ * The budgets of a scenario, each of which limits how often one kind of event occurs in an
+ * execution. The table below defines their type, options, JSON schemas and wording.
+ */
+
+import type { ClusterActionKind } from "./actions.ts";
+
+/**
+ * - "fault": the event may depose a leader, so liveness assumes that it stops eventually;
+ * - "repair": it ends a fault, and liveness does not rely on it;
+ * - "request": a client's request, which is no excuse for the loss of a leader;
+ * - "limit": a step that members take by themselves;
+ * - "timer": the expiry of a free timer (see free-timers.ts).
+ */
+type BudgetRole = "fault" | "repair" | "request" | "limit" | "timer";
+
+interface BudgetDefinition {
+  readonly role: BudgetRole;
+  /** The name of the event in reports. */
+  readonly nouns: readonly [singular: string, plural: string];
+  /** The help text of the option. Without one, only a scenario file can set the budget. */
+  readonly help?: string;
+  /** The action that spends the budget, if there is only one. */
+  readonly action?: ClusterActionKind;
+  /** Whether every scenario and trace states the budget. A new one is optional, so old traces load. */
+  readonly isRequired?: true;
+  /** Whether a report notes that the action was allowed but occurs in no execution. */
+  readonly isNotedIfUnspent?: true;
+}
+
+/** Traces contain hashes of states, which depend on the order of these rows. Add new ones last. */
+const table = {
+  crashes: {
+    role: "fault",
+    nouns: ["crash", "crashes"],
+    help: "crashes",
+    action: "crash",
+    isRequired: true,
+  },
+  restarts: {
+    role: "repair",
+    nouns: ["restart", "restarts"],
+    help: "restarts of a member that is down",
+    action: "restart",
+    isRequired: true,
+  },
+  partitions: {
+    role: "fault",
+    nouns: ["partition", "partitions"],
+    help: "partitions that isolate one member",
+    isRequired: true,
+  },
+  heals: { role: "repair", nouns: ["heal", "heals"], help: "healed partitions", isRequired: true },
+  /** The number of campaigns that isolated members may start. If absent, it is unlimited. */
+  soloCampaigns: {
+    role: "limit",
+    nouns: ["campaign while partitioned", "campaigns while partitioned"],
+  },
+  proposals: {
+    role: "request",
+    nouns: ["client write", "client writes"],
+    help: "client writes",
+    action: "propose",
+    isRequired: true,
+    isNotedIfUnspent: true,
+  },
+  transfers: {
+    role: "fault",
+    nouns: ["leader transfer", "leader transfers"],
+    help: "leader transfers",
+    action: "transfer",
+    isRequired: true,
+    isNotedIfUnspent: true,
+  },
+  compactions: {
+    role: "fault",
+    nouns: ["compaction", "compactions"],
+    help: "compactions of a member's log",
+    action: "compact",
+    isNotedIfUnspent: true,
+  },
+  reconfigurations: {
+    role: "fault",
+    nouns: ["membership change", "membership changes"],
+    help: "arbitrary single membership changes",
+    action: "change",
+  },
+  reads: {
+    role: "request",
+    nouns: ["read", "reads"],
+    help: "client reads",
+    action: "read",
+    isNotedIfUnspent: true,
+  },
+  readRetries: {
+    role: "limit",
+    nouns: ["read retry", "read retries"],
+    help: "retries of a ReadIndex request",
+    action: "retryRead",
+  },
+  /** If absent, the model counts ticks and does not limit timeouts. */
+  expiries: {
+    role: "timer",
+    nouns: ["election timeout", "election timeouts"],
+    help: "election timeouts (only with --network async)",
+  },
+  heartbeats: {
+    role: "timer",
+    nouns: ["periodic heartbeat", "periodic heartbeats"],
+    help: "periodic heartbeats (only with --expiries); default: 0",
+  },
+} as const satisfies Record<string, BudgetDefinition>;
+
+export type BudgetName = keyof typeof table;
+
+/** The names of the budgets whose definition has the given field. */
+export type BudgetNameWith<Field extends keyof BudgetDefinition> = {
+  [Name in BudgetName]: Field extends keyof (typeof table)[Name] ? Name : never;
+}[BudgetName];
+
+/**
+ * The maximum number of each fault and client request in one execution. An absent budget is 0,
+ * except that `soloCampaigns` and `expiries` are then unlimited.
+ */
+export type FaultBudgets = Readonly<
+  Record<BudgetNameWith<"isRequired">, number> & Partial<Record<BudgetName, number>>
+>;
+
+/** The rows of the table, in order. */
+export const budgetDefinitions = Object.entries<BudgetDefinition>(table).map(([name, row]) => ({
+  ...row,
+  name: name as BudgetName,
+}));
+
+/** Lists the budgets that have one of the given roles. */
+export const listBudgets = (...roles: BudgetRole[]): typeof budgetDefinitions =>
+  budgetDefinitions.filter(({ role }) => roles.includes(role));
+
+export const zeroFaultBudgets = Object.fromEntries(
+  budgetDefinitions.filter(({ isRequired }) => isRequired).map(({ name }) => [name, 0]),
+) as FaultBudgets;
