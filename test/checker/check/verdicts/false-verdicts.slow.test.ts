@@ -2,4 +2,4 @@
 
 import { testOracles } from "./false-verdicts.support.ts";
 
-testOracles({ numRuns: 6, maxStates: 600, oddsSize: 400 });
+testOracles({ numRuns: 6, maxStates: 600, simulationRuns: 400 });

@@ -15,11 +15,11 @@ import {
 export function testOracles({
   numRuns,
   maxStates,
-  oddsSize,
+  simulationRuns,
 }: {
   numRuns: number;
   maxStates: number;
-  oddsSize: number;
+  simulationRuns: number;
 }): void {
   for (const [name, group] of Object.entries(oraclePropertyGroups)) {
     test(`disabling all reductions does not change any ${name} verdict`, (context) =>
@@ -36,6 +36,6 @@ export function testOracles({
       context,
       arbitraryModelConfig,
       numRuns,
-      createOddsOracle(oddsSize),
+      createOddsOracle(simulationRuns),
     ));
 }

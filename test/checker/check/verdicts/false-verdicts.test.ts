@@ -2,4 +2,4 @@
 
 import { testOracles } from "./false-verdicts.support.ts";
 
-testOracles({ numRuns: 2, maxStates: 200, oddsSize: 60 });
+testOracles({ numRuns: 2, maxStates: 200, simulationRuns: 60 });
