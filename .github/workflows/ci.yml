@@ -3,7 +3,39 @@ on: [push, pull_request]
 permissions:
   contents: read
 jobs:
-  test:
+  static:
+    runs-on: ubuntu-latest
+    container: node:20-bookworm
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - run: .ci/run static
+
+  fast:
+    runs-on: ubuntu-latest
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 22]
+    container: node:${{ matrix.node }}-bookworm
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - run: .ci/run fast
+
+  slow:
+    runs-on: ubuntu-latest
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 22]
+    container: node:${{ matrix.node }}-bookworm
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - run: .ci/run slow
+
+  integration:
     runs-on: ubuntu-latest
     strategy:
       fail-fast: false
@@ -21,4 +53,4 @@ jobs:
         with:
           go-version: "1.26"
           cache: false
-      - run: .ci/run
+      - run: .ci/run integration

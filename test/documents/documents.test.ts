@@ -25,7 +25,9 @@ test("the README is short, and its two set-up commands are the only ones left to
     .map(({ line }) => line)
     .filter((line) => line.startsWith("npm ci"));
   assert.deepEqual(setUp, ["npm ci && npm run incident", "npm ci && npm test"]);
-  const script = readDocument(".ci/run").split("\n");
+  const script = readDocument(".ci/run")
+    .split("\n")
+    .map((line) => line.trim());
   for (const part of setUp.flatMap((line) => line.split(" && ")))
     assert.ok(script.includes(part), part);
 });
