@@ -1,5 +1,7 @@
 /** Memoization helpers for pure functions. */
 
+import { memoize } from "es-toolkit";
+
 /** Memoizes by object identity. Entries are garbage collected with their keys. */
 export function memoizeByObject<Key extends object, Value>(
   compute: (key: Key) => Value,
@@ -14,20 +16,8 @@ export function memoizeByObject<Key extends object, Value>(
   };
 }
 
-/** Memoizes a function of one string. */
-export function memoizeByString<Value>(compute: (text: string) => Value): (text: string) => Value {
-  const cache = new Map<string, Value>();
-  return (text) => {
-    const cached = cache.get(text);
-    if (cached !== undefined) return cached;
-    const value = compute(text);
-    cache.set(text, value);
-    return value;
-  };
-}
-
 /** Returns a function that numbers distinct texts from 1, in order of first appearance. */
 export function createNumbering(): (text: string) => number {
   let count = 0;
-  return memoizeByString(() => (count += 1));
+  return memoize((_text: string) => (count += 1));
 }

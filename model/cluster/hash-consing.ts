@@ -4,6 +4,8 @@
  * object.
  */
 
+import { memoize } from "es-toolkit";
+
 import { memoizeByObject } from "../memoize.ts";
 import type { Message } from "../raft/message.ts";
 import type { NodeState } from "../raft/node.ts";
@@ -20,8 +22,8 @@ interface HashConsTables {
 }
 
 export const createHashConsTables = (): HashConsTables => ({
-  node: createHashConser(nodeStateKey),
-  message: createHashConser(messageKey),
+  node: memoize((node: NodeState) => node, { getCacheKey: nodeStateKey }),
+  message: memoize((message: Message) => message, { getCacheKey: messageKey }),
 });
 
 /**
@@ -31,13 +33,3 @@ export const createHashConsTables = (): HashConsTables => ({
 export const hashConsTablesFor = memoizeByObject<SearchConfig, HashConsTables>(
   createHashConsTables,
 );
-
-function createHashConser<Value>(keyOf: (value: Value) => string): (value: Value) => Value {
-  const values = new Map<string, Value>();
-  return (value) => {
-    const key = keyOf(value);
-    const existing = values.get(key);
-    if (existing === undefined) values.set(key, value);
-    return existing ?? value;
-  };
-}

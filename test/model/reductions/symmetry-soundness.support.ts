@@ -22,9 +22,9 @@ import type { SearchConfig } from "../../../model/cluster/config.ts";
 import {
   computeSymmetryClasses,
   listSymmetryPermutations,
-  createMemberPermuter,
 } from "../../../model/reductions/symmetry.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
+import { createMemberRelabeler } from "../../../model/reductions/relabel.ts";
 import type { ObservableMemberState } from "../../../model/cluster/member.ts";
 import { assertForRandomSetups, withSearchOverrides } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
@@ -67,7 +67,9 @@ function createOrbitKeyFunction(
   const identity = cluster.initial[0].localStates.map((_, processIndex) => processIndex);
   const classes = computeSymmetryClasses(cluster.processCount, scenario);
   const permutations = [identity, ...listSymmetryPermutations(cluster.processCount, classes)];
-  const permuters = permutations.map((to) => createMemberPermuter(to, searchConfig));
+  const permuters = permutations.map((to) =>
+    createMemberRelabeler({ permutation: to }, searchConfig),
+  );
   const keys = permutations.map(() => new Map<State["localStates"][number], string>());
   const keyOf = (localState: State["localStates"][number], i: number): string => {
     const cached = keys[i]?.get(localState);

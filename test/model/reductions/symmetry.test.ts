@@ -7,10 +7,10 @@ import test from "node:test";
 import {
   computeMemberSortKey,
   computeSymmetryClasses,
-  createMemberPermuter,
   findSortingPermutation,
   listSymmetryPermutations,
 } from "../../../model/reductions/symmetry.ts";
+import { createMemberRelabeler } from "../../../model/reductions/relabel.ts";
 import type { MemberSortKey } from "../../../model/reductions/symmetry.ts";
 import { assertFieldsEqual } from "../../support/assertions.ts";
 import {
@@ -119,7 +119,7 @@ test("permuting members updates every member ID in the state and keeps lists sor
     });
   };
   assertFieldsEqual(
-    createMemberPermuter([1, 2, 0], buildSearchConfig())(build(1, 2, 3)),
+    createMemberRelabeler({ permutation: [1, 2, 0] }, buildSearchConfig())(build(1, 2, 3)),
     build(2, 3, 1),
   );
 });

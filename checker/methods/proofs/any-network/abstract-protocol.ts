@@ -9,11 +9,19 @@
 
 import { uniqWith } from "es-toolkit";
 
-import { asTerm, incrementTerm } from "../../../../model/raft/ids.ts";
+import { incrementTerm } from "../../../../model/raft/ids.ts";
 import { stepWithoutOutput, withTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
+import {
+  invertPermutation,
+  relabelInput,
+  relabelNode,
+  relabelResult,
+} from "../../../../model/reductions/relabel.ts";
+import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
+import { listSymmetryPermutations } from "../../../../model/reductions/symmetry.ts";
 import { isPlainDataEqual } from "../../sampling/plain-data.ts";
 import { drawTimeouts } from "../../sampling/runner.ts";
 import { VariantModuleContractError } from "../../../variants/step-call.ts";
@@ -22,15 +30,6 @@ import type {
   InputWithChosenTimeouts,
   StepFunctionCall,
 } from "../../../variants/step-call.ts";
-import {
-  invertRenaming,
-  listRenamings,
-  relabelInput,
-  relabelNode,
-  relabelResult,
-  renameOnly,
-} from "./relabel.ts";
-import type { Renaming } from "./relabel.ts";
 import {
   createIncomingMessage,
   currentTermPlaceholder,
@@ -42,7 +41,7 @@ import {
 /** The values with which a step fills in what an abstract node omits. */
 export interface Variation {
   /** The real IDs of the members. By default, they are those of the abstraction. */
-  readonly ids?: Renaming | undefined;
+  readonly ids?: MemberPermutation | undefined;
   /** A module's own state. By default, it has its initial value. */
   readonly own?: VariantModuleState | undefined;
   /** A call whose timers, timer settings and draws are used. By default, the timer has expired. */
@@ -69,7 +68,8 @@ export class AbstractProtocol {
   hasTooManyVariations = false;
   /** The values of a module's own state that any step has produced. */
   readonly ownValues: (VariantModuleState | undefined)[] = [undefined];
-  readonly renamings: readonly Renaming[];
+  /** Every permutation of the members. The first one changes nothing. */
+  readonly renamings: readonly MemberPermutation[];
 
   readonly #ownKeys = new Set<string>();
   readonly #dependencies = new Map<string, Dependencies>();
@@ -79,7 +79,8 @@ export class AbstractProtocol {
     readonly rules: RaftRules,
     readonly step: ConcreteTimeoutStepFunction,
   ) {
-    this.renamings = listRenamings(rules.members);
+    const all = rules.members.map((_, i) => i);
+    this.renamings = [all, ...listSymmetryPermutations(all.length, [all])];
     this.#draws = drawTimeouts(0, rules);
   }
 
@@ -130,14 +131,14 @@ export class AbstractProtocol {
     let before = own === undefined ? node : { ...node, own };
     if (timers !== undefined) before = copyTimers(timers.node, before);
     if (ids !== undefined) {
-      before = relabelNode(before, renameOnly(ids));
-      real = relabelInput(real, renameOnly(ids));
+      before = relabelNode(before, { permutation: ids });
+      real = relabelInput(real, { permutation: ids });
     }
     const isCampaign = input.kind === "tick" && node.term === earlierTermsPlaceholder;
     let result = isCampaign
       ? this.#campaign(before, real, rules)
       : this.runMadeUpStep(before, real, rules);
-    if (ids !== undefined) result = relabelResult(result, renameOnly(invertRenaming(ids)));
+    if (ids !== undefined) result = relabelResult(result, { permutation: invertPermutation(ids) });
     const outcome = { ...result };
     outcome.node = eraseHiddenState(result.node, this.rules);
     return outcome;
@@ -178,8 +179,8 @@ export class AbstractProtocol {
     const skipped = last.node.term - currentTermPlaceholder;
     if (skipped <= 0) return last;
     return relabelResult(last, {
-      ...renameOnly(this.renamings[0]!),
-      term: (term) => asTerm(term - skipped),
+      permutation: this.renamings[0],
+      termOf: (term) => term - skipped,
     });
   }
 }

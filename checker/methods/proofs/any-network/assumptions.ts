@@ -3,23 +3,24 @@
  * checks only run the step function and read no rule flag, so they apply to any code.
  */
 
-import { asTerm, noNode } from "../../../../model/raft/ids.ts";
+import { noNode, noTerm } from "../../../../model/raft/ids.ts";
+import type { Term } from "../../../../model/raft/ids.ts";
 import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
+import type { Message } from "../../../../model/raft/message.ts";
 import { quorumSize } from "../../../../model/raft/node.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
-import { isPlainDataEqual } from "../../sampling/plain-data.ts";
-import type { StepFunctionCall } from "../../../variants/step-call.ts";
-import type { AbstractProtocol, Variation } from "./abstract-protocol.ts";
 import {
-  invertRenaming,
-  listLogTerms,
+  invertPermutation,
   relabelMessage,
   relabelNode,
   relabelResult,
-} from "./relabel.ts";
-import type { Relabeling, Renaming } from "./relabel.ts";
+} from "../../../../model/reductions/relabel.ts";
+import type { MemberPermutation, Relabeling } from "../../../../model/reductions/relabel.ts";
+import { isPlainDataEqual } from "../../sampling/plain-data.ts";
+import type { StepFunctionCall } from "../../../variants/step-call.ts";
+import type { AbstractProtocol, Variation } from "./abstract-protocol.ts";
 import {
   createAbstractFollower,
   createDeliveryInput,
@@ -73,12 +74,12 @@ interface AbstractStep {
  * counterpart exists only in a variation that the abstraction has not used yet, this function
  * refines the abstraction.
  *
- * @param ids - The real ID of each member of the abstraction.
+ * @param ids - The real process index of each member of the abstraction.
  */
 export function simulateStep(
   protocol: AbstractProtocol,
   call: StepFunctionCall,
-  ids: Renaming,
+  ids: MemberPermutation,
 ): boolean {
   const { rules } = protocol;
   const { node, input, result } = call;
@@ -122,17 +123,32 @@ export function simulateStep(
  * Returns the relabeling that makes the term in which a step ends the current term, and replaces
  * the earlier terms of log entries with their ranks.
  */
-function createAbstraction({ node, input, result }: StepFunctionCall, ids: Renaming): Relabeling {
+function createAbstraction(
+  { node, input, result }: StepFunctionCall,
+  ids: MemberPermutation,
+): Relabeling {
   const received = input.kind === "deliver" ? [input.message] : [];
   // A panic leaves the node unchanged, although it belongs to the term of its message.
   const now = Math.max(result.node.term, result.panic === null ? 0 : (received[0]?.term ?? 0));
   const logTerms = listLogTerms([node, result.node], [...received, ...result.sent]);
-  const shift = (term: number) => asTerm(currentTermPlaceholder + term - now);
+  const shift = (term: number) => currentTermPlaceholder + term - now;
   return {
-    ids: invertRenaming(ids),
-    term: shift,
-    logTerm: (term) => (term >= now ? shift(term) : asTerm(logTerms.indexOf(term) + 1)),
+    permutation: invertPermutation(ids),
+    termOf: shift,
+    entryTermOf: (term) => (term >= now ? shift(term) : logTerms.indexOf(term) + 1),
   };
+}
+
+/** Lists the distinct nonzero terms of the entries that nodes and messages refer to, ascending. */
+export function listLogTerms(nodes: readonly NodeState[], messages: readonly Message[]): Term[] {
+  const terms = new Set<Term>();
+  for (const { log } of nodes) for (const { term } of log.runs) terms.add(term);
+  for (const { logTerm, entries } of messages) {
+    terms.add(logTerm);
+    for (const { term } of entries) terms.add(term);
+  }
+  terms.delete(noTerm);
+  return [...terms].sort((a, b) => a - b);
 }
 
 const hasCounterpart = (

@@ -8,13 +8,15 @@
 
 import { groupBy } from "es-toolkit";
 
-import { asLogIndex, asTerm, incrementIndex, noNode } from "../../../../model/raft/ids.ts";
+import { asLogIndex, incrementIndex } from "../../../../model/raft/ids.ts";
 import type { Term } from "../../../../model/raft/ids.ts";
 import { withTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import { lastIndex, lastIndexOfEntries } from "../../../../model/raft/log.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState, PeerProgress } from "../../../../model/raft/node.ts";
+import { relabelInput, relabelMessage, relabelNode } from "../../../../model/reductions/relabel.ts";
+import type { MemberPermutation, Relabeling } from "../../../../model/reductions/relabel.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
 import { runPlan } from "../../sampling/random.ts";
@@ -24,11 +26,9 @@ import { addCoverage, recordCoverage, runWithoutCoverage } from "../../../varian
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../../variants/step-call.ts";
 import { copyTimers } from "./abstract-protocol.ts";
 import type { AbstractProtocol } from "./abstract-protocol.ts";
-import { obeysTermOrder, simulateStep } from "./assumptions.ts";
+import { listLogTerms, obeysTermOrder, simulateStep } from "./assumptions.ts";
 import type { BrokenAssumption } from "./assumptions.ts";
 import { BoundCoverage, countEntries } from "./bound-coverage.ts";
-import { listLogTerms, relabelInput, relabelMessage, relabelNode } from "./relabel.ts";
-import type { Relabeling, Renaming } from "./relabel.ts";
 import {
   createDeliveryInput,
   currentTermPlaceholder,
@@ -76,7 +76,7 @@ export class SimulationAudit {
   testExecution(plan: RandomPlan): void {
     const { protocol } = this;
     const { members } = protocol.rules;
-    const rotations = members.map((_, i) => [noNode, ...members.slice(i), ...members.slice(0, i)]);
+    const rotations = members.map((_, i) => members.map((_, j) => (i + j) % members.length));
     const step: ConcreteTimeoutStepFunction = (node, input, rules) => {
       const [result, executed] = recordCoverage(() => protocol.step(node, input, rules));
       const call = { node, input, rules, result };
@@ -132,14 +132,13 @@ export class SimulationAudit {
   #testOmittedMessage(node: NodeState, sent: Message): void {
     const isOmittedInTerm = isAssumedAlwaysInFlight(sent) || sent.type === "MsgVote";
     const offset = this.#pick(isOmittedInTerm ? [-2, -1, 0, 0, 0, 1, 1, 2] : [-2, -1, 1, 2]);
-    const term = asTerm(currentTermPlaceholder + offset);
+    const term = currentTermPlaceholder + offset;
     // The earlier terms that the message refers to become ranks, or the terms just before its own.
     const earlier = listLogTerms([], [sent]).filter((logTerm) => logTerm < sent.term);
     const first = this.choose(2) === 0 ? 1 + this.choose(2) : term - earlier.length;
     const message = relabelMessage(sent, {
-      ids: this.protocol.renamings[0]!,
-      term: () => term,
-      logTerm: (logTerm) => (logTerm < sent.term ? asTerm(first + earlier.indexOf(logTerm)) : term),
+      termOf: () => term,
+      entryTermOf: (logTerm) => (logTerm < sent.term ? first + earlier.indexOf(logTerm) : term),
     });
     const from = this.#pick(listPeerIds(node, this.protocol.rules));
     this.#testInVariation(node, createDeliveryInput({ ...message, from, to: node.id }));
@@ -164,7 +163,7 @@ export class SimulationAudit {
     const result = protocol.runMadeUpStep(node, input, real.rules);
     const call = { node, input, rules: real.rules, result };
     this.coverage?.record(call, "madeUp");
-    this.#test(call, relabeling.ids);
+    this.#test(call, relabeling.permutation!);
   }
 
   /**
@@ -181,8 +180,8 @@ export class SimulationAudit {
     }
     const anchor = this.choose(2) === 0 ? this.#pick(this.notableTerms) : this.choose(200);
     const shift = Math.max(0, anchor - spaced.get(this.#pick(terms))!);
-    const map = (term: Term): Term => asTerm(spaced.get(term)! + shift);
-    return { ids: this.#pick(this.protocol.renamings), term: map, logTerm: map };
+    const map = (term: Term): number => spaced.get(term)! + shift;
+    return { permutation: this.#pick(this.protocol.renamings), termOf: map, entryTermOf: map };
   }
 
   #chooseFlowControl(peer: PeerProgress, { log }: NodeState): PeerProgress {
@@ -210,7 +209,7 @@ export class SimulationAudit {
     });
   }
 
-  #test(call: StepFunctionCall, ids: Renaming): void {
+  #test(call: StepFunctionCall, ids: MemberPermutation): void {
     if (this.brokenAssumption !== null) return;
     this.steps += 1;
     if (runWithoutCoverage(() => simulateStep(this.protocol, call, ids))) return;

@@ -22,7 +22,7 @@ import { getVariantModuleTransitions } from "../../../../model/cluster/variant-m
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
-import type { MemberPermutation } from "../../../../model/reductions/symmetry.ts";
+import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
 import { reconcileEvents } from "../../../variants/audited-transitions.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
 import { stepResultKey } from "../../../variants/step-call.ts";

@@ -14,6 +14,8 @@
  * shrink forever on a path that no execution follows, but that can only prevent a proof.
  */
 
+import { memoize } from "es-toolkit";
+
 import { overrideSearchConfig } from "../../../../model/cluster/config.ts";
 import { createMember } from "../../../../model/cluster/member.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
@@ -45,7 +47,10 @@ export function createRenumberer(
   const identifyNode = memoizeByObject((node: UntimedNode) =>
     identify(canonical.signature(0, toMember(node, []))),
   );
-  const byRelabeling = new Map<string, Renumbering>();
+  const toRenumbering = memoize(
+    (form: CanonicalStateRelabeling) => createRenumbering(form, steps),
+    { getCacheKey: ({ key }) => key },
+  );
   const bySignatures = new Map<string, readonly Renumbering[]>();
 
   function listRenumberings({ members, messages }: UntimedState): Renumbering[] {
@@ -55,10 +60,7 @@ export function createRenumberer(
     if (relabeling === null) return [(state) => state];
     if (relabeling.boundHit !== null) throw new ProofAbandoned("a large gap may have closed");
     const { alternative } = relabeling;
-    return (alternative ? [relabeling, alternative] : [relabeling]).map((form) => {
-      if (!byRelabeling.has(form.key)) byRelabeling.set(form.key, createRenumbering(form, steps));
-      return byRelabeling.get(form.key)!;
-    });
+    return (alternative ? [relabeling, alternative] : [relabeling]).map(toRenumbering);
   }
 
   return (state) => {

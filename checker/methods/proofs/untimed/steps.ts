@@ -26,8 +26,14 @@ import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import { createSnapshotStatusMessage, stepNodeUnfrozen } from "../../../../model/raft/step.ts";
-import { permuteMessage, permuteNode } from "../../../../model/reductions/symmetry.ts";
-import type { MemberPermutation } from "../../../../model/reductions/symmetry.ts";
+import {
+  invertPermutation,
+  relabelInput,
+  relabelMessage,
+  relabelNode,
+  relabelResult,
+} from "../../../../model/reductions/relabel.ts";
+import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
 import { findRaftLogOverlapsUpTo } from "../../../properties/invariants.ts";
 import { stepResultKey } from "../../../variants/step-call.ts";
 
@@ -254,15 +260,16 @@ export class UntimedSteps {
     ) {
       steps = this.#runAtEachTimerValue(node, key, input, timers);
     } else {
-      const first = this.intern(renameNode(node.state, invert(order)));
-      const renamed = renameInput(input, invert(order));
+      const [forth, back] = [{ permutation: invertPermutation(order) }, { permutation: order }];
+      const first = this.intern(relabelNode(node.state, forth));
+      const renamed = relabelInput(input, forth);
       const renamedKey = renamed.kind === "deliver" ? this.internMessage(renamed.message).id : key;
       const known =
         first.steps.get(renamedKey) ?? this.#compute(first, renamedKey, renamed, timers);
       steps = known.map((step) => ({
         ...step,
-        node: this.intern(renameNode(step.node.state, order)),
-        sent: step.sent.map(({ message }) => this.internMessage(permuteMessage(message, order))),
+        node: this.intern(relabelNode(step.node.state, back)),
+        sent: step.sent.map(({ message }) => this.internMessage(relabelMessage(message, back))),
       }));
     }
     node.steps.set(key, steps);
@@ -395,29 +402,14 @@ function listTimerValues(
 /** Runs a step with other member IDs, and restores the IDs in its node and its messages. */
 export function stepRenamed(
   step: UntimedRules["step"],
-  renaming: MemberPermutation,
+  permutation: MemberPermutation,
   ...[node, input, rules]: Parameters<UntimedRules["step"]>
 ): RaftStepResult {
-  const result = step(renameNode(node, renaming), renameInput(input, renaming), rules);
-  const back = invert(renaming);
-  const sent = result.sent.map((message) => permuteMessage(message, back));
-  return { ...result, node: renameNode(result.node, back), sent: sent.sort((a, b) => a.to - b.to) };
+  const relabeling = { permutation };
+  const renamed = step(relabelNode(node, relabeling), relabelInput(input, relabeling), rules);
+  const result = relabelResult(renamed, { permutation: invertPermutation(permutation) });
+  return { ...result, sent: result.sent.toSorted((a, b) => a.to - b.to) };
 }
-
-const invert = (renaming: MemberPermutation): MemberPermutation =>
-  renaming.map((_, i) => renaming.indexOf(i));
-
-/** A module's own state is not renamed, so a step that stores a member ID in it breaks the symmetry. */
-function renameNode(node: NodeState, renaming: MemberPermutation): NodeState {
-  const renamed = permuteNode(node, renaming);
-  return node.own === undefined ? renamed : { ...renamed, own: node.own };
-}
-
-const renameInput = (
-  input: InputWithoutTimeoutDraws,
-  renaming: MemberPermutation,
-): InputWithoutTimeoutDraws =>
-  input.kind === "deliver" ? { ...input, message: permuteMessage(input.message, renaming) } : input;
 
 const isResponse = ({ type }: Message): boolean => type.endsWith("Resp");
 const isRequest = (message: Message): boolean => !isResponse(message) && message.type !== "MsgProp";

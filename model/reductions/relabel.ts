@@ -1,0 +1,219 @@
+/** Renames the members and renumbers the terms and log indexes in states, inputs and results. */
+
+import type { SearchConfig } from "../cluster/config.ts";
+import { hashConsTablesFor } from "../cluster/hash-consing.ts";
+import { sortInbox } from "../cluster/member.ts";
+import type { Member } from "../cluster/member.ts";
+import { memoizeByObject } from "../memoize.ts";
+import { asLogIndex, asNodeId, asTerm, noNode, noTerm } from "../raft/ids.ts";
+import type { LogIndex, NodeId, Term } from "../raft/ids.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts";
+import { mergeEntryRuns } from "../raft/log.ts";
+import type { Message } from "../raft/message.ts";
+import type {
+  LogEntryRun,
+  NodeState,
+  PeerProgress,
+  RaftLog,
+  ReadIndexQueue,
+  ReadRequest,
+} from "../raft/node.ts";
+
+/**
+ * A permutation of members. Process `i` becomes process `permutation[i]`, and member `i + 1` is
+ * renamed to match.
+ */
+export type MemberPermutation = readonly number[];
+
+export const invertPermutation = (permutation: MemberPermutation): MemberPermutation =>
+  permutation.map((_, i) => permutation.indexOf(i));
+
+/** The changes to make. What an absent field describes is left unchanged. */
+export interface Relabeling {
+  /**
+   * Requires a fixed membership, because the IDs in configurations are not renamed. Neither are
+   * those in a module's own state, so a step that stores one there breaks the symmetry.
+   */
+  readonly permutation?: MemberPermutation | undefined;
+  /** Maps the term of a node, or of a message that has one. */
+  readonly termOf?: (term: Term) => number;
+  /** Maps the term of a log entry. It is not applied to term 0. */
+  readonly entryTermOf?: (term: Term) => number;
+  /** Maps a log index other than a commit index. */
+  readonly indexOf?: (index: LogIndex) => number;
+  readonly commitOf?: (index: LogIndex) => number;
+  /** Whether to merge adjacent runs that get the same term, unless a membership change ends one. */
+  readonly mergesRuns?: boolean;
+}
+
+/**
+ * A copy of `T` that lists every field except `Optional`, so that adding a field causes a compile
+ * error until the functions below handle it.
+ */
+type Copy<T, Optional extends keyof T = never> = Record<Exclude<keyof T, Optional>, unknown> & {
+  -readonly [Field in keyof T]: T[Field];
+};
+
+/** Creates a function that relabels members. It sorts the inbox and the broken links again. */
+export function createMemberRelabeler(
+  relabeling: Relabeling,
+  searchConfig: SearchConfig,
+): (member: Member) => Member {
+  const hashCons = hashConsTablesFor(searchConfig);
+  const nodeOf = memoizeByObject((node: NodeState) => hashCons.node(relabelNode(node, relabeling)));
+  const messageOf = memoizeByObject((message: Message) =>
+    hashCons.message(relabelMessage(message, relabeling)),
+  );
+  return (member): Copy<Member> => ({
+    node: nodeOf(member.node),
+    up: member.up,
+    isolated: member.isolated,
+    broken: member.broken
+      ?.map(({ to, oneWay }) => ({ to: mapId(to, relabeling), oneWay }))
+      .sort((a, b) => a.to - b.to),
+    paused: member.paused,
+    pendingAdvanceTicks: member.pendingAdvanceTicks,
+    advancing: member.advancing,
+    peerWaitTicks: member.peerWaitTicks,
+    snapshotTicks: member.snapshotTicks,
+    // No panic message contains a member ID, and `memberKey` ignores its numbers.
+    panic: member.panic,
+    isInStableCluster: member.isInStableCluster,
+    serverReads: member.serverReads && {
+      ...member.serverReads,
+      waiting: member.serverReads.waiting.map((context) => mapContext(context, relabeling)),
+    },
+    inbox: sortInbox(
+      member.inbox.map(({ message, age }) => ({ message: messageOf(message), age })),
+      searchConfig,
+    ),
+  });
+}
+
+/** Relabels a node. After a permutation, its lists are sorted by member ID again. */
+export function relabelNode(node: NodeState, relabeling: Relabeling): NodeState {
+  const votes = node.votes.map(({ from, granted }) => ({ from: mapId(from, relabeling), granted }));
+  const progress = node.progress.map((peer) => relabelProgress(peer, relabeling));
+  if (relabeling.permutation !== undefined) {
+    if (votes.length > 1) votes.sort((a, b) => a.from - b.from);
+    if (progress.length > 1) progress.sort((a, b) => a.id - b.id);
+  }
+  const copy: Copy<NodeState, "applied" | "reads" | "own" | "maxTimeout"> = {
+    id: mapId(node.id, relabeling),
+    term: asTerm(relabeling.termOf?.(node.term) ?? node.term),
+    vote: mapId(node.vote, relabeling),
+    lead: mapId(node.lead, relabeling),
+    role: node.role,
+    electionElapsed: node.electionElapsed,
+    heartbeatElapsed: node.heartbeatElapsed,
+    timeout: node.timeout,
+    timeoutOpen: node.timeoutOpen,
+    votes,
+    leadTransferee: mapId(node.leadTransferee, relabeling),
+    pendingConfIndex: mapIndex(node.pendingConfIndex, relabeling),
+    commit: mapCommit(node.commit, relabeling),
+    log: relabelLog(node.log, relabeling),
+    progress,
+  };
+  if (node.applied !== undefined) copy.applied = mapIndex(node.applied, relabeling);
+  if (node.reads !== undefined) copy.reads = relabelReads(node.reads, relabeling);
+  if (node.own !== undefined) copy.own = node.own;
+  if (node.maxTimeout !== undefined) copy.maxTimeout = node.maxTimeout;
+  return copy;
+}
+
+export function relabelMessage(message: Message, relabeling: Relabeling): Message {
+  const { term } = message;
+  const copy: Copy<Message, "membership"> = {
+    type: message.type,
+    from: mapId(message.from, relabeling),
+    to: mapId(message.to, relabeling),
+    term: term === noTerm ? term : asTerm(relabeling.termOf?.(term) ?? term),
+    logTerm: mapEntryTerm(message.logTerm, relabeling),
+    index: mapIndex(message.index, relabeling),
+    commit: mapCommit(message.commit, relabeling),
+    reject: message.reject,
+    rejectHint: mapIndex(message.rejectHint, relabeling),
+    entries: relabelRuns(message.entries, relabeling),
+    context: mapContext(message.context, relabeling),
+  };
+  if (message.membership !== undefined) copy.membership = message.membership;
+  return copy;
+}
+
+/** Relabels the message that an input delivers. Other inputs are left unchanged. */
+export const relabelInput = <Input extends InputWithoutTimeoutDraws>(
+  input: Input,
+  relabeling: Relabeling,
+): Input =>
+  input.kind === "deliver"
+    ? { ...input, message: relabelMessage(input.message, relabeling) }
+    : input;
+
+/** Relabels the node and the messages of a result, but not its events. */
+export const relabelResult = (result: RaftStepResult, relabeling: Relabeling): RaftStepResult => ({
+  ...result,
+  node: relabelNode(result.node, relabeling),
+  sent: result.sent.map((message) => relabelMessage(message, relabeling)),
+});
+
+function relabelProgress(peer: PeerProgress, relabeling: Relabeling): PeerProgress {
+  // In V8, a plain spread followed by assignments is faster than a spread that overrides fields.
+  const copy = { ...peer };
+  copy.id = mapId(peer.id, relabeling);
+  if (relabeling.indexOf === undefined) return copy;
+  for (const field of ["match", "next", "sentCommit", "pendingSnapshot"] as const) {
+    if (peer[field] !== undefined) copy[field] = mapIndex(peer[field], relabeling);
+  }
+  copy.inflights = peer.inflights.map((index) => mapIndex(index, relabeling));
+  return copy;
+}
+
+function relabelReads(reads: ReadIndexQueue, relabeling: Relabeling): ReadIndexQueue {
+  const relabelRequest = <Request extends ReadRequest>(request: Request): Request => ({
+    ...request,
+    context: mapContext(request.context, relabeling),
+    from: mapId(request.from, relabeling),
+  });
+  const pending = reads.pending.map((read) => ({
+    ...relabelRequest(read),
+    index: mapIndex(read.index, relabeling),
+    acks: read.acks.map((id) => mapId(id, relabeling)).sort((a, b) => a - b),
+  }));
+  return { pending, postponed: reads.postponed.map(relabelRequest), count: reads.count };
+}
+
+const relabelLog = (log: RaftLog, relabeling: Relabeling): RaftLog =>
+  keepsEntries(relabeling)
+    ? log
+    : { base: relabelRun(log.base, relabeling), runs: relabelRuns(log.runs, relabeling) };
+
+function relabelRuns(runs: readonly LogEntryRun[], relabeling: Relabeling): readonly LogEntryRun[] {
+  if (keepsEntries(relabeling)) return runs;
+  const merged = relabeling.mergesRuns
+    ? mergeEntryRuns(runs, ({ term }) => mapEntryTerm(term, relabeling))
+    : runs;
+  return merged.map((run) => relabelRun(run, relabeling));
+}
+
+const relabelRun = <Run extends LogEntryRun>(run: Run, relabeling: Relabeling): Run => ({
+  ...run,
+  term: mapEntryTerm(run.term, relabeling),
+  last: mapIndex(run.last, relabeling),
+});
+
+const keepsEntries = ({ entryTermOf, indexOf }: Relabeling): boolean =>
+  entryTermOf === undefined && indexOf === undefined;
+
+const mapId = (id: NodeId, { permutation }: Relabeling): NodeId =>
+  id === noNode ? noNode : asNodeId((permutation?.[id - 1] ?? id - 1) + 1);
+const mapEntryTerm = (term: Term, { entryTermOf }: Relabeling): Term =>
+  term === noTerm ? term : asTerm(entryTermOf?.(term) ?? term);
+const mapIndex = (index: LogIndex, { indexOf }: Relabeling): LogIndex =>
+  asLogIndex(indexOf?.(index) ?? index);
+const mapCommit = (index: LogIndex, { commitOf }: Relabeling): LogIndex =>
+  asLogIndex(commitOf?.(index) ?? index);
+
+/** Renames the member whose number prefixes the ID of a read request. */
+const mapContext = (context: string, relabeling: Relabeling): string =>
+  context && context.replace(/^\d+(?=\.)/, (id) => String(mapId(asNodeId(Number(id)), relabeling)));
