@@ -56,7 +56,64 @@ export function createCheckedVariantTransitions(
     reconcileEvents(node, input, moduleStep(node, input, rules));
   const cache = new Map<string, ModuleCoverage & { outcomes: readonly TimeoutDrawOutcome[] }>();
   const numberContext = createNumbering();
-  let earlierCalls: StepFunctionCall[] = [];
+  let audit = createStepAudit(file, step, constants);
+
+  const branches: VariantModuleTransitions["branches"] = (node, rawInput, rules, options) => {
+    const input = rawInput.kind === "tick" ? { ...rawInput, fires: false } : rawInput;
+    const context = numberContext(JSON.stringify([rules, options]));
+    const transition = `${nodeStateKey(node)} ${JSON.stringify(input)}`;
+    const key = `${context} ${transition}`;
+    const cached = cache.get(key);
+    if (cached !== undefined) {
+      addCoverage(cached.statements, cached.differs);
+      return cached.outcomes;
+    }
+    if (cache.size >= maxCachedTransitions) {
+      cache.clear();
+      audit = createStepAudit(file, step, constants);
+    }
+
+    const [calls, coverage] = recordCoverage(() =>
+      callStepForAllTimeouts(step, node, input, rules),
+    );
+    addCoverage(coverage.statements, coverage.differs);
+    for (const call of calls) assertEnoughDraws(file, call);
+    const groups = groupStepResultsIgnoringTimeout(calls);
+    // Derive the seed from the transition, so that the audit does not depend on the search order.
+    const seed = createHash("sha256").update(transition).digest().readUInt32BE();
+    runWithoutCoverage(() => {
+      for (const group of groups)
+        audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
+    });
+    const computed =
+      options.timeouts === "lazy"
+        ? groups.flatMap(mergeOutcomesByTimeoutRange)
+        : calls.map(({ input: { draws }, result, probability }) => ({
+            step: result,
+            draws: draws.slice(0, result.drawn),
+            probability,
+          }));
+    cache.set(key, { ...coverage, outcomes: computed });
+    return computed;
+  };
+
+  return {
+    branches,
+    restart(node, advance, rules) {
+      const options = { timeouts: "lazy", normalizedFromTerm: null } as const;
+      const outcomes = branches(node, { kind: "restart", advance }, rules, options);
+      return extractRestartedNode(file, node, outcomes);
+    },
+  };
+}
+
+/** Returns a function that checks a call's events, its determinism and its use of terms and indexes. */
+function createStepAudit(
+  file: string,
+  step: ConcreteTimeoutStepFunction,
+  constants: TermAndIndexConstants,
+): (call: StepFunctionCall, normalizedFromTerm: number | null, seed: number) => void {
+  const earlierCalls: StepFunctionCall[] = [];
 
   function assertRepeatable(call: StepFunctionCall): void {
     const repeated = step(call.node, call.input, call.rules);
@@ -69,7 +126,7 @@ export function createCheckedVariantTransitions(
     );
   }
 
-  function audit(call: StepFunctionCall, normalizedFromTerm: number | null, seed: number): void {
+  return (call, normalizedFromTerm, seed) => {
     const event = call.result.events.find(
       (candidate) => !isRaftEventFormattable(candidate, call.rules),
     );
@@ -94,74 +151,38 @@ export function createCheckedVariantTransitions(
       for (let i = 0; i < 100; i++) assertRepeatable(call);
       throw error;
     }
-  }
-
-  const branches: VariantModuleTransitions["branches"] = (node, rawInput, rules, options) => {
-    const input = rawInput.kind === "tick" ? { ...rawInput, fires: false } : rawInput;
-    const context = numberContext(JSON.stringify([rules, options]));
-    const transition = `${nodeStateKey(node)} ${JSON.stringify(input)}`;
-    const key = `${context} ${transition}`;
-    const cached = cache.get(key);
-    if (cached !== undefined) {
-      addCoverage(cached.statements, cached.differs);
-      return cached.outcomes;
-    }
-    if (cache.size >= maxCachedTransitions) {
-      cache.clear();
-      earlierCalls = [];
-    }
-
-    const [calls, coverage] = recordCoverage(() =>
-      callStepForAllTimeouts(step, node, input, rules),
-    );
-    addCoverage(coverage.statements, coverage.differs);
-    const overdrawn = calls.find(({ input: { draws }, result }) => result.drawn > draws.length);
-    if (overdrawn !== undefined) {
-      const problem = `the step draws ${overdrawn.result.drawn} random numbers; expected at most ${overdrawn.input.draws.length}`;
-      throw new VariantModuleContractError(file, problem, overdrawn);
-    }
-    const groups = groupStepResultsIgnoringTimeout(calls);
-    // Derive the seed from the transition, so that the audit does not depend on the search order.
-    const seed = createHash("sha256").update(transition).digest().readUInt32BE();
-    runWithoutCoverage(() => {
-      for (const group of groups)
-        audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
-    });
-    const computed =
-      options.timeouts === "lazy"
-        ? groups.flatMap(mergeOutcomesByTimeoutRange)
-        : calls.map(({ input: { draws }, result, probability }) => ({
-            step: result,
-            draws: draws.slice(0, result.drawn),
-            probability,
-          }));
-    cache.set(key, { ...coverage, outcomes: computed });
-    return computed;
   };
+}
 
-  return {
-    branches,
-    restart(node, advance, rules) {
-      const options = { timeouts: "lazy", normalizedFromTerm: null } as const;
-      const [branch, ...others] = branches(node, { kind: "restart", advance }, rules, options);
-      // This restart precedes the initial state, so the invariants would not detect a loss of
-      // persistent state. Check for that here.
-      const keepsState = (["term", "vote", "commit", "log"] as const).every((field) =>
-        isJsonEqual(node[field], branch?.step.node[field]),
-      );
-      if (
-        keepsState &&
-        branch?.step.panic === null &&
-        branch.step.sent.length === 0 &&
-        others.length === 0
-      )
-        return branch.step.node;
-      throw new UsageError(
-        `${file}: the scenario begins just after a restart, so the module's restart step must produce a single state with ` +
-          "a single range of timeouts. The step must also preserve the member's term, vote, commit index and log, and must not send messages. To check this module, use --scenario partition, which begins before the restart.",
-      );
-    },
-  };
+function assertEnoughDraws(file: string, call: StepFunctionCall): void {
+  const [drawn, available] = [call.result.drawn, call.input.draws.length];
+  if (drawn <= available) return;
+  const problem = `the step draws ${drawn} random numbers; expected at most ${available}`;
+  throw new VariantModuleContractError(file, problem, call);
+}
+
+/** Returns the only result of the restart with which a scenario begins. */
+function extractRestartedNode(
+  file: string,
+  node: NodeState,
+  [branch, ...others]: readonly TimeoutDrawOutcome[],
+): NodeState {
+  // This restart precedes the initial state, so the invariants would not detect a loss of
+  // persistent state. Check for that here.
+  const keepsState = (["term", "vote", "commit", "log"] as const).every((field) =>
+    isJsonEqual(node[field], branch?.step.node[field]),
+  );
+  if (
+    keepsState &&
+    branch?.step.panic === null &&
+    branch.step.sent.length === 0 &&
+    others.length === 0
+  )
+    return branch.step.node;
+  throw new UsageError(
+    `${file}: the scenario begins just after a restart, so the module's restart step must produce a single state with ` +
+      "a single range of timeouts. The step must also preserve the member's term, vote, commit index and log, and must not send messages. To check this module, use --scenario partition, which begins before the restart.",
+  );
 }
 
 /**

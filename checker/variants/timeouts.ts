@@ -11,6 +11,7 @@
 
 import { groupBy } from "es-toolkit";
 
+import { maxDraws } from "../../model/cluster/step-cache.ts";
 import type { TimeoutDrawOutcome } from "../../model/cluster/variant-modules.ts";
 import { withTimeoutDraws } from "../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
@@ -18,12 +19,6 @@ import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { stepResultKey } from "./step-call.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
-
-/**
- * The length of `input.draws`, which is an upper bound on the number of timeouts that etcd draws in
- * one step.
- */
-const maxDraws = 4;
 
 interface StepCallWithProbability extends StepFunctionCall {
   readonly probability: number;

@@ -117,7 +117,7 @@ const openDraws: readonly TimeoutDraws[] = ["open"];
  * An upper bound on the timeouts that one step draws. Each role change draws one, and a step
  * changes role at most three times.
  */
-const maxDraws = 4;
+export const maxDraws = 4;
 
 function listAllDraws(
   node: NodeState,

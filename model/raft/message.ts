@@ -68,7 +68,7 @@ export const buildSnapshotMessageFields = ({
 export const createMessage = (
   to: NodeId,
   type: MessageType,
-  sender: NodeState,
+  sender: Pick<NodeState, "id" | "term">,
   fields: Partial<Message> = {},
 ): Message => ({
   type,

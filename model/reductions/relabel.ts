@@ -50,7 +50,7 @@ export interface Relabeling {
  * A copy of `T` that lists every field except `Optional`, so that adding a field causes a compile
  * error until the functions below handle it.
  */
-type Copy<T, Optional extends keyof T = never> = Record<Exclude<keyof T, Optional>, unknown> & {
+type Copy<T, Optional extends keyof T> = Record<Exclude<keyof T, Optional>, unknown> & {
   -readonly [Field in keyof T]: T[Field];
 };
 
@@ -64,30 +64,36 @@ export function createMemberRelabeler(
   const messageOf = memoizeByObject((message: Message) =>
     hashCons.message(relabelMessage(message, relabeling)),
   );
-  return (member): Copy<Member> => ({
-    node: nodeOf(member.node),
-    up: member.up,
-    isolated: member.isolated,
-    broken: member.broken
-      ?.map(({ to, oneWay }) => ({ to: mapId(to, relabeling), oneWay }))
-      .sort((a, b) => a.to - b.to),
-    paused: member.paused,
-    pendingAdvanceTicks: member.pendingAdvanceTicks,
-    advancing: member.advancing,
-    peerWaitTicks: member.peerWaitTicks,
-    snapshotTicks: member.snapshotTicks,
-    // No panic message contains a member ID, and `memberKey` ignores its numbers.
-    panic: member.panic,
-    isInStableCluster: member.isInStableCluster,
-    serverReads: member.serverReads && {
-      ...member.serverReads,
-      waiting: member.serverReads.waiting.map((context) => mapContext(context, relabeling)),
-    },
-    inbox: sortInbox(
-      member.inbox.map(({ message, age }) => ({ message: messageOf(message), age })),
-      searchConfig,
-    ),
-  });
+  return (member) => {
+    const { broken, serverReads, paused, snapshotTicks, isInStableCluster } = member;
+    const inbox = member.inbox.map(({ message, age }) => ({ message: messageOf(message), age }));
+    const copy: Copy<
+      Member,
+      "broken" | "serverReads" | "paused" | "snapshotTicks" | "isInStableCluster"
+    > = {
+      node: nodeOf(member.node),
+      up: member.up,
+      isolated: member.isolated,
+      pendingAdvanceTicks: member.pendingAdvanceTicks,
+      advancing: member.advancing,
+      peerWaitTicks: member.peerWaitTicks,
+      // No panic message contains a member ID, and `memberKey` ignores its numbers.
+      panic: member.panic,
+      inbox: sortInbox(inbox, searchConfig),
+    };
+    if (broken !== undefined) {
+      const links = broken.map(({ to, oneWay }) => ({ to: mapId(to, relabeling), oneWay }));
+      copy.broken = links.sort((a, b) => a.to - b.to);
+    }
+    if (serverReads !== undefined) {
+      const waiting = serverReads.waiting.map((context) => mapContext(context, relabeling));
+      copy.serverReads = { ...serverReads, waiting };
+    }
+    if (paused !== undefined) copy.paused = paused;
+    if (snapshotTicks !== undefined) copy.snapshotTicks = snapshotTicks;
+    if (isInStableCluster !== undefined) copy.isInStableCluster = isInStableCluster;
+    return copy;
+  };
 }
 
 /** Relabels a node. After a permutation, its lists are sorted by member ID again. */

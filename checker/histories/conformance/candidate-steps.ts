@@ -8,7 +8,9 @@ import { noNode } from "../../../model/raft/ids.ts";
 import type { Membership, Role } from "../../../model/raft/node.ts";
 import type { LogIndex, NodeId, Term } from "../../../model/raft/ids.ts";
 import type { NodeInput } from "../../../model/raft/inputs.ts";
+import { createMessage } from "../../../model/raft/message.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
+import { countImmediateRestartTicks } from "../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { parseMembershipLine, getNumericLogField, getStringLogField } from "./expected-lines.ts";
 import type { LogLineToReproduce } from "./expected-lines.ts";
@@ -504,8 +506,6 @@ function createRestartStep(
   { configuration }: StepEvidence,
   { rules }: LogLineMatchContext,
 ): CandidateStep {
-  const { electionTick, restartTicks } = rules;
-  const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
   return {
     precondition: {
       term: getNumericLogField(line, "term"),
@@ -516,7 +516,7 @@ function createRestartStep(
       commit: getNumericLogField(line, "commit"),
       ...(configuration === undefined ? {} : { membership: configuration }),
     },
-    input: { kind: "restart", advance, draws: "open" },
+    input: { kind: "restart", advance: countImmediateRestartTicks(rules), draws: "open" },
   };
 }
 
@@ -608,18 +608,5 @@ const createDelivery = (
 ): CandidateStepInput => ({
   kind: "deliver",
   draws: "open",
-  message: {
-    type,
-    from,
-    to: self,
-    term: term as Term,
-    logTerm: 0 as Term,
-    index: 0 as LogIndex,
-    commit: 0 as LogIndex,
-    reject: false,
-    rejectHint: 0 as LogIndex,
-    entries: [],
-    context: "",
-    ...fields,
-  },
+  message: createMessage(self, type, { id: from, term: term as Term }, fields),
 });

@@ -35,18 +35,15 @@ export interface MemberSeenInLogs {
   readonly ignored: number;
 }
 
-/**
- * The kinds of log line that are validated. They cover terms, votes, leaders, restarts, membership
- * and snapshots. The remaining kinds concern replication or leadership transfer, or are debug
- * output.
- */
-export const validatedLineKinds: ReadonlySet<string> = new Set([
+/** The kinds of log line that a trace must reproduce: those about terms, votes and leaders. */
+export const electionLineKinds: ReadonlySet<string> = new Set([
   "becameFollower",
   "becamePreCandidate",
   "becameCandidate",
   "becameLeader",
-  "newRaft",
   "startingElection",
+  "startedElectionForTransfer",
+  "quorumNotActive",
   "sentVoteRequest",
   "receivedVote",
   "receivedVoteRejection",
@@ -56,11 +53,19 @@ export const validatedLineKinds: ReadonlySet<string> = new Set([
   "leaseNotExpired",
   "castVote",
   "rejectedVote",
-  "quorumNotActive",
-  "startedElectionForTransfer",
   "electedLeader",
   "changedLeader",
   "lostLeader",
+]);
+
+/**
+ * The kinds of log line that are validated. They cover terms, votes, leaders, restarts, membership
+ * and snapshots. The remaining kinds concern replication or leadership transfer, or are debug
+ * output.
+ */
+export const validatedLineKinds: ReadonlySet<string> = new Set([
+  ...electionLineKinds,
+  "newRaft",
   "switchedConfiguration",
   "restoringSnapshot",
   "restoredSnapshot",

@@ -176,26 +176,56 @@ function findTenureEnd(
   // A leader that a message deposed before its successor was elected was still reachable, so its
   // tenure lasts until it stepped down, unless it had no quorum of followers left.
   if (stepDown !== undefined && !stepDown.isStart && !lostQuorum) {
-    const deserters = losses.filter(
-      (loss) =>
-        loss.member !== leader &&
-        loss.campaigns[0] === loss.first &&
-        loss.startMs < endMs - electionMs / 2 &&
-        loss.endMs >= endMs,
-    );
-    const decisive = deserters.find(({ startMs }, i) => {
-      const down = downtimes.filter((downtime) => containsTime(downtime, startMs));
-      const unavailable = [...down, ...deserters.slice(0, i + 1)].map(({ member }) => member);
-      return leavesNoQuorum(unavailable, observations, startMs);
-    });
-    return decisive === undefined ? endMs : decisive.startMs - electionMs;
+    const followers = losses.filter(({ member }) => member !== leader);
+    return findQuorumDesertion(followers, endMs, observations, downtimes) ?? endMs;
   }
 
   // If no line shows when the leader failed, infer the time from a follower's election timeout.
   const lastSignMs =
     findLastUpToTime(summaries.get(leader)?.events ?? [], endMs - (stepDown?.isStart ? 1 : 0))
       ?.timeMs ?? -Infinity;
-  const timeout = losses.find((loss) => {
+  const timeout = findTimeoutAfterFailure(tenure, losses, lastSignMs, electionMs);
+  if (timeout !== undefined) {
+    if (timeout.startMs > endMs + electionMs / 2) return endMs;
+    return Math.min(endMs, inferFailureTime(tenure, timeout, observations));
+  }
+  if (endMs < tenure.endMs || endMs === Infinity) return endMs;
+  const restarts = listBlindRestarts(tenure, endMs, observations);
+  if (restarts.length > 0) return Math.max(lastSignMs, ...restarts.map(({ startMs }) => startMs));
+  return findDisconnectionTime(tenure, endMs, observations);
+}
+
+/** Returns when followers that timed out before `endMs` left their leader without a quorum. */
+function findQuorumDesertion(
+  losses: readonly MemberLeaderlessInterval[],
+  endMs: number,
+  observations: LogObservations,
+  downtimes: readonly MemberDowntime[],
+): number | undefined {
+  const { electionMs } = observations;
+  const deserters = losses.filter(
+    (loss) =>
+      loss.campaigns[0] === loss.first &&
+      loss.startMs < endMs - electionMs / 2 &&
+      loss.endMs >= endMs,
+  );
+  const decisive = deserters.find(({ startMs }, i) => {
+    const down = downtimes.filter((downtime) => containsTime(downtime, startMs));
+    const unavailable = [...down, ...deserters.slice(0, i + 1)].map(({ member }) => member);
+    return leavesNoQuorum(unavailable, observations, startMs);
+  });
+  return decisive && decisive.startMs - electionMs;
+}
+
+/** Returns the first of a follower's `losses` that only a failure of the leader explains. */
+function findTimeoutAfterFailure(
+  tenure: LeaderTenure,
+  losses: readonly MemberLeaderlessInterval[],
+  lastSignMs: number,
+  electionMs: number,
+): MemberLeaderlessInterval | undefined {
+  const { leader } = tenure;
+  return losses.find((loss) => {
     if (loss.member === leader || loss.isStart || loss.startMs < lastSignMs - 2 * electionMs)
       return false;
     // A member that is cut off, such as the previous leader, may never have followed this one.
@@ -216,31 +246,31 @@ function findTenureEnd(
         other.startMs > loss.startMs + 3 * electionMs,
     );
   });
-  // A leader whose log is missing was last heard when its connection closed.
-  const findDisconnectionTime = (noticedMs: number): number => {
-    if (summaries.has(leader)) return noticedMs;
-    const startMs = Math.max(tenure.startMs, noticedMs - maxFailoverTimeouts * electionMs);
-    const period = { startMs, endMs: noticedMs };
-    return findClosedConnection(leader, period, observations)?.timeMs ?? noticedMs;
-  };
-  if (timeout === undefined) {
-    if (endMs < tenure.endMs || endMs === Infinity) return endMs;
-    const restarts = listBlindRestarts(tenure, endMs, observations);
-    if (restarts.length > 0) return Math.max(lastSignMs, ...restarts.map(({ startMs }) => startMs));
-    return findDisconnectionTime(endMs);
-  }
-  if (timeout.startMs > endMs + electionMs / 2) return endMs;
-  const isTransfer =
-    sliceByTime(
-      observations.raftEvents("startedElectionForTransfer"),
-      timeout.startMs - electionMs,
-      timeout.startMs,
-    ).length > 0;
-  const hasWaited = timeout.campaigns[0] === timeout.first && !isTransfer;
-  return Math.min(
-    endMs,
-    hasWaited ? timeout.startMs - electionMs : findDisconnectionTime(timeout.startMs),
-  );
+}
+
+/** Returns when a leader failed, given the period in which a follower first missed it. */
+function inferFailureTime(
+  tenure: LeaderTenure,
+  { startMs, campaigns, first }: MemberLeaderlessInterval,
+  observations: LogObservations,
+): number {
+  const lastHeardMs = startMs - observations.electionMs;
+  const transfers = observations.raftEvents("startedElectionForTransfer");
+  const hasWaited =
+    campaigns[0] === first && sliceByTime(transfers, lastHeardMs, startMs).length === 0;
+  return hasWaited ? lastHeardMs : findDisconnectionTime(tenure, startMs, observations);
+}
+
+/** A leader whose log is missing was last heard when its connection closed. */
+function findDisconnectionTime(
+  { leader, startMs }: LeaderTenure,
+  noticedMs: number,
+  observations: LogObservations,
+): number {
+  if (observations.summaries.has(leader)) return noticedMs;
+  const earliestMs = noticedMs - maxFailoverTimeouts * observations.electionMs;
+  const period = { startMs: Math.max(startMs, earliestMs), endMs: noticedMs };
+  return findClosedConnection(leader, period, observations)?.timeMs ?? noticedMs;
 }
 
 /**

@@ -7,36 +7,15 @@
 import { asNodeId } from "../../../model/raft/ids.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { computeCausalOrder } from "../../../traces/logs/history/causal-order.ts";
+import type { CausallyOrderedEvents } from "../../../traces/logs/history/causal-order.ts";
 import {
+  electionLineKinds,
   getNumericLogField,
   getStringLogField,
   hoistOwnVotes,
   listMembersSeenInLogs,
 } from "../conformance/expected-lines.ts";
 import type { LogLineToReproduce, MemberSeenInLogs } from "../conformance/expected-lines.ts";
-
-/** The kinds of log line that a trace must reproduce: those about terms, votes and leaders. */
-export const electionLineKinds: ReadonlySet<string> = new Set([
-  "becameFollower",
-  "becamePreCandidate",
-  "becameCandidate",
-  "becameLeader",
-  "startingElection",
-  "startedElectionForTransfer",
-  "quorumNotActive",
-  "sentVoteRequest",
-  "receivedVote",
-  "receivedVoteRejection",
-  "tally",
-  "higherTerm",
-  "lowerTerm",
-  "leaseNotExpired",
-  "castVote",
-  "rejectedVote",
-  "electedLeader",
-  "changedLeader",
-  "lostLeader",
-]);
 
 /**
  * A member's Raft state as derived from its server log. `vote` and `lead` are hexadecimal member
@@ -113,180 +92,7 @@ const maxLinesAhead = 6;
  * campaigns. The bootstrap of a new cluster is not an episode.
  */
 export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
-  const { all, byMember, clocks, senderByLine } = computeCausalOrder(history);
-  const unknownState: LoggedMemberState = {};
-  const cursors = listMembersSeenInLogs(history)
-    .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
-    .map((member) => ({
-      member,
-      lines: (member.lines ?? []).filter(
-        ({ kind }) => electionLineKinds.has(kind) || kind === "newRaft",
-      ),
-      next: 0,
-      state: { ...unknownState },
-    }));
-  type Cursor = (typeof cursors)[number];
-
-  const classifyNextLine = ({ lines, next }: Cursor): EpisodeMember["followedBy"] => {
-    if (next === lines.length) return "nothing";
-    return isRestartLine(lines, next, history) ? "restart" : "lines";
-  };
-  const membersAgreeOnLeader = (): boolean => {
-    const latestTerm = Math.max(
-      ...cursors.map(({ state: { term = 0, lead = "0" } }) => (lead === "0" ? 0 : term)),
-    );
-    // Ignore members whose process logs no further lines, because they may have stopped.
-    const states = cursors
-      .filter((cursor) => classifyNextLine(cursor) === "lines")
-      .map(({ state }) => state);
-    return states.every(
-      ({ term, lead = "0", isLeadMistaken }) =>
-        lead !== "0" && lead === states[0]?.lead && term === latestTerm && isLeadMistaken !== true,
-    );
-  };
-  let latestLeader = { id: "", term: 0 };
-  const hasLeader = (): boolean => {
-    const leader = cursors.find(({ member }) => member.id === latestLeader.id);
-    if (leader === undefined) return false;
-    const dissenters = cursors.filter(
-      ({ state: { lead } }) => lead !== undefined && lead !== leader.member.id,
-    );
-    if (dissenters.includes(leader)) return false;
-    const mayHaveStopped = leader.member.lines !== null && classifyNextLine(leader) !== "lines";
-    const hasLostLeader = ({ lines, next }: Cursor): boolean => lines[next - 1]?.kind !== "newRaft";
-    if (mayHaveStopped && dissenters.some(hasLostLeader)) return false;
-    return 2 * dissenters.length < cursors.length;
-  };
-  // When a voter handles a pre-vote or ignores a request because of its lease, it does not log the
-  // request's term. With coarse timestamps, that line can therefore be sorted before the campaign
-  // that caused it. The episode must then begin at that line.
-  const precedesItsRequest = ({ kind, fields }: LogLineToReproduce, ms: number | null): boolean => {
-    if (ms === null || (fields["type"] !== "MsgPreVote" && kind !== "leaseNotExpired"))
-      return false;
-    const sender = cursors.find(({ member }) => member.id === fields["from"]);
-    const request = sender?.lines[sender.next];
-    if (sender === undefined || request?.kind !== "startingElection") return false;
-    const { timestamp } = request.line;
-    return (
-      (clocks.toReferenceMs(sender.member.id, timestamp) ?? Infinity) - ms <=
-      (timestamp?.resolutionMs ?? 0)
-    );
-  };
-  const createEmptyEpisode = () =>
-    cursors.map(({ state }) => ({
-      stateBefore: state,
-      lines: [] as EpisodeLine[],
-      restartLines: [] as LogLineToReproduce[],
-    }));
-
-  const episodes: LogEpisode[] = [];
-  let current = createEmptyEpisode();
-  const hasMessageInFlight = (): boolean =>
-    cursors.some(({ lines, next }) =>
-      lines.slice(next, next + maxLinesAhead).some(({ line }) => {
-        const sent = senderByLine.get(line);
-        return (
-          line.parsed.kind !== "electedLeader" &&
-          current.some((member) =>
-            member.lines.some(
-              (earlier) => earlier.line === sent && earlier.kind === "sentVoteRequest",
-            ),
-          )
-        );
-      }),
-    );
-  const finishEpisode = (endsWithLeader: boolean): void => {
-    const lastPosition = Math.max(...current.map(({ lines }) => lines.at(-1)?.position ?? -1));
-    const members = cursors.map((cursor, i): EpisodeMember => {
-      const { member } = cursor;
-      const beginsLater =
-        cursor.next === 0 && (byMember.get(member.id)?.[0]?.position ?? 0) > lastPosition;
-      const clock = clocks.offsets.find((difference) => difference.member === member.id);
-      const isReference = clock === undefined && member.lines !== null;
-      const errorMs = isReference
-        ? 0
-        : Math.min(2 * (clock?.uncertaintyMs ?? Infinity), maxClockErrorMs);
-      return {
-        ...member,
-        ...current[i]!,
-        // The trace needs an ID and a name even for a member that never appears in the logs.
-        ...(member.id === "" && { id: String(i + 1), name: `unknown-${i + 1}` }),
-        node: asNodeId(i + 1),
-        lines: member.lines === null || beginsLater ? null : hoistOwnVotes(current[i]!.lines),
-        followedBy: classifyNextLine(cursor),
-        clockOffset: {
-          estimateMs: Math.round(clock?.offsetMs ?? 0),
-          errorMs: clock?.offsetMs === null ? Infinity : Math.ceil(errorMs),
-        },
-      };
-    });
-    episodes.push({ members: dropNonMembers(members), endsWithLeader });
-    current = createEmptyEpisode();
-  };
-
-  let previousPrecededRequest = false;
-  let previousMs: number | null = null;
-  for (const { line, position, ms } of all) {
-    const i = cursors.findIndex(({ lines, next }) => lines[next]?.line === line);
-    const cursor = cursors[i];
-    if (cursor === undefined) continue;
-    const expected = cursor.lines[cursor.next]!;
-    if (classifyNextLine(cursor) === "restart") {
-      const newRaft = cursor.lines[cursor.next + 1];
-      const restartLines =
-        expected.kind === "becameFollower" && newRaft?.kind === "newRaft"
-          ? [expected, newRaft]
-          : [expected];
-      const isRejoining = current.some(
-        (member, j) => member.restartLines.length > 0 && cursors[j]!.state.lead === "0",
-      );
-      const continuesOutage =
-        current.some((member) => member.lines.length + member.restartLines.length > 0) &&
-        (isRejoining || !hasLeader() || hasMessageInFlight());
-      const isFirstStart = getNumericLogField(expected, "term") === 0;
-      const state = { ...applyLine(cursor.state, expected), lead: "0" };
-      if (continuesOutage && restartLines.length === 2 && !isFirstStart) {
-        current[i]!.lines.push({ ...expected, position, restart: newRaft! });
-      } else {
-        finishEpisode(hasLeader());
-        Object.assign(current[i]!, { restartLines, stateBefore: state });
-      }
-      cursor.state = state;
-      cursor.next += restartLines.length - 1;
-    } else {
-      const wasQuiet = ms !== null && previousMs !== null && ms - previousMs > quietMs;
-      const precedesRequest = precedesItsRequest(expected, ms);
-      if (
-        (triggerKinds.has(expected.kind) || wasQuiet || precedesRequest) &&
-        !previousPrecededRequest &&
-        membersAgreeOnLeader()
-      ) {
-        // Since etcd 3.5, the target of a leadership transfer logs two lines in one step, and the
-        // kinds of both lines are in `triggerKinds`. Keep them in the same episode.
-        if (current[i]!.lines.at(-1)?.kind !== "startedElectionForTransfer") finishEpisode(true);
-      }
-      previousPrecededRequest = precedesRequest;
-      current[i]!.lines.push({ ...expected, position });
-      cursor.state = {
-        ...applyLine(cursor.state, expected),
-        ...("lead" in expected.fields && {
-          isLeadMistaken: isMistakenLeader(cursor.lines, cursor.next),
-        }),
-      };
-      const [id, term] = [
-        getStringLogField(expected, "lead"),
-        getNumericLogField(expected, "term"),
-      ];
-      const isNewer =
-        expected.kind === "lostLeader" ? latestLeader.id === "" : term >= latestLeader.term;
-      if (id !== "" && isNewer && cursor.state.isLeadMistaken !== true)
-        latestLeader = { id, term: expected.kind === "lostLeader" ? 0 : term };
-    }
-    cursor.next += 1;
-    previousMs = ms;
-  }
-  finishEpisode(hasLeader());
-
+  const episodes = new EpisodeSplitter(history).split();
   const candidates = episodes.filter(
     (episode) => listEpisodeLines(episode).length > 0 && !isBootstrap(episode),
   );
@@ -299,6 +105,210 @@ export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
       ),
   );
   return significant.length > 0 ? significant : candidates;
+}
+
+/** A position in one member's election and restart lines, and what the lines before it show. */
+interface Cursor {
+  readonly member: MemberSeenInLogs;
+  readonly lines: readonly LogLineToReproduce[];
+  next: number;
+  state: LoggedMemberState;
+  /** The member's part of the unfinished episode. */
+  current: ReturnType<typeof beginEpisode>;
+}
+
+const beginEpisode = (stateBefore: LoggedMemberState, restartLines: LogLineToReproduce[] = []) => ({
+  stateBefore,
+  lines: [] as EpisodeLine[],
+  restartLines,
+});
+
+/** Reads the lines of all members in causal order, and decides where each episode ends. */
+class EpisodeSplitter {
+  readonly #episodes: LogEpisode[] = [];
+  readonly #order: CausallyOrderedEvents;
+  readonly #cursors: readonly Cursor[];
+  #latestLeader = { id: "", term: 0 };
+  #previousPrecededRequest = false;
+
+  constructor(readonly history: LogHistory) {
+    this.#order = computeCausalOrder(history);
+    this.#cursors = listMembersSeenInLogs(history)
+      .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
+      .map((member) => ({
+        member,
+        lines: (member.lines ?? []).filter(
+          ({ kind }) => electionLineKinds.has(kind) || kind === "newRaft",
+        ),
+        next: 0,
+        state: {},
+        current: beginEpisode({}),
+      }));
+  }
+
+  /** Returns every episode, including the empty ones. */
+  split(): LogEpisode[] {
+    let previousMs: number | null = null;
+    for (const { line, position, ms } of this.#order.all) {
+      const cursor = this.#cursors.find(({ lines, next }) => lines[next]?.line === line);
+      if (cursor === undefined) continue;
+      const expected = { ...cursor.lines[cursor.next]!, position };
+      if (this.#classifyNextLine(cursor) === "restart") {
+        this.#readRestart(cursor, position);
+      } else {
+        const wasQuiet = ms !== null && previousMs !== null && ms - previousMs > quietMs;
+        this.#finishIfDisrupted(cursor, wasQuiet, this.#precedesItsRequest(expected, ms));
+        this.#readElectionLine(cursor, expected);
+      }
+      previousMs = ms;
+    }
+    this.#finishEpisode(this.#hasLeader());
+    return this.#episodes;
+  }
+
+  /** Adds a restart to the current episode if it continues an outage, or begins an episode with it. */
+  #readRestart(cursor: Cursor, position: number): void {
+    const [first, newRaft] = [cursor.lines[cursor.next]!, cursor.lines[cursor.next + 1]];
+    const hasBothLines = first.kind === "becameFollower" && newRaft?.kind === "newRaft";
+    const isFirstStart = getNumericLogField(first, "term") === 0;
+    const state = { ...applyLine(cursor.state, first), lead: "0" };
+    if (hasBothLines && !isFirstStart && this.#isOutageOngoing()) {
+      cursor.current.lines.push({ ...first, position, restart: newRaft });
+    } else {
+      this.#finishEpisode(this.#hasLeader());
+      cursor.current = beginEpisode(state, hasBothLines ? [first, newRaft] : [first]);
+    }
+    cursor.state = state;
+    cursor.next += hasBothLines ? 2 : 1;
+  }
+
+  /** Ends the current episode if the cursor's next line disrupts a leader that all members follow. */
+  #finishIfDisrupted(cursor: Cursor, wasQuiet: boolean, precedesRequest: boolean): void {
+    const isTrigger =
+      triggerKinds.has(cursor.lines[cursor.next]!.kind) || wasQuiet || precedesRequest;
+    // Since etcd 3.5, the target of a leadership transfer logs two lines in one step, and the
+    // kinds of both lines are in `triggerKinds`. Keep them in the same episode.
+    const hasBegun =
+      this.#previousPrecededRequest ||
+      cursor.current.lines.at(-1)?.kind === "startedElectionForTransfer";
+    if (isTrigger && !hasBegun && this.#membersAgreeOnLeader()) this.#finishEpisode(true);
+    this.#previousPrecededRequest = precedesRequest;
+  }
+
+  #readElectionLine(cursor: Cursor, line: EpisodeLine): void {
+    cursor.current.lines.push(line);
+    cursor.state = applyLine(cursor.state, line);
+    if ("lead" in line.fields)
+      cursor.state = {
+        ...cursor.state,
+        isLeadMistaken: isMistakenLeader(cursor.lines, cursor.next),
+      };
+    cursor.next += 1;
+    const [id, term] = [getStringLogField(line, "lead"), getNumericLogField(line, "term")];
+    const isLoss = line.kind === "lostLeader";
+    const isNewer = isLoss ? this.#latestLeader.id === "" : term >= this.#latestLeader.term;
+    if (id !== "" && isNewer && cursor.state.isLeadMistaken !== true)
+      this.#latestLeader = { id, term: isLoss ? 0 : term };
+  }
+
+  #finishEpisode(endsWithLeader: boolean): void {
+    const cursors = this.#cursors;
+    const last = Math.max(...cursors.map(({ current }) => current.lines.at(-1)?.position ?? -1));
+    const members = cursors.map((cursor, i): EpisodeMember => {
+      const { member, current, next } = cursor;
+      const beginsLater =
+        next === 0 && (this.#order.byMember.get(member.id)?.[0]?.position ?? 0) > last;
+      return {
+        ...member,
+        ...current,
+        // The trace needs an ID and a name even for a member that never appears in the logs.
+        ...(member.id === "" && { id: String(i + 1), name: `unknown-${i + 1}` }),
+        node: asNodeId(i + 1),
+        lines: member.lines === null || beginsLater ? null : hoistOwnVotes(current.lines),
+        followedBy: this.#classifyNextLine(cursor),
+        clockOffset: this.#estimateClockOffset(member),
+      };
+    });
+    this.#episodes.push({ members: dropNonMembers(members), endsWithLeader });
+    for (const cursor of cursors) cursor.current = beginEpisode(cursor.state);
+  }
+
+  #estimateClockOffset({ id, lines }: MemberSeenInLogs): EpisodeMember["clockOffset"] {
+    const clock = this.#order.clocks.offsets.find(({ member }) => member === id);
+    const isReference = clock === undefined && lines !== null;
+    if (isReference) return { estimateMs: 0, errorMs: 0 };
+    if (clock?.offsetMs === null) return { estimateMs: 0, errorMs: Infinity };
+    const errorMs = Math.min(2 * (clock?.uncertaintyMs ?? Infinity), maxClockErrorMs);
+    return { estimateMs: Math.round(clock?.offsetMs ?? 0), errorMs: Math.ceil(errorMs) };
+  }
+
+  #classifyNextLine({ lines, next }: Cursor): EpisodeMember["followedBy"] {
+    if (next === lines.length) return "nothing";
+    return isRestartLine(lines, next, this.history) ? "restart" : "lines";
+  }
+
+  #membersAgreeOnLeader(): boolean {
+    const latestTerm = Math.max(
+      ...this.#cursors.map(({ state: { term = 0, lead = "0" } }) => (lead === "0" ? 0 : term)),
+    );
+    // Ignore members whose process logs no further lines, because they may have stopped.
+    const states = this.#cursors
+      .filter((cursor) => this.#classifyNextLine(cursor) === "lines")
+      .map(({ state }) => state);
+    return states.every(
+      ({ term, lead = "0", isLeadMistaken }) =>
+        lead !== "0" && lead === states[0]?.lead && term === latestTerm && isLeadMistaken !== true,
+    );
+  }
+
+  #hasLeader(): boolean {
+    const leader = this.#cursors.find(({ member }) => member.id === this.#latestLeader.id);
+    if (leader === undefined) return false;
+    const dissenters = this.#cursors.filter(
+      ({ state: { lead } }) => lead !== undefined && lead !== leader.member.id,
+    );
+    if (dissenters.includes(leader)) return false;
+    const mayHaveStopped =
+      leader.member.lines !== null && this.#classifyNextLine(leader) !== "lines";
+    const hasLostLeader = ({ lines, next }: Cursor): boolean => lines[next - 1]?.kind !== "newRaft";
+    if (mayHaveStopped && dissenters.some(hasLostLeader)) return false;
+    return 2 * dissenters.length < this.#cursors.length;
+  }
+
+  #isOutageOngoing(): boolean {
+    const restarted = this.#cursors.filter(({ current }) => current.restartLines.length > 0);
+    const lines = this.#cursors.flatMap(({ current }) => current.lines);
+    if (restarted.length + lines.length === 0) return false;
+    const isRejoining = restarted.some(({ state }) => state.lead === "0");
+    return isRejoining || !this.#hasLeader() || this.#hasRequestInFlight(lines);
+  }
+
+  /** Tests whether a vote request among `earlier` arrives in one of the next lines. */
+  #hasRequestInFlight(earlier: readonly EpisodeLine[]): boolean {
+    return this.#cursors
+      .flatMap(({ lines, next }) => lines.slice(next, next + maxLinesAhead))
+      .filter(({ line }) => line.parsed.kind !== "electedLeader")
+      .map(({ line }) => this.#order.senderByLine.get(line))
+      .some((sent) =>
+        earlier.some(({ line, kind }) => line === sent && kind === "sentVoteRequest"),
+      );
+  }
+
+  /**
+   * When a voter handles a pre-vote or ignores a request because of its lease, it does not log the
+   * request's term. With coarse timestamps, that line can therefore be sorted before the campaign
+   * that caused it. The episode must then begin at that line.
+   */
+  #precedesItsRequest({ kind, fields }: LogLineToReproduce, ms: number | null): boolean {
+    if (ms === null || (fields["type"] !== "MsgPreVote" && kind !== "leaseNotExpired"))
+      return false;
+    const sender = this.#cursors.find(({ member }) => member.id === fields["from"]);
+    const request = sender?.lines[sender.next];
+    if (sender === undefined || request?.kind !== "startingElection") return false;
+    const { timestamp } = request.line;
+    const requestMs = this.#order.clocks.toReferenceMs(sender.member.id, timestamp) ?? Infinity;
+    return requestMs - ms <= (timestamp?.resolutionMs ?? 0);
+  }
 }
 
 /**

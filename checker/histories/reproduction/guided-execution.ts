@@ -24,7 +24,7 @@ import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { applyTransition } from "../../explore/successors.ts";
-import { electionLineKinds } from "./episodes.ts";
+import { electionLineKinds } from "../conformance/expected-lines.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { maxReplayedWrites } from "./initial-state.ts";
 import type { LookAhead } from "./look-ahead.ts";

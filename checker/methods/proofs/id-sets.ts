@@ -10,12 +10,7 @@ export type InternedSetId = number;
 
 /** Assigns an ID to each distinct set of integers, and computes unions of interned sets. */
 export class IntegerSetInterner {
-  readonly #elements: (readonly number[])[] = [];
-  readonly #interner = new Interner<readonly number[]>(
-    (ids) => ids.join(),
-    undefined,
-    this.#elements,
-  );
+  readonly #interner = new Interner<readonly number[]>((ids) => ids.join());
 
   readonly empty: InternedSetId = this.of([]);
 
@@ -26,7 +21,7 @@ export class IntegerSetInterner {
 
   /** Returns the elements in ascending order. */
   elements(set: InternedSetId): readonly number[] {
-    return this.#elements[set]!;
+    return this.#interner.valueOf(set);
   }
 
   union(a: InternedSetId, b: InternedSetId): InternedSetId {

@@ -18,9 +18,9 @@ export const compareByStartTime = (a: TimeInterval, b: TimeInterval): number =>
 export const containsTime = ({ startMs, endMs }: TimeInterval, timeMs: number): boolean =>
   startMs <= timeMs && timeMs <= endMs;
 
-/** Returns true if the intervals intersect or are at most `slackMs` apart. */
-export const intervalsOverlap = (a: TimeInterval, b: TimeInterval, slackMs = 0): boolean =>
-  a.startMs <= b.endMs + slackMs && b.startMs <= a.endMs + slackMs;
+/** Returns true if the intervals intersect. */
+export const intervalsOverlap = (a: TimeInterval, b: TimeInterval): boolean =>
+  a.startMs <= b.endMs && b.startMs <= a.endMs;
 
 interface Timed {
   readonly timeMs: number;

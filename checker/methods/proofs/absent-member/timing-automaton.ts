@@ -16,6 +16,7 @@ import { noIndex, noTerm } from "../../../../model/raft/ids.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import type { NodeId } from "../../../../model/raft/ids.ts";
 import { createPeerProgress } from "../../../../model/raft/peer-progress.ts";
+import { countImmediateRestartTicks } from "../../../../model/raft/restart.ts";
 import { Interner } from "../../../explore/interner.ts";
 import { memoizeByIds } from "../id-sets.ts";
 import { logEntriesKey } from "../any-network/term-model.ts";
@@ -78,14 +79,8 @@ export class MemberTimingAutomaton {
 
   /** The edges, indexed by source state and label, and then by target and messages. */
   readonly #edges = new Map<string, Map<string, TimingAutomatonEdge>>();
-  readonly #nodes: NodeState[] = [];
-  readonly #inputs: InputWithoutTimeoutDraws[] = [];
-  readonly #nodeIds = new Interner(nodeStateKey, undefined, this.#nodes);
-  readonly #inputIds = new Interner<InputWithoutTimeoutDraws>(
-    JSON.stringify,
-    undefined,
-    this.#inputs,
-  );
+  readonly #nodes = new Interner(nodeStateKey);
+  readonly #inputs = new Interner<InputWithoutTimeoutDraws>(JSON.stringify);
   readonly #phases = new Map<string, LogPhase>();
   readonly #queue = new Set<LogPhase>();
 
@@ -98,16 +93,16 @@ export class MemberTimingAutomaton {
     this.#merge({
       writes: 0,
       logs: nodes.map(({ log }) => logEntriesKey(log)),
-      nodes: nodes.map((node) => new Set([this.#nodeIds.idOf(node)])),
+      nodes: nodes.map((node) => new Set([this.#nodes.idOf(node)])),
       inputs: nodes.map(
-        ({ id }) => new Set(this.#listLocalInputs(id).map((input) => this.#inputIds.idOf(input))),
+        ({ id }) => new Set(this.#listLocalInputs(id).map((input) => this.#inputs.idOf(input))),
       ),
     });
   }
 
   /** The distinct node states found so far, across all members. */
   get nodes(): readonly NodeState[] {
-    return this.#nodes;
+    return this.#nodes.values;
   }
 
   /**
@@ -197,37 +192,34 @@ export class MemberTimingAutomaton {
     ];
     if (this.maxWrites > 0) inputs.push({ kind: "propose" });
     if (id === this.absent) {
-      const { electionTick, restartTicks } = this.cluster.memberRules[id - 1]!;
-      inputs.push({
-        kind: "restart",
-        advance: restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0,
-      });
+      const advance = countImmediateRestartTicks(this.cluster.memberRules[id - 1]!);
+      inputs.push({ kind: "restart", advance });
     }
     return inputs;
   }
 
   #isWrite(node: number, input: number): boolean {
-    return isProposal(this.#inputs[input]!) && this.#nodes[node]!.role === "leader";
+    return isProposal(this.#inputs.valueOf(input)) && this.#nodes.valueOf(node).role === "leader";
   }
 
   /**
    * Runs the step function, records the edges, and returns the transitions that are not suspicious.
    */
   readonly #transitions = memoizeByIds((source, inputId): readonly LocalTransition[] => {
-    const node = this.#nodes[source]!;
-    const input = this.#inputs[inputId]!;
+    const node = this.#nodes.valueOf(source);
+    const input = this.#inputs.valueOf(inputId);
     const transitions: LocalTransition[] = [];
     for (const outcome of this.cluster.steps.outcomes(node, input)) {
       const after = this.#isSuspicious(node, input, outcome) ? null : outcome.result.node;
-      const target = after === null ? null : this.#nodeIds.idOf(after);
+      const target = after === null ? null : this.#nodes.idOf(after);
       if (node.id === this.absent) this.mayDisrupt ||= target === null;
       else this.#addEdge(source, input, target, outcome.step.sent);
       if (target === null) continue;
       const sent = outcome.step.sent.map((message) => ({
         receiver: message.to - 1,
-        input: this.#inputIds.idOf({ kind: "deliver", message }),
+        input: this.#inputs.idOf({ kind: "deliver", message }),
       }));
-      const log = logEntriesKey(this.#nodes[target]!.log);
+      const log = logEntriesKey(this.#nodes.valueOf(target).log);
       transitions.push({
         member: node.id - 1,
         target,
@@ -272,7 +264,7 @@ export class MemberTimingAutomaton {
       .set([target && nodeStateKey(target), ...sent.map(messageKey)].join("|"), { target, sent });
   }
 
-  readonly #timingState = memoizeByIds((node) => eraseLogAndFlowControl(this.#nodes[node]!));
+  readonly #timingState = memoizeByIds((node) => eraseLogAndFlowControl(this.#nodes.valueOf(node)));
 
   #labelOf(input: InputWithoutTimeoutDraws): string {
     if (input.kind === "tick") return `tick ${input.fires}`;

@@ -9,7 +9,6 @@ import { messageKey, nodeStateKey } from "../../../../model/cluster/member.ts";
 import type { ObservableMemberState } from "../../../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
 import { lastIndex } from "../../../../model/raft/log.ts";
-import type { Message } from "../../../../model/raft/message.ts";
 import { asLogIndex, noNode, asNodeId } from "../../../../model/raft/ids.ts";
 import type { NodeState, RaftLog } from "../../../../model/raft/node.ts";
 import type { NodeId } from "../../../../model/raft/ids.ts";
@@ -105,22 +104,13 @@ export class MemberReachableStatesCache {
   /** The invariants that some state exercises. The others are vacuous. */
   exercised: InvariantBitmask = 0;
 
-  readonly #nodes: NodeState[] = [];
-  readonly #messages: Message[] = [];
-  readonly #observations: ObservableMemberState[] = [];
   readonly #coreByNode: number[] = [];
   readonly #coreIds = new Interner<string>(String);
-  readonly #nodeIds = new Interner(
-    nodeStateKey,
-    (_id, node) => this.#coreByNode.push(this.coreOf(node.log)),
-    this.#nodes,
+  readonly #nodes = new Interner(nodeStateKey, (_id, node) =>
+    this.#coreByNode.push(this.coreOf(node.log)),
   );
-  readonly #messageIds = new Interner(messageKey, undefined, this.#messages);
-  readonly #observationIds = new Interner<ObservableMemberState>(
-    JSON.stringify,
-    undefined,
-    this.#observations,
-  );
+  readonly #messages = new Interner(messageKey);
+  readonly #observations = new Interner<ObservableMemberState>(JSON.stringify);
 
   constructor(
     readonly protocol: AbstractProtocol,
@@ -148,13 +138,13 @@ export class MemberReachableStatesCache {
         earlierTermsPlaceholder,
         this.protocol.rules,
       );
-      nodes.push(this.#nodeIds.idOf(node));
+      nodes.push(this.#nodes.idOf(node));
     }
     return this.sets.of(nodes);
   }
 
   nodesIn(set: InternedSetId): readonly NodeState[] {
-    return this.sets.elements(set).map((id) => this.#nodes[id]!);
+    return this.sets.elements(set).map((id) => this.#nodes.valueOf(id));
   }
 
   /**
@@ -200,12 +190,12 @@ export class MemberReachableStatesCache {
   /** Splits the messages that the member with index `position` sent into one set per receiver. */
   readonly route = memoizeByIds((sent: InternedSetId, position): readonly InternedSetId[] => {
     const { members } = this.protocol.rules;
-    const messages = this.sets.elements(sent).map((id) => this.#messages[id]!);
+    const messages = this.sets.elements(sent).map((id) => this.#messages.valueOf(id));
     return members.map((receiver) => {
       const address = { from: members[position]!, to: this.#localId(receiver) };
       const received = messages.filter(({ to }) => to === receiver);
       return this.sets.of(
-        received.map((message) => this.#messageIds.idOf({ ...message, ...address })),
+        received.map((message) => this.#messages.idOf({ ...message, ...address })),
       );
     });
   });
@@ -230,10 +220,10 @@ export class MemberReachableStatesCache {
    * pairs to check.
    */
   readonly #observe = memoizeByIds((id) => {
-    const node = this.#nodes[id]!;
+    const node = this.#nodes.valueOf(id);
     this.#markExercised([observe(node)]);
     const role = node.role === "leader" ? "leader" : "follower";
-    return this.#observationIds.idOf({ ...observe(node), id: asNodeId(1), vote: noNode, role });
+    return this.#observations.idOf({ ...observe(node), id: asNodeId(1), vote: noNode, role });
   });
 
   /** Returns the state invariants that two members violate, given the observations of each. */
@@ -248,7 +238,10 @@ export class MemberReachableStatesCache {
   );
 
   readonly #checkPair = memoizeByIds((a, b) => {
-    const localStates = [this.#observations[a]!, { ...this.#observations[b]!, id: asNodeId(2) }];
+    const localStates = [
+      this.#observations.valueOf(a),
+      { ...this.#observations.valueOf(b), id: asNodeId(2) },
+    ];
     this.#markExercised(localStates);
     return selectInvariantsAsBitmask((property) =>
       Boolean(property.checkState?.({ localStates, shared })),
@@ -263,26 +256,26 @@ export class MemberReachableStatesCache {
   }
 
   readonly #deliver = memoizeByIds((message, node) =>
-    this.#apply(node, createDeliveryInput(this.#messages[message]!)),
+    this.#apply(node, createDeliveryInput(this.#messages.valueOf(message))),
   );
 
   /** Lists the transitions of a node that need no message from its inbox. */
   readonly #spontaneous = memoizeByIds((id): readonly LocalTransition[] => {
     const { rules } = this.protocol;
-    const node = this.#nodes[id]!;
+    const node = this.#nodes.valueOf(id);
     const rivals = listRivalCampaignMessages(node, rules).map(createDeliveryInput);
     const inputs = [...listSpontaneousInputs(node, rules), ...rivals];
     const transitions = inputs.flatMap((input) => this.#apply(id, input));
-    transitions.push({ target: this.#nodeIds.idOf(stepDown(node, rules)), sent: [], violated: 0 });
+    transitions.push({ target: this.#nodes.idOf(stepDown(node, rules)), sent: [], violated: 0 });
     if (node.role === "leader") {
-      const sent = listPossibleAppends(node, rules).map((append) => this.#messageIds.idOf(append));
+      const sent = listPossibleAppends(node, rules).map((append) => this.#messages.idOf(append));
       transitions.push({ target: id, sent, violated: 0 });
     }
     return transitions;
   });
 
   #apply(source: number, input: InputWithoutTimeoutDraws): LocalTransition[] {
-    const node = this.#nodes[source]!;
+    const node = this.#nodes.valueOf(source);
     this.steps.push({ node, input });
     const outcomes = this.protocol.listOutcomes(node, input);
     return outcomes.flatMap((outcome) => this.#record(source, input, outcome) ?? []);
@@ -297,7 +290,7 @@ export class MemberReachableStatesCache {
     input: InputWithoutTimeoutDraws,
     outcome: RaftStepResult,
   ): LocalTransition | null {
-    const before = this.#nodes[source]!;
+    const before = this.#nodes.valueOf(source);
     const { node } = outcome;
     const mayLead = node.id === onlyElectableNodeId;
     const recorded = outcome.sent.filter(
@@ -326,12 +319,12 @@ export class MemberReachableStatesCache {
     if (isRivalLeader) return null;
     if (lastIndex(node.log) > this.maxEntries) {
       if (node.role !== "leader" || before.role === "leader") return null;
-      const overflow = this.#observe(this.#nodeIds.idOf(node));
+      const overflow = this.#observe(this.#nodes.idOf(node));
       return { target: source, sent: [], violated, overflow };
     }
 
-    const target = isPlainDataEqual(node, before) ? source : this.#nodeIds.idOf(node);
-    const sent = recorded.map((message) => this.#messageIds.idOf(message));
+    const target = isPlainDataEqual(node, before) ? source : this.#nodes.idOf(node);
+    const sent = recorded.map((message) => this.#messages.idOf(message));
     return target === source && sent.length === 0 && violated === 0
       ? null
       : { target, sent, violated };

@@ -17,6 +17,7 @@
 
 import { range } from "es-toolkit";
 
+import { maxDraws } from "../../../../model/cluster/step-cache.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import { getVariantModuleTransitions } from "../../../../model/cluster/variant-modules.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
@@ -44,7 +45,7 @@ export function adaptModule(
 
   const stepWithTimeout: UntimedRules["step"] = (node, input, rules) => {
     const { electionTick } = rules;
-    const draws = range(4).map(
+    const draws = range(maxDraws).map(
       (i) => electionTick + ((node.timeout + i * node.electionElapsed) % electionTick),
     );
     const chosen = { ...input, ...(input.kind === "tick" && { fires: false }), draws };

@@ -24,6 +24,7 @@ import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model
 import { lastIndex } from "../../../../model/raft/log.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
+import { countImmediateRestartTicks } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import { createSnapshotStatusMessage, stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import {
@@ -199,8 +200,7 @@ export class UntimedSteps {
   }
 
   restart(node: UntimedNode): readonly UntimedStep[] {
-    const { restartTicks, electionTick } = this.#rulesOf(node.state);
-    const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
+    const advance = countImmediateRestartTicks(this.#rulesOf(node.state));
     return (
       node.steps.get("restart") ??
       this.#compute(node, "restart", { kind: "restart", advance }, "any")
