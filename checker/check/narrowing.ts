@@ -39,8 +39,7 @@ export function narrowOptions(
 }
 
 function isSmall({ setup, anyNetwork, isFromAnyState }: Question): boolean {
-  const { module, bug } = setup.variant.rules;
-  if (module !== undefined || bug !== null) return false;
+  if (setup.variant.rules.module !== undefined) return false;
   if (anyNetwork !== null || isFromAnyState) return setup.scenario.members <= 3;
   return estimateExactSearch(setup) === "instant" && !mayTermsDiverge(setup.scenario);
 }

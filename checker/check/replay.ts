@@ -48,6 +48,7 @@ import { findBuiltInVariant } from "./options/user-files.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import { UsageError } from "../usage-error.ts";
+import { hasUserModule } from "../variants/mutants.ts";
 
 /** The result of a replay. `reason` words the verified claim, whatever the trace's own wording. */
 type Verification =
@@ -70,11 +71,7 @@ export function verifyTrace(
 ): Verification {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
   const builtIn = findBuiltInVariant(trace.variant);
-  if (
-    builtIn !== null &&
-    trace.rules.module === undefined &&
-    !isJsonEqual(builtIn.rules, trace.rules)
-  ) {
+  if (builtIn !== null && !hasUserModule(trace.rules) && !isJsonEqual(builtIn.rules, trace.rules)) {
     const problem = `the trace's rules do not match the variant ${trace.variant}; correct either "rules" or "variant".`;
     return { ok: false, step: -1, error: problem };
   }

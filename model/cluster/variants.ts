@@ -1,9 +1,6 @@
-/**
- * The built-in variants: releases of etcd with their options and individual fixes, and mutants.
- */
+/** The built-in variants: releases of etcd with their options and individual fixes. */
 
-import type { MutationName, VersionRules } from "../raft/rules.ts";
-import type { ScenarioName } from "./scenarios.ts";
+import type { VersionRules } from "../raft/rules.ts";
 
 /*
  * For each of the following etcd versions, the model is tested against recordings of the real Raft
@@ -27,7 +24,6 @@ export const etcd3_1_4RaftRules: VersionRules = {
   wording: "3.1",
   earlyRead: "dropped",
   repeatedRead: "none",
-  bug: null,
 };
 
 /** The rules of etcd 3.4.23 with its default options. */
@@ -45,7 +41,6 @@ export const etcd3_4RaftRules: VersionRules = {
   appendsAfterAccept: "whileRoom",
   restartTicks: "electionTickLess2OncePeersConnect",
   wording: "3.4",
-  bug: null,
 };
 
 /**
@@ -89,15 +84,12 @@ export interface RaftVariant {
   readonly name: string;
   readonly description: string;
   readonly rules: VersionRules;
-  /** The property that a mutant violates, or null if the variant is not a mutant. */
-  readonly caughtBy: string | null;
 }
 
 const variant = (name: string, description: string, rules: VersionRules): RaftVariant => ({
   name,
   description,
   rules,
-  caughtBy: null,
 });
 
 export const etcdVariants: readonly RaftVariant[] = [
@@ -309,119 +301,3 @@ export const withLeaseReads = <Variant extends RaftVariant>(variant: Variant): V
   name: `${variant.name}${leaseReadsSuffix}`,
   rules: { ...variant.rules, readOnly: "leaseBased" },
 });
-
-/* Mutants, each of which has one deliberate bug. */
-
-interface MutantVariant extends RaftVariant {
-  readonly caughtBy: string;
-  /**
-   * A scenario in which the mutant violates `caughtBy`. The `check` command does not select it
-   * automatically.
-   */
-  readonly scenario: ScenarioName;
-}
-
-/**
- * The rules on which most mutants are based. CheckQuorum and the initial tick advance are disabled,
- * so that neither can mask the bug.
- */
-const mutantBaseRules: VersionRules = {
-  ...etcd3_4RaftRules,
-  checkQuorum: false,
-  restartTicks: "none",
-};
-
-function mutant(
-  bug: MutationName,
-  description: string,
-  caughtBy: string,
-  scenario: ScenarioName,
-  rules: VersionRules,
-): MutantVariant {
-  const name = `mutant:${bug.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-  return { name, description, caughtBy, scenario, rules: { ...rules, bug } };
-}
-
-export const mutantVariants: readonly MutantVariant[] = [
-  mutant(
-    "voteNotKeptOverRestart",
-    "A member loses its vote when it restarts.",
-    "VoteOncePerTerm",
-    "bootstrap",
-    mutantBaseRules,
-  ),
-  mutant(
-    "termNotKeptOverRestart",
-    "A member loses its term when it restarts.",
-    "TermMonotonic",
-    "bootstrap",
-    mutantBaseRules,
-  ),
-  mutant(
-    "twoVotesInOneTerm",
-    "A member votes for every candidate whose log is up to date, even if it has already voted.",
-    "ElectionSafety",
-    "bootstrap",
-    mutantBaseRules,
-  ),
-  mutant(
-    "noLogComparisonInVotes",
-    "A vote is granted to a candidate with a stale log.",
-    "LeaderCompleteness",
-    "rejoin",
-    etcd3_1_4RaftRules,
-  ),
-  mutant(
-    "minorityQuorum",
-    "The quorum for elections and commits is one member short of a majority.",
-    "ElectionSafety",
-    "bootstrap",
-    mutantBaseRules,
-  ),
-  mutant(
-    "commitsOlderTermByCounting",
-    "A leader commits an entry of an older term by counting replicas (Figure 8).",
-    "StateMachineSafety",
-    "figure-8",
-    mutantBaseRules,
-  ),
-  mutant(
-    "appendWithoutConsistencyCheck",
-    "A follower accepts entries without checking the preceding entry.",
-    "LogMatching",
-    "figure-8",
-    mutantBaseRules,
-  ),
-  mutant(
-    "truncatesCommittedEntries",
-    "A follower truncates its log on every append, and removes one entry too many.",
-    "CommittedEntriesSurvive",
-    "rejoin",
-    etcd3_1_4RaftRules,
-  ),
-  /**
-   * Raising the term violates no safety property, but it defeats PreVote: a partitioned member
-   * rejoins and deposes a healthy leader.
-   */
-  mutant(
-    "preVoteChangesTerm",
-    "A pre-candidate increments its term before it requests pre-votes.",
-    "StepDowns:0",
-    "partition",
-    { ...etcd3_4RaftRules, preVote: true },
-  ),
-  mutant(
-    "leaderOverwritesItsLog",
-    "A proposal overwrites the leader's uncommitted entries.",
-    "LeaderAppendOnly",
-    "figure-8",
-    mutantBaseRules,
-  ),
-  mutant(
-    "commitTakenFromMessage",
-    "A follower adopts the commit index of a heartbeat or append, even if it is lower than its own.",
-    "CommitMonotonic",
-    "figure-8",
-    mutantBaseRules,
-  ),
-];

@@ -30,7 +30,7 @@ export const votersOf = (node: NodeState, settings: ClusterSettings): readonly N
 
 /** Returns the size of a majority of the voters (Raft §5.2, §5.3). */
 export const voterQuorumSize = (node: NodeState, rules: RaftRules): number =>
-  quorumSize(votersOf(node, rules).length) - (rules.bug === "minorityQuorum" ? 1 : 0);
+  quorumSize(votersOf(node, rules).length);
 
 /** Tests whether the member is a voter, and so may campaign (raft.go `promotable`). */
 export const isPromotable = (node: NodeState, settings: ClusterSettings): boolean =>

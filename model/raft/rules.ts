@@ -209,37 +209,11 @@ export interface VersionRules
   extends
     ValuesOf<typeof requiredRuleDefinitions>,
     Partial<ValuesOf<typeof optionalRuleDefinitions>> {
-  /** The deliberate bug that a mutant contains, or null for a real version. */
-  readonly bug: MutationName | null;
   /**
    * The hash of the variant module that replaces the built-in step (cluster/variant-modules.ts).
    */
   readonly module?: string;
 }
-
-/**
- * The deliberate bugs used for mutation testing. Each removes or changes one condition or
- * assignment in the protocol.
- */
-export const mutationNames = [
-  "voteNotKeptOverRestart",
-  "termNotKeptOverRestart",
-  "twoVotesInOneTerm",
-  "noLogComparisonInVotes",
-  "minorityQuorum",
-  "commitsOlderTermByCounting",
-  "appendWithoutConsistencyCheck",
-  /** A follower truncates its log on every append, even without a conflict. */
-  "truncatesCommittedEntries",
-  /** A pre-candidate enters the term for which it requests pre-votes. */
-  "preVoteChangesTerm",
-  /**
-   * A leader writes a proposal directly after its commit index, overwriting uncommitted entries.
-   */
-  "leaderOverwritesItsLog",
-  "commitTakenFromMessage",
-] as const;
-export type MutationName = (typeof mutationNames)[number];
 
 /** The size and timing of a cluster, and its flow-control limits. */
 export interface ClusterSettings {

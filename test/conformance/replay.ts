@@ -66,6 +66,7 @@ export function replayRecordingFiles(files: readonly string[]): ReplaySummary {
 export function replayTrace(
   { header, actions }: RecordedTrace,
   rules: RaftRules = deriveRulesFromRecordingHeader(header),
+  step = stepNode,
 ): string | null {
   const nodes = header.initial.map((recorded) => fromRecordedNodeState(recorded, rules));
   for (const [i, node] of nodes.entries()) {
@@ -78,6 +79,7 @@ export function replayTrace(
     nodes: new Map(nodes.map((node) => [node.id, node])),
     inFlight: new Map(),
     lastMessageId: 0,
+    step,
   };
   for (const message of header.inFlight ?? []) addMessage(cluster, fromRecordedMessage(message));
   for (const [i, line] of actions.entries()) {
@@ -104,6 +106,7 @@ interface RecordingMismatch {
 
 /** The state of the replayed cluster. Message IDs start at 1. */
 interface ReplayState {
+  readonly step: typeof stepNode;
   readonly nodes: Map<number, NodeState>;
   readonly inFlight: Map<number, Message>;
   lastMessageId: number;
@@ -169,7 +172,7 @@ function replayOnNode(
     const mismatch = findFirstMismatch(recorded, computed, "action");
     if (mismatch !== null) return mismatch;
   }
-  const result = stepNode(node, input, rules, action.hold);
+  const result = cluster.step(node, input, rules, action.hold);
   cluster.nodes.set(action.node, result.node);
   const sent = result.sent.map((message) =>
     toRecordedMessage(message, addMessage(cluster, message), rules),

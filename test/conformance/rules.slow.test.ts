@@ -8,15 +8,14 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import {
-  mutationNames,
-  optionalRuleDefinitions,
-  requiredRuleDefinitions,
-} from "../../model/raft/rules.ts";
+import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
 import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
 import { readRecordedTraces } from "./recording.ts";
 import type { RecordedTrace } from "./recording.ts";
 import { deriveRulesFromRecordingHeader, replayTrace } from "./replay.ts";
+import { mutantVariants } from "../../checker/variants/mutants.ts";
+import { createMutantStep } from "../support/mutants.ts";
+import { stepNode } from "../../model/raft/step.ts";
 
 /** The server implements these rules, so no recording of the library exercises them. */
 const serverRules: readonly string[] = ["restartTicks", "repeatedRead"];
@@ -42,19 +41,16 @@ interface RuleChange {
   readonly rules: RaftRules;
 }
 
-const ruleValues: readonly (readonly [string, readonly (string | boolean)[]])[] = [
-  ...Object.entries({
-    ...requiredRuleDefinitions,
-    ...optionalRuleDefinitions,
-  }).map(([rule, { values }]) => [rule, values] as const),
-  ["bug", mutationNames],
-];
+const ruleValues: readonly (readonly [string, readonly (string | boolean)[]])[] = Object.entries({
+  ...requiredRuleDefinitions,
+  ...optionalRuleDefinitions,
+}).map(([rule, { values }]) => [rule, values] as const);
 
 /** Lists the rules that differ from `rules` in a single value. */
 function listRuleChanges(rules: RaftRules): readonly RuleChange[] {
   return ruleValues.flatMap(([rule, values]) => {
     if (serverRules.includes(rule)) return [];
-    const current = rules[rule as keyof RaftRules] ?? (rule === "bug" ? null : values[0]);
+    const current = rules[rule as keyof RaftRules] ?? values[0];
     return values
       .filter((value) => value !== current)
       .map((value) => ({ name: `${rule}=${value}`, rules: { ...rules, [rule]: value } }));
@@ -65,7 +61,7 @@ const readTraces = (name: string): readonly RecordedTrace[] => [
   ...readRecordedTraces(fileURLToPath(new URL(name, import.meta.url))),
 ];
 
-test("changing any rule makes at least one recording fail to replay", () => {
+test("every mutant and every changed rule makes at least one recording fail to replay", () => {
   const [tried, caught] = [new Set<string>(), new Set<string>()];
   const traces = [
     "sample.jsonl",
@@ -79,6 +75,12 @@ test("changing any rule makes at least one recording fail to replay", () => {
     for (const { name, rules } of listRuleChanges(deriveRulesFromRecordingHeader(trace.header))) {
       tried.add(name);
       if (!caught.has(name) && replayTrace(trace, rules) !== null) caught.add(name);
+    }
+    for (const { name } of mutantVariants) {
+      tried.add(name);
+      const step: typeof stepNode = (node, input, rules, defersApply) =>
+        createMutantStep(name, (...args) => stepNode(...args, defersApply))(node, input, rules);
+      if (!caught.has(name) && replayTrace(trace, undefined, step) !== null) caught.add(name);
     }
   }
   const survivors = [...tried].filter((name) => !caught.has(name)).sort();

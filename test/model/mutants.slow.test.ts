@@ -1,10 +1,11 @@
 /** The slow cases of mutants.test.ts. */
 
-import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
+import { etcdVariants } from "../../model/cluster/variants.ts";
 import { testMutantsAndVariants } from "./mutants.support.ts";
+import { mutantVariants } from "../../checker/variants/mutants.ts";
 
 testMutantsAndVariants({
-  mutants: mutantVariants.filter(({ rules }) => rules.bug === "commitsOlderTermByCounting"),
+  mutants: mutantVariants.filter(({ name }) => name === "mutant:commits-older-term-by-counting"),
   checkedVariants: etcdVariants,
   maxStates: 500,
 });

@@ -11,12 +11,14 @@ import { buildModelSetup } from "../support/model.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { clusterStateKey } from "../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
-import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
+import { etcdVariants } from "../../model/cluster/variants.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import type { ObservableEnvironmentState } from "../../model/cluster/environment.ts";
 import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import { createCluster } from "../../model/reductions/compose.ts";
 import { exploreWithTestDefaults } from "../checker/explore/search-helpers.ts";
+import { mutantVariants } from "../../checker/variants/mutants.ts";
+import { withoutModule } from "../support/mutants.ts";
 
 type ObservedInvariant = InvariantProperty<ObservableMemberState, ObservableEnvironmentState>;
 type State = ClusterTransitionSystem["initial"][number];
@@ -27,14 +29,15 @@ function getInvariant(name: string): ObservedInvariant {
   return property;
 }
 
+/** These mutants lower a term or move an entry, which term normalization does not allow. */
+const unnormalized = /term-not-kept|truncates-committed|without-consistency-check/;
+
 /** Resolves a mutant's scenario. The step-down counter is enabled because StepDowns:0 needs it. */
 const resolveMutantSetup = ({ name, scenario }: (typeof mutantVariants)[number]): ModelSetup =>
-  buildModelSetup(name, { scenario, searchConfig: { countedStepDowns: 1 } });
-
-const withoutBug = (setup: ModelSetup): ModelSetup => ({
-  ...setup,
-  variant: { ...setup.variant, rules: { ...setup.variant.rules, bug: null } },
-});
+  buildModelSetup(name, {
+    scenario,
+    searchConfig: { countedStepDowns: 1, termNormalization: !unnormalized.test(name) },
+  });
 
 const limitStates = (maxStates: number) => ({ maxStates });
 
@@ -102,7 +105,7 @@ export function testMutantsAndVariants({
       assertCounterexample(system, property, path);
       context.diagnostic(`${violation.depth} steps, ${explored.states} states`);
 
-      const baseline = await exploreWithTestDefaults(createCluster(withoutBug(setup)), {
+      const baseline = await exploreWithTestDefaults(createCluster(withoutModule(setup)), {
         properties: [property],
         limits: limitStates(500 + Math.ceil(1.2 * explored.states)),
       });

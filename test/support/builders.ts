@@ -61,7 +61,6 @@ export const buildFixtureSetup = (
     name: "test",
     description: "",
     rules: { ...etcd3_4RaftRules, ...rules },
-    caughtBy: null,
   },
   scenario: buildScenario(scenario),
   searchConfig: buildSearchConfig(config),

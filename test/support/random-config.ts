@@ -14,15 +14,13 @@ import { UsageError } from "../../checker/usage-error.ts";
 import { overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
-import { mutantVariants, etcdVariants } from "../../model/cluster/variants.ts";
+import { etcdVariants } from "../../model/cluster/variants.ts";
+import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
 import { zeroFaultBudgets } from "../../model/cluster/budgets.ts";
-import {
-  mutationNames,
-  optionalRuleDefinitions,
-  requiredRuleDefinitions,
-} from "../../model/raft/rules.ts";
 import type { RaftRuleDefinition } from "../../model/raft/rules.ts";
 import { createSeededFastCheckOptions } from "./seeded.ts";
+import { mutantVariants } from "../../checker/variants/mutants.ts";
+import { withoutModule } from "./mutants.ts";
 
 /**
  * A generated configuration. It is plain data that the public API accepts, so a failing case can be
@@ -221,13 +219,12 @@ export const withSearchOverrides = (
 
 /**
  * Generates a model setup that allows at most two campaigns, for tests of the explorer and the
- * reductions. Unlike `arbitraryModelConfig`, it may also use unbounded message delay, count
- * step-downs, or inject a deliberate bug into any variant.
+ * reductions. Unlike `arbitraryModelConfig`, it may also use unbounded message delay or count
+ * step-downs. It has no mutants, because most reductions decline modules.
  */
 export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
   .tuple(
     arbitraryModelConfig,
-    rarely(fc.constantFrom(...mutationNames)),
     rarely(
       fc.constantFrom<SearchConfigOverrides[]>(
         { delay: "async", skew: "async", capacity: 2 },
@@ -239,13 +236,12 @@ export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
       countedStepDowns: fc.constantFrom(null, 1, 2),
     }),
   )
-  .map(([{ variant, ...options }, bug, network, bounds]) => {
+  .map(([{ variant, ...options }, network, bounds]) => {
     const setup = withSearchOverrides(resolveModelOptions(variant, options), {
       ...network,
       ...bounds,
     });
-    if (bug === undefined) return setup;
-    return { ...setup, variant: { ...setup.variant, rules: { ...setup.variant.rules, bug } } };
+    return withoutModule(setup);
   });
 
 /** Runs an assertion on random setups. `choices` are random numbers for selecting transitions. */

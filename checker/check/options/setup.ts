@@ -1,11 +1,6 @@
 /** Builds the model to explore from a variant, a scenario and a search configuration. */
 
-import {
-  leaseReadsSuffix,
-  mutantVariants,
-  etcdVariants,
-  withLeaseReads,
-} from "../../../model/cluster/variants.ts";
+import { leaseReadsSuffix, etcdVariants, withLeaseReads } from "../../../model/cluster/variants.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import {
@@ -47,6 +42,7 @@ import {
   isModuleOrLibraryVariantName,
   loadModuleOrEtcdLibraryVariant,
 } from "../../variants/load.ts";
+import { hasUserModule, mutantVariants } from "../../variants/mutants.ts";
 
 export const variantsAndMutants: readonly RaftVariant[] = [...etcdVariants, ...mutantVariants];
 
@@ -104,7 +100,7 @@ export function buildModel(
   const targets =
     options.targets?.map((name) => parseMemberNameOrNumber(name, names, "--targets")) ??
     resizeTargets(scenario.targets, members);
-  if (variant.rules.module !== undefined && searchConfig.network.timers === "free") {
+  if (hasUserModule(variant.rules) && searchConfig.network.timers === "free") {
     throw new UsageError(
       `${variant.name}: reads on the asynchronous network use a timer abstraction that is not verified for variant modules. Use --network sync or --delay N.`,
     );

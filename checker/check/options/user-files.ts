@@ -3,7 +3,6 @@
 import { readFileSync } from "node:fs";
 
 import {
-  mutantVariants,
   etcdVariants,
   findReleaseVariant,
   latestKnownPatchVersions,
@@ -47,6 +46,8 @@ import { adaptUserProperty } from "../../properties/user-property.ts";
 import type { UserProperty } from "../../properties/user-property.ts";
 import type { Property } from "../../properties/properties.ts";
 import { compileModule, evaluateModule, isModulePath } from "../../variants/compile.ts";
+import { ensureVariantModuleLoaded } from "../../variants/load.ts";
+import { mutantVariants } from "../../variants/mutants.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
 
@@ -88,7 +89,10 @@ export function findBuiltInVariant(name: string): RaftVariant | null {
   }
   const fullName = name.replace(/^v?(?=3\.\d)/, "etcd-");
   const listed = [...etcdVariants, ...mutantVariants].find((variant) => variant.name === fullName);
-  if (listed !== undefined) return listed;
+  if (listed !== undefined) {
+    ensureVariantModuleLoaded(listed);
+    return listed;
+  }
   const [, minor = "", patch] = /^etcd-(3\.\d+)(?:\.(\d+))?(?:\+[\w+-]+)?$/.exec(fullName) ?? [];
   const latest = latestKnownPatchVersions[minor];
   if (latest === undefined) return null;
@@ -115,7 +119,6 @@ function buildVariant(text: string, where: string): RaftVariant {
     name,
     description: description ?? `${extended}, changed by ${where}.`,
     rules: { ...known.rules, ...rules },
-    caughtBy: null,
   };
 }
 

@@ -2,7 +2,8 @@
 
 import type { Command } from "commander";
 
-import { mutantVariants, etcdVariants } from "../../../model/cluster/variants.ts";
+import { etcdVariants } from "../../../model/cluster/variants.ts";
+import { mutantVariants } from "../../variants/mutants.ts";
 import { builtInScenarios } from "../../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import type { RaftRuleDefinition } from "../../../model/raft/rules.ts";

@@ -242,7 +242,7 @@ function sortedSignatures(
 /** Creates the transition system in which a trace was recorded. */
 export function createClusterForTrace(trace: Trace): ClusterTransitionSystem {
   const { variant, rules, network, bounds, reductions } = trace;
-  const recorded = { name: variant, rules, description: "", caughtBy: null };
+  const recorded = { name: variant, rules, description: "" };
   ensureVariantModuleLoaded(recorded);
   const searchConfig = { network, bounds, reductions };
   return createCluster(

@@ -6,10 +6,11 @@ import test from "node:test";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
-import { mutantVariants } from "../../../model/cluster/variants.ts";
+import { mutantVariants } from "../../../checker/variants/mutants.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { searchInvariants } from "../../../checker/methods/exhaustive/invariant-search.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
+import { searchWithModuleSafeguards } from "../../../checker/methods/exhaustive/module-safeguards.ts";
 
 const tightBounds: readonly SearchConfigOverrides[] = [
   { maxCampaigns: 0 },
@@ -24,14 +25,19 @@ export function testTightBounds(maxStates: number): void {
       const property = findInvariant(mutant.caughtBy);
       assert.ok(property !== null);
       for (const searchConfig of tightBounds) {
-        const setup = buildModelSetup(mutant, {
+        const setup = buildModelSetup(mutant.name, {
           scenario: mutant.scenario,
           searchConfig: { countedStepDowns: 1, ...searchConfig },
         });
         const run = new Budget({
           maxStates,
         });
-        const { findings, searches } = await searchInvariants(setup, [property], run);
+        const { findings, searches } = await searchWithModuleSafeguards(
+          searchInvariants,
+          setup,
+          [property],
+          run,
+        );
         const label = `${JSON.stringify(searchConfig)}: ${searches[0]!.states} states`;
         assert.notEqual(deriveVerdict(findings[0]!), "holds", label);
       }

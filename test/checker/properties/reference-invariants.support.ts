@@ -12,10 +12,11 @@ import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { RaftLog } from "../../../model/raft/node.ts";
-import { mutationNames } from "../../../model/raft/rules.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { arbitraryModelSetup } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+import { mutantVariants } from "../../../checker/variants/mutants.ts";
+import { createMutantStep } from "../../support/mutants.ts";
 
 export type State = ClusterTransitionSystem["initial"][number];
 
@@ -124,16 +125,22 @@ export function testOnRandomWalks(runs: number): void {
     fc.assert(
       fc.property(
         arbitraryModelSetup,
-        fc.constantFrom(...mutationNames),
+        fc.constantFrom(...mutantVariants.map(({ name }) => name)),
         choices,
-        (setup, bug, walkChoices) => {
+        (setup, mutant, walkChoices) => {
           const { variant, searchConfig, scenario } = setup;
           const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
-          const system = createCluster({
-            variant: { ...variant, rules: { ...variant.rules, bug } },
-            scenario: { ...scenario, budgets },
-            searchConfig: overrideSearchConfig(searchConfig, { maxCampaigns: null }),
-          });
+          const system = createCluster(
+            {
+              variant,
+              scenario: { ...scenario, budgets },
+              searchConfig: overrideSearchConfig(searchConfig, {
+                maxCampaigns: null,
+                termNormalization: false,
+              }),
+            },
+            createMutantStep(mutant),
+          );
           let state: State | undefined = system.initial[0];
           for (const choice of walkChoices) {
             if (state === undefined) return;

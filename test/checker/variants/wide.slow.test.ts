@@ -41,14 +41,15 @@ for (const [name, property] of [
 }
 
 test("a module is not blamed for a bug of its base variant", async () => {
-  const [question] = listWideQuestions("wide/read-local");
+  const [question] = listWideQuestions("wide/learners-count");
   const { setup, anyNetwork } = question!;
-  const rules = { ...setup.variant.rules, bug: "twoVotesInOneTerm" } as const;
+  // Without CheckQuorum, a lease never expires.
+  const rules = { ...setup.variant.rules, readOnly: "leaseBased", checkQuorum: false } as const;
   const inherited = {
     ...question!,
     setup: { ...setup, variant: { ...setup.variant, rules } },
     anyNetwork: { ...anyNetwork!, effort: 0.05 },
-    properties: resolveProperties(["VoteOncePerTerm"]),
+    properties: resolveProperties(["LinearizableReads"]),
   };
   assert.deepEqual((await check([inherited], new Budget())).results, []);
 });

@@ -84,7 +84,6 @@ test("starting a pre-vote keeps the term and the vote, unless a rule changes the
     sent: [{ type: "MsgPreVote", term: 6 }, { context: "" }],
   });
   assert.equal(timeOut({ preCandidateKeeps: "votesAndLead" }).node.lead, 2);
-  assert.equal(timeOut({ bug: "preVoteChangesTerm" }).node.term, 6);
   assert.equal(timeOut({}, "candidate").node.role, "preCandidate");
 });
 
@@ -183,10 +182,6 @@ test("a member grants a vote only if it has not voted for anyone else and the ca
   assertFieldsEqual(deliverToNode({ vote: 3 }, "MsgVote", upToDate), granted);
   assertFieldsEqual(deliverToNode({}, "MsgVote", upToDate), rejected);
   assertFieldsEqual(deliverToNode({}, "MsgVote", upToDate, { voteNeeds: "noVote" }), granted);
-  assertFieldsEqual(
-    deliverToNode(candidate, "MsgVote", upToDate, { bug: "twoVotesInOneTerm" }),
-    granted,
-  );
   assertFieldsEqual(deliverToNode({ vote: 3 }, "MsgVote", staleLog), rejected);
   const learner = { lead: 0, ...buildNodeMembershipFields([2, 3], [1]) };
   assertFieldsEqual(deliverToNode(learner, "MsgVote", upToDate), granted);
@@ -306,8 +301,6 @@ test("a restart keeps only the hard state and the log", () => {
   assert.deepEqual(reboot().node, buildNode({ lead: 0, vote: 1, commit: 6, electionElapsed: 3 }));
   assert.deepEqual(reboot().logged, ["switchedConfiguration", "becameFollower", "newRaft"]);
   assert.deepEqual(reboot(etcd3_1_4RaftRules).logged, ["becameFollower", "newRaft"]);
-  assert.equal(reboot({ bug: "voteNotKeptOverRestart" }).node.vote, 0);
-  assert.equal(reboot({ bug: "termNotKeptOverRestart" }).node.term, 0);
   const grown = buildNode({
     ...buildNodeMembershipFields([1, 2], [], { kind: "addVoter", member: 3 }),
     commit: 6,

@@ -73,10 +73,6 @@ test("rejects a mismatched append with a hint that gives the last index at which
   assertFieldsEqual(deliverToNode({}, "MsgApp", mismatch, etcd3_5RaftRules).sent, [
     { rejectHint: 3, logTerm: 4 },
   ]);
-  assertFieldsEqual(
-    deliverToNode({}, "MsgApp", mismatch, { bug: "appendWithoutConsistencyCheck" }).sent,
-    [{ reject: false }],
-  );
   assert.deepEqual(
     [5, 4, 3, 2].map((term) =>
       findConflictByTerm(buildLog("33|4455"), asLogIndex(6), asTerm(term)),
@@ -99,10 +95,6 @@ test("a heartbeat raises the commit index, and causes a panic if that index is b
     sent: [{ type: "MsgHeartbeatResp", context: "a" }],
   });
   assert.equal(deliverToNode({}, "MsgHeartbeat", { commit: 1 }).node.commit, 3);
-  assert.equal(
-    deliverToNode({}, "MsgHeartbeat", { commit: 1 }, { bug: "commitTakenFromMessage" }).node.commit,
-    1,
-  );
   assert.equal(deliverToNode({ commit: 7 }, "MsgHeartbeat", { commit: 7 }).panic, null);
   assertFieldsEqual(deliverToNode({}, "MsgHeartbeat", { term: 6, commit: 7 }), {
     node: buildNode(),

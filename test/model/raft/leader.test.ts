@@ -89,20 +89,12 @@ test("replicates a proposal, unless it is transferring leadership or has been re
       sent: [],
       error: "raft proposal dropped",
     });
-  assert.deepEqual(
-    propose({ ...leader, commit: 3 }, { bug: "leaderOverwritesItsLog" }).node.log,
-    buildLog("4445"),
-  );
 });
 
 test("commits only entries of its own term that a quorum of voters has replicated", () => {
   const node = buildLeader({ commit: 1 }, probing);
   assert.equal(respond(node, "MsgAppResp", { index: 4 }).node.commit, 4);
   assert.equal(respond(node, "MsgAppResp", { index: 3 }).node.commit, 1);
-  assert.equal(
-    respond(node, "MsgAppResp", { index: 3 }, { bug: "commitsOlderTermByCounting" }).node.commit,
-    3,
-  );
   assert.equal(
     respond({ ...node, ...buildNodeMembershipFields([1, 3], [2]), commit: 3 }, "MsgAppResp", {
       index: 6,

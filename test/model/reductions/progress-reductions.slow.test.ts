@@ -18,8 +18,6 @@ import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { recordsAction } from "../../../traces/format/record.ts";
-import { mutationNames } from "../../../model/raft/rules.ts";
-import type { MutationName } from "../../../model/raft/rules.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";
 import {
@@ -27,6 +25,8 @@ import {
   createStabilityDetector,
   testProgressAbstraction,
 } from "./progress-reductions.support.ts";
+import { mutantVariants } from "../../../checker/variants/mutants.ts";
+import { createMutantStep } from "../../support/mutants.ts";
 
 testProgressAbstraction([
   // etcd 3.5 enables PreVote by default, so there is no separate case for 3.4 with PreVote.
@@ -121,17 +121,16 @@ test("the safety abstraction reaches every combination of roles, terms and logs 
   }
 });
 
-/**
- * Returns the properties that a mutation violates. The mutation is injected after the cluster is
- * created, because the reductions are otherwise disabled for mutants.
- */
+/** Returns the properties that the bug of a mutant violates. */
 async function listViolatedProperties(
-  bug: MutationName,
+  mutant: string,
   variant: string,
   searchConfig: SearchConfigOverrides,
 ): Promise<readonly string[]> {
-  const system = createCluster(buildSetup(variant, 4, { delay: "sync", ...searchConfig }));
-  (system.rules as { bug: MutationName | null }).bug = bug;
+  const system = createCluster(
+    buildSetup(variant, 4, { delay: "sync", ...searchConfig }),
+    createMutantStep(mutant),
+  );
   const { violations } = await exploreWithTestDefaults(system, { properties: safetyProperties });
   return safetyProperties.flatMap(({ name }, i) => (violations[i] === null ? [] : [name]));
 }
@@ -142,14 +141,14 @@ test("the safety abstraction preserves each mutant's violations", async () => {
     [{ loss: 1, maxCampaigns: 1 }, 6],
   ] as const) {
     let violated = 0;
-    for (const bug of mutationNames) {
-      const full = await listViolatedProperties(bug, "etcd-3.4", bounds);
-      const reduced = await listViolatedProperties(bug, "etcd-3.4", {
+    for (const { name } of mutantVariants) {
+      const full = await listViolatedProperties(name, "etcd-3.4", bounds);
+      const reduced = await listViolatedProperties(name, "etcd-3.4", {
         ...bounds,
         abstraction: "safety",
         symmetry: true,
       });
-      assert.deepEqual(reduced, full, `${bug}, loss ${bounds.loss}`);
+      assert.deepEqual(reduced, full, `${name}, loss ${bounds.loss}`);
       violated += Math.min(1, full.length);
     }
     assert.ok(

@@ -9,7 +9,6 @@ import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import { budgetDefinitions } from "../../../model/cluster/budgets.ts";
-import { mutationNames } from "../../../model/raft/rules.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { isReductionApplicable, mayTermsDiverge } from "../../../model/reductions/applicability.ts";
 import type { SoundnessArgumentName } from "../../../model/reductions/applicability.ts";
@@ -62,23 +61,6 @@ const withCondition = (condition: string) => ({
 
 test("every reduction applies to every built-in etcd variant", () => {
   for (const { name, rules } of etcdVariants) assert.deepEqual(listExcluded(rules), [], name);
-});
-
-test("mutations that lower a term or move an entry disable term normalization and dead-message elimination", () => {
-  const renumbering = [
-    "termNotKeptOverRestart",
-    "truncatesCommittedEntries",
-    "appendWithoutConsistencyCheck",
-  ];
-  for (const bug of mutationNames) {
-    assert.deepEqual(
-      listExcluded({ bug }),
-      renumbering.includes(bug)
-        ? ["renumbering", "stableTimers", "deadMessages"]
-        : ["stableTimers"],
-      bug,
-    );
-  }
 });
 
 test("applies only term normalization to a variant module", () => {

@@ -30,7 +30,7 @@ type Setup = Pick<TraceHeader, "variant" | "scenario" | "searchConfig">;
 export const createMachine = ({ variant, scenario, searchConfig }: Setup): RecordableClusterModel =>
   adaptClusterToStateMachine(
     createCluster({
-      variant: { ...variant, description: "", caughtBy: null },
+      variant: { ...variant, description: "" },
       scenario,
       searchConfig,
     }),

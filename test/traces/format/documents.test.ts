@@ -1,6 +1,7 @@
 /** Tests that reports and variant files survive a round trip through JSON. */
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
@@ -91,9 +92,7 @@ const report: fc.Arbitrary<CheckReport> = fc.record({
 const ruleOverrides = fc
   .constantFrom(...etcdVariants)
   .chain(({ rules }) =>
-    fc
-      .subarray(Object.entries(rules).filter(([field]) => field !== "bug"))
-      .map((entries) => Object.fromEntries(entries)),
+    fc.subarray(Object.entries(rules)).map((entries) => Object.fromEntries(entries)),
   );
 
 const variantFile: fc.Arbitrary<VariantFile> = fc.record({
@@ -118,4 +117,18 @@ function assertRoundTrip(context: TestContext, arbitrary: fc.Arbitrary<QuorateDo
 
 test("randomly generated documents are unchanged after serializing and parsing", (context) => {
   for (const document of [report, variantFile]) assertRoundTrip(context, document);
+});
+
+test("reads a version-3 trace whose rules have the former field `bug: null`", () => {
+  const text = readFileSync(
+    new URL("../../../traces/examples/livelock.trace.json", import.meta.url),
+    "utf8",
+  );
+  const parseWith = (bug: string | null) =>
+    parseQuorateDocument(
+      "quorate-trace",
+      text.replace('"rules": {', `$& "bug": ${JSON.stringify(bug)},`),
+    );
+  assert.deepEqual(parseWith(null), parseQuorateDocument("quorate-trace", text));
+  assert.deepEqual([parseWith(null).ok, parseWith("minorityQuorum").ok], [true, false]);
 });

@@ -61,8 +61,8 @@ test("reports the location and the expected value when schema validation fails",
     ],
   ];
   for (const [changes, error] of cases) assert.equal(errorOfVariant(changes), error);
-  const bug = errorOfVariant({ rules: { bug: "minorityQuorum" } });
-  assert.match(bug, /^rules: unknown field "bug"; expected one of "checkQuorum", /);
+  const module = errorOfVariant({ rules: { module: "0".repeat(24) } });
+  assert.match(module, /^rules: unknown field "module"; expected one of "checkQuorum", /);
 });
 
 test("an error in a step includes the step's index", () => {

@@ -32,7 +32,6 @@ export function isAnyStateProofApplicable({
     // Without PreVote, the proof would only fail.
     variant.rules.preVote &&
     variant.rules.module === undefined &&
-    variant.rules.bug === null &&
     [broken, flappingLinks, unlimitedFaults, memberOverrides].every((field) => !field) &&
     network.order === "fifo" &&
     (network.delay === "sync" || assumesFairTimeouts(network)) &&

@@ -91,7 +91,6 @@ export function isUntimedModelApplicable({ variant, scenario, searchConfig }: Mo
   const { budgets, broken, flappingLinks, pauseTicks, unlimitedFaults, voters } = scenario;
   return (
     !isLibraryVariant(variant) &&
-    variant.rules.bug === null &&
     delay === "sync" &&
     order === "fifo" &&
     dup === 0 &&

@@ -12,12 +12,14 @@ import { createSnapshotStatusMessage, stepNode } from "../../../../model/raft/st
 import { formatRaftEventAsLogLine, parseRaftLine } from "../../../../traces/format/raft-lines.ts";
 import type { LogHistory, RaftLogLine } from "../../../../traces/logs/history/history.ts";
 import { getVariantByName } from "../helpers.ts";
+import { createMutantStep } from "../../../support/mutants.ts";
 
 const ids = ["a1", "b2", "c3", "d4", "e5"];
 const electionTick = 5;
 
 interface SimulatedCluster {
   readonly rules: RaftRules;
+  readonly step: typeof stepNode;
   readonly nodes: NodeState[];
   readonly inboxes: Message[][];
   readonly isolated: boolean[];
@@ -155,6 +157,7 @@ function createCluster(variant: string, size: 3 | 5): SimulatedCluster {
   const advance = rules.restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
   return {
     rules,
+    step: version.module === undefined ? stepNode : createMutantStep(variant),
     nodes: members.map((id) => ({
       ...createNode(id, id > 3 ? joiningMemberState : initialVoterState, rules, "open"),
       electionElapsed: advance,
@@ -215,7 +218,7 @@ function applyInput(
   const { nodes, inboxes, isolated, rules } = cluster;
   const node = nodes[processIndex];
   if (node === undefined) throw new Error(`no member ${processIndex}`);
-  const result = stepNode(node, input, rules, cluster.defersApply[processIndex]);
+  const result = cluster.step(node, input, rules, cluster.defersApply[processIndex]);
   if (result.panic !== null) return;
   nodes[processIndex] = result.node;
   if (input.kind === "restart")

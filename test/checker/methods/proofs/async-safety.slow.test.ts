@@ -6,7 +6,7 @@ import test from "node:test";
 import type { BrokenAssumption } from "../../../../checker/methods/proofs/any-network/assumptions.ts";
 import type { AsyncSafetyRequest } from "../../../../checker/methods/proofs/any-network/async-safety.ts";
 import { termMonotonicInvariant } from "../../../../checker/properties/invariants.ts";
-import { mutantVariants } from "../../../../model/cluster/variants.ts";
+import { mutantVariants } from "../../../../checker/variants/mutants.ts";
 import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
 import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
 import { noNode, noTerm, decrementIndex } from "../../../../model/raft/ids.ts";
@@ -18,11 +18,12 @@ import {
   search,
   testDefaultCheckOnMutants,
 } from "./async-safety.support.ts";
+import { createMutantStep } from "../../../support/mutants.ts";
 
 type StepFunction = AsyncSafetyRequest["step"];
 
 testDefaultCheckOnMutants(
-  mutantVariants.filter(({ rules }) => rules.bug !== "termNotKeptOverRestart"),
+  mutantVariants.filter(({ name }) => name !== "mutant:term-not-kept-over-restart"),
 );
 
 /** None of the bugs below violates this invariant, so the search builds no counterexample. */
@@ -39,8 +40,7 @@ const assumptionViolations: Record<BrokenAssumption["name"], StepFunction> = {
       ),
     };
   },
-  oneLeader: (node, input, rules) =>
-    stepNodeUnfrozen(node, input, { ...rules, bug: "minorityQuorum" }),
+  oneLeader: createMutantStep("mutant:minority-quorum"),
   simulation(node, input, rules) {
     const result = stepNodeUnfrozen(node, input, rules);
     const keepsLead = result.node.term > node.term && result.node.lead === noNode;

@@ -11,7 +11,7 @@ import type {
 import { replay } from "../../../../checker/api.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
-import { mutantVariants } from "../../../../model/cluster/variants.ts";
+import { mutantVariants } from "../../../../checker/variants/mutants.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { check } from "../../../support/api.ts";
 import { resolveQuestions } from "../../../../checker/check/questions.ts";
@@ -40,14 +40,15 @@ export function search(request: Partial<AsyncSafetyRequest>) {
 }
 
 export function testDefaultCheckOnMutants(mutants: typeof mutantVariants): void {
-  for (const { name, caughtBy, rules } of mutants) {
+  for (const { name, caughtBy } of mutants) {
     if (!safetyProperties.some((property) => property.name === caughtBy)) continue;
     test(`the default check catches ${name}, and its traces replay`, async (context) => {
       const { traces } = await check({ variant: name });
-      // When the search starts from empty logs, a member with the leaderOverwritesItsLog bug
+      // When the search starts from empty logs, a leader that overwrites its log
       // overwrites its entries in the same step in which it becomes leader. LeaderAppendOnly does not
       // apply to that step, so LeaderCompleteness catches the bug instead.
-      const expected = rules.bug === "leaderOverwritesItsLog" ? "LeaderCompleteness" : caughtBy;
+      const expected =
+        name === "mutant:leader-overwrites-its-log" ? "LeaderCompleteness" : caughtBy;
       assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
       for (const trace of Object.values(traces)) {
         assert.ok(replay(trace).ok, trace.claim.property);

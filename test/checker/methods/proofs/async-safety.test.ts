@@ -13,7 +13,7 @@ import { Budget } from "../../../../checker/explore/budget.ts";
 import { electionSafetyInvariant } from "../../../../checker/properties/invariants.ts";
 import type { ClusterInvariant } from "../../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
-import { mutantVariants } from "../../../../model/cluster/variants.ts";
+import { mutantVariants } from "../../../../checker/variants/mutants.ts";
 import { noTerm } from "../../../../model/raft/ids.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { check } from "../../../support/api.ts";
@@ -92,7 +92,7 @@ test("rejects maxEntries and seed together with a scenario, where they have no e
 });
 
 testDefaultCheckOnMutants(
-  mutantVariants.filter(({ rules }) => rules.bug === "termNotKeptOverRestart"),
+  mutantVariants.filter(({ name }) => name === "mutant:term-not-kept-over-restart"),
 );
 
 test("a violation that exists only in the abstraction gives neither a proof nor a counterexample", async () => {

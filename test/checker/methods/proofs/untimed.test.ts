@@ -101,7 +101,6 @@ test("is not planned where its argument does not apply, or an exact result is ch
   assert.ok(isPlanned("etcd-3.5", { members: 5 }));
   assert.ok(!isPlanned("etcd-3.5", {}));
   assert.ok(!isPlanned("etcd-3.5", { loss: 1 }));
-  assert.ok(!isPlanned("mutant:vote-not-kept-over-restart", { members: 5 }));
   const uncovered: ModelOptions[] = [
     { delay: 0 },
     { dup: 1 },

@@ -1,0 +1,248 @@
+/**
+ * The mutants: built-in variant modules, each with one deliberate bug that a property must catch.
+ * Each wraps the step of the reference model, and falsifies its arguments or its result.
+ */
+
+import type { ScenarioName } from "../../model/cluster/scenarios.ts";
+import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "../../model/cluster/variants.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import { decrementIndex, incrementTerm, minIndex, noNode, noTerm } from "../../model/raft/ids.ts";
+import type { LogIndex } from "../../model/raft/ids.ts";
+import type { RaftStepResult } from "../../model/raft/inputs.ts";
+import * as logs from "../../model/raft/log.ts";
+import { voterQuorumSize, votersOf } from "../../model/raft/membership.ts";
+import { createMessage } from "../../model/raft/message.ts";
+import type { Message, MessageType } from "../../model/raft/message.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import { quorumMatchIndex } from "../../model/raft/peer-progress.ts";
+import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
+import { hashSourceTexts } from "./compile.ts";
+import type { ConcreteTimeoutStepFunction, InputWithChosenTimeouts } from "./step-call.ts";
+import type { VariantModule } from "./types.ts";
+
+/** The `step` of a {@link VariantModule}, with the model's own types. */
+type MutantStep = (
+  node: NodeState,
+  input: InputWithChosenTimeouts,
+  rules: RaftRules,
+  base: ConcreteTimeoutStepFunction,
+) => RaftStepResult;
+
+interface Mutant extends RaftVariant {
+  /** The property that the mutant violates. */
+  readonly caughtBy: string;
+  /** A scenario in which it does so. The `check` command does not select it automatically. */
+  readonly scenario: ScenarioName;
+}
+
+const withNode = (result: RaftStepResult, fields: Partial<NodeState>): RaftStepResult => ({
+  ...result,
+  node: { ...result.node, ...fields },
+});
+
+const forgetOnRestart =
+  (lost: Partial<NodeState>): MutantStep =>
+  (node, input, rules, base) =>
+    base(input.kind === "restart" ? { ...node, ...lost } : node, input, rules);
+
+/** Replaces fields of some messages before the member handles them. */
+const misread =
+  (
+    types: MessageType[],
+    edit: (node: NodeState, message: Message) => Partial<Message>,
+  ): MutantStep =>
+  (node, input, rules, base) => {
+    if (input.kind !== "deliver" || !types.includes(input.message.type))
+      return base(node, input, rules);
+    const message = { ...input.message, ...edit(node, input.message) };
+    return base(node, { ...input, message }, rules);
+  };
+
+/** Replaces fields of a follower after it has accepted an append or a heartbeat. */
+const afterAccepting =
+  (edit: (node: NodeState, message: Message) => Partial<NodeState>): MutantStep =>
+  (node, input, rules, base) => {
+    const result = base(node, input, rules);
+    if (input.kind !== "deliver" || input.message.term < node.term) return result;
+    const { type, index } = input.message;
+    const isHandled = type === "MsgHeartbeat" || (type === "MsgApp" && index >= node.commit);
+    const isAccepted = isHandled && result.sent[0]?.reject === false;
+    return isAccepted ? withNode(result, edit(result.node, input.message)) : result;
+  };
+
+/** Returns the highest index that `count` voters have, as far as a leader knows. */
+function findReplicatedIndex(leader: NodeState, rules: RaftRules, count: number): LogIndex {
+  const voters = leader.progress.filter(({ id }) => votersOf(leader, rules).includes(id));
+  return quorumMatchIndex(voters, count);
+}
+
+const useMinorityQuorum: MutantStep = (before, input, rules, base) => {
+  const result = base(before, input, rules);
+  const { node } = result;
+  const quorum = Math.max(1, voterQuorumSize(node, rules) - 1);
+  if (node.role === "leader") {
+    const commit = findReplicatedIndex(node, rules, quorum);
+    const isCommitted = commit > node.commit && logs.termAt(node.log, commit) === node.term;
+    return isCommitted ? withNode(result, { commit }) : result;
+  }
+  const from = votersOf(node, rules).find((id) => node.votes.every((vote) => vote.from !== id));
+  if (from === undefined || node.votes.filter(({ granted }) => granted).length < quorum)
+    return result;
+  // Forge the vote that a majority lacks, but log only the real ones.
+  const type = node.role === "candidate" ? "MsgVoteResp" : "MsgPreVoteResp";
+  const message = createMessage(node.id, type, node, { from });
+  const won = useMinorityQuorum(
+    node,
+    { kind: "deliver", message, draws: input.draws },
+    rules,
+    base,
+  );
+  const events = won.events
+    .filter((event) => event.kind !== "receivedVote" || event.from === node.id)
+    .map((event) => (event.kind === "tally" ? { ...event, quorum, granted: quorum } : event));
+  return { ...won, sent: [...result.sent, ...won.sent], events: [...result.events, ...events] };
+};
+
+/** CheckQuorum and the initial tick advance are disabled, so that neither can mask a bug. */
+const defaultRules: VersionRules = {
+  ...etcd3_4RaftRules,
+  checkQuorum: false,
+  restartTicks: "none",
+};
+
+const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; step: MutantStep })[] =
+  [
+    {
+      name: "mutant:vote-not-kept-over-restart",
+      description: "A member loses its vote when it restarts.",
+      caughtBy: "VoteOncePerTerm",
+      scenario: "bootstrap",
+      step: forgetOnRestart({ vote: noNode }),
+    },
+    {
+      name: "mutant:term-not-kept-over-restart",
+      description: "A member loses its term when it restarts.",
+      caughtBy: "TermMonotonic",
+      scenario: "bootstrap",
+      step: forgetOnRestart({ term: noTerm }),
+    },
+    {
+      name: "mutant:two-votes-in-one-term",
+      description:
+        "A member votes for every candidate whose log is up to date, even if it has already voted.",
+      caughtBy: "ElectionSafety",
+      scenario: "bootstrap",
+      step(node, input, rules, base) {
+        const result = base(node, input, rules);
+        if (input.kind !== "deliver" || input.message.type !== "MsgVote") return result;
+        const repeated = base({ ...node, vote: input.message.from }, input, rules);
+        return repeated.sent[0]?.reject === false ? repeated : result;
+      },
+    },
+    {
+      name: "mutant:no-log-comparison-in-votes",
+      description: "A vote is granted to a candidate with a stale log.",
+      caughtBy: "LeaderCompleteness",
+      scenario: "rejoin",
+      rules: etcd3_1_4RaftRules,
+      step: misread(["MsgVote", "MsgPreVote"], ({ log }) => ({
+        logTerm: logs.lastTerm(log),
+        index: logs.lastIndex(log),
+      })),
+    },
+    {
+      name: "mutant:minority-quorum",
+      description: "The quorum for elections and commits is one member short of a majority.",
+      caughtBy: "ElectionSafety",
+      scenario: "bootstrap",
+      step: useMinorityQuorum,
+    },
+    {
+      name: "mutant:commits-older-term-by-counting",
+      description: "A leader commits an entry of an older term by counting replicas (Figure 8).",
+      caughtBy: "StateMachineSafety",
+      scenario: "figure-8",
+      step(before, input, rules, base) {
+        const result = base(before, input, rules);
+        const { node } = result;
+        if (node.role !== "leader") return result;
+        const commit = findReplicatedIndex(node, rules, voterQuorumSize(node, rules));
+        return commit > node.commit ? withNode(result, { commit }) : result;
+      },
+    },
+    {
+      name: "mutant:append-without-consistency-check",
+      description: "A follower accepts entries without checking the preceding entry.",
+      caughtBy: "LogMatching",
+      scenario: "figure-8",
+      step: misread(["MsgApp"], ({ log }, { index }) => ({ logTerm: logs.termAt(log, index) })),
+    },
+    {
+      name: "mutant:truncates-committed-entries",
+      description: "A follower truncates its log on every append, and removes one entry too many.",
+      caughtBy: "CommittedEntriesSurvive",
+      scenario: "rejoin",
+      rules: etcd3_1_4RaftRules,
+      step: afterAccepting(({ log }, { type, index, entries }) => {
+        if (type !== "MsgApp") return {};
+        return { log: logs.appendEntryRuns(logs.truncateLog(log, decrementIndex(index)), entries) };
+      }),
+    },
+    // Raising the term violates no safety property, but it defeats PreVote: a partitioned member
+    // rejoins and deposes a healthy leader.
+    {
+      name: "mutant:pre-vote-changes-term",
+      description: "A pre-candidate increments its term before it requests pre-votes.",
+      caughtBy: "StepDowns:0",
+      scenario: "partition",
+      rules: { ...etcd3_4RaftRules, preVote: true },
+      step(node, input, rules, base) {
+        const result = base(node, input, rules);
+        if (!result.events.some(({ kind }) => kind === "becamePreCandidate")) return result;
+        return base({ ...node, term: incrementTerm(node.term) }, input, rules);
+      },
+    },
+    {
+      name: "mutant:leader-overwrites-its-log",
+      description: "A proposal overwrites the leader's uncommitted entries.",
+      caughtBy: "LeaderAppendOnly",
+      scenario: "figure-8",
+      step(node, input, rules, base) {
+        const result = base(node, input, rules);
+        const hasGrown = logs.lastIndex(result.node.log) > logs.lastIndex(node.log);
+        if (result.node.role !== "leader" || !hasGrown) return result;
+        return base({ ...node, log: logs.truncateLog(node.log, node.commit) }, input, rules);
+      },
+    },
+    {
+      name: "mutant:commit-taken-from-message",
+      description:
+        "A follower adopts the commit index of a heartbeat or append, even if it is lower than its own.",
+      caughtBy: "CommitMonotonic",
+      scenario: "figure-8",
+      step: afterAccepting((node, { commit }) => ({ commit: minIndex(node.commit, commit) })),
+    },
+  ];
+
+/** A mutant's hash covers only its name, so that it is the same in the sources and in a bundle. */
+export const mutantVariants: readonly Mutant[] = definitions.map(
+  ({ step, rules = defaultRules, ...mutant }) => ({
+    ...mutant,
+    rules: { ...rules, module: hashSourceTexts([mutant.name]) },
+  }),
+);
+
+/** Returns the module of the mutant with this hash, if there is one. */
+export function findMutantModule(hash: string): VariantModule<unknown> | undefined {
+  const mutant = definitions.find(({ name }) => hashSourceTexts([name]) === hash);
+  return (
+    mutant && {
+      extends: mutant.name,
+      step: mutant.step as unknown as VariantModule<unknown>["step"],
+    }
+  );
+}
+
+/** Tests whether the rules refer to a module that is not a mutant, of which nothing is known. */
+export const hasUserModule = ({ module }: VersionRules): boolean =>
+  module !== undefined && findMutantModule(module) === undefined;
