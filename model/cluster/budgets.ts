@@ -22,6 +22,8 @@ interface BudgetDefinition {
   readonly help?: string;
   /** The action that spends the budget, if there is only one. */
   readonly action?: ClusterActionKind;
+  /** Whether the event happens only to the members in the scenario's `targets`. */
+  readonly isTargeted?: true;
   /** Whether every scenario and trace states the budget. A new one is optional, so old traces load. */
   readonly isRequired?: true;
   /** Whether a report notes that the action was allowed but occurs in no execution. */
@@ -35,6 +37,7 @@ const table = {
     nouns: ["crash", "crashes"],
     help: "crashes",
     action: "crash",
+    isTargeted: true,
     isRequired: true,
   },
   restarts: {
@@ -42,15 +45,23 @@ const table = {
     nouns: ["restart", "restarts"],
     help: "restarts of a member that is down",
     action: "restart",
+    isTargeted: true,
     isRequired: true,
   },
   partitions: {
     role: "fault",
     nouns: ["partition", "partitions"],
     help: "partitions that isolate one member",
+    isTargeted: true,
     isRequired: true,
   },
-  heals: { role: "repair", nouns: ["heal", "heals"], help: "healed partitions", isRequired: true },
+  heals: {
+    role: "repair",
+    nouns: ["heal", "heals"],
+    help: "healed partitions",
+    isTargeted: true,
+    isRequired: true,
+  },
   /** The number of campaigns that isolated members may start. If absent, it is unlimited. */
   soloCampaigns: {
     role: "limit",
@@ -139,3 +150,7 @@ export const listBudgets = (...roles: BudgetRole[]): typeof budgetDefinitions =>
 export const zeroFaultBudgets = Object.fromEntries(
   budgetDefinitions.filter(({ isRequired }) => isRequired).map(({ name }) => [name, 0]),
 ) as FaultBudgets;
+
+/** Lists the nonzero budgets whose events happen only to the scenario's `targets`. */
+export const listTargetedBudgets = (budgets: FaultBudgets): BudgetName[] =>
+  budgetDefinitions.flatMap(({ name, isTargeted }) => (isTargeted && budgets[name] ? [name] : []));

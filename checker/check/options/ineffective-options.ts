@@ -33,7 +33,7 @@ import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { resolveSetupRules } from "../../../model/cluster/setup.ts";
 import { createInitialState } from "../../../model/cluster/initial-state.ts";
 import type { FaultBudgets } from "../../../model/cluster/budgets.ts";
-import { listBudgets } from "../../../model/cluster/budgets.ts";
+import { listBudgets, listTargetedBudgets } from "../../../model/cluster/budgets.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.
@@ -83,7 +83,7 @@ function rejectIneffectiveFaultSettings(
   reject: Reject,
 ): void {
   const { budgets, targets, pauseTicks, flappingLinks = [], unlimitedFaults = false } = scenario;
-  const { crashes, restarts, partitions, heals } = budgets;
+  const { partitions, heals } = budgets;
   if (unlimitedFaults && flappingLinks.length > 0 && partitions > 0 && targets.length > 0) {
     throw new UsageError(
       "flapping links cannot be combined with partitions that isolate a member; add --partitions 0.",
@@ -92,7 +92,8 @@ function rejectIneffectiveFaultSettings(
   const mayPartition = unlimitedFaults ? flappingLinks.length === 0 : partitions > 0;
   if (pauseTicks !== undefined && (!mayPartition || targets.length === 0))
     reject("pauseTicks", "pauses use the partition budget, which is 0; add --partitions 1");
-  if (given.targets !== undefined && !mayPartition && crashes + restarts + heals === 0)
+  const hasOtherFault = listTargetedBudgets(budgets).some((name) => name !== "partitions");
+  if (given.targets !== undefined && !mayPartition && !hasOtherFault)
     reject("targets", "all fault budgets are 0; add --crashes or --partitions");
   if (unlimitedFaults && targets.length + flappingLinks.length === 0)
     reject("unlimitedFaults", "it requires targets or flappingLinks");
