@@ -1,7 +1,7 @@
 /** Checks the facts of README.md about heartbeats and timers, which the searches do not model. */
 
 import { computeMaxElectionTimeout } from "../../../../model/raft/election.ts";
-import { asTerm } from "../../../../model/raft/ids.ts";
+import { asTerm, incrementIndex } from "../../../../model/raft/ids.ts";
 import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import { quorumSize } from "../../../../model/raft/node.ts";
@@ -24,6 +24,7 @@ export function checkFacts(protocol: Protocol): void {
   // These checks choose their own gaps between terms.
   for (const node of nodes.filter(({ term }) => term === nodes[0]!.term)) {
     checkFollowing(node, protocol);
+    checkStoring(node, protocol);
     if (node.log !== nodes[0]!.log && lastTerm(node.log) !== node.term) continue;
     checkLease(node, protocol);
     if (node.role !== "leader") checkExpiry(node, protocol);
@@ -58,6 +59,18 @@ function checkFollowing(before: NodeState, protocol: Protocol): void {
     const isTaught = isUnchanged(createTaughtNode(before, term, protocol.rules), node);
     demand(isTaught && sent.length === 0, "a response teaches a higher term (F3)");
   }
+}
+
+/** A member that lacks an entry that it has acknowledged panics once the entry is committed. */
+function checkStoring(before: NodeState, protocol: Protocol): void {
+  const [term, index] = [asTerm(before.term + 1), lastIndex(before.log)];
+  const entries = [{ term, last: incrementIndex(index) }];
+  const append = { type: "MsgApp", term, index, logTerm: lastTerm(before.log), entries } as const;
+  const { node, sent } = deliver(before, append, protocol);
+  demand(
+    sent.every((reply) => reply.index <= lastIndex(node.log)),
+    "members store what they acknowledge (F2)",
+  );
 }
 
 /** Checks that a member that hears from a leader keeps it for a whole timeout, and can hear it at any time. */
