@@ -3,14 +3,7 @@
  * term are stored as one run.
  */
 
-import {
-  countEntriesBetween,
-  addToIndex,
-  minIndex,
-  incrementIndex,
-  noTerm,
-  decrementIndex,
-} from "./ids.ts";
+import { minIndex, incrementIndex, noTerm, decrementIndex } from "./ids.ts";
 import type { CompactionPoint, ConfChange, RaftLog, LogEntryRun } from "./node.ts";
 import type { LogIndex, Term } from "./ids.ts";
 
@@ -136,15 +129,3 @@ function runStart({ base, runs }: RaftLog, index: LogIndex): LogIndex {
 /** Returns the last index of the run that contains `index`. */
 const runEnd = (log: RaftLog, index: LogIndex): LogIndex =>
   log.runs.find(({ last }) => index <= last)?.last ?? index;
-
-/** Returns the term of each of `entries`, which begin after index `after`. */
-export function expandEntryTerms(
-  entries: readonly LogEntryRun[],
-  after: LogIndex,
-): readonly Term[] {
-  const count = countEntriesBetween(after, lastIndexOfEntries(entries, after));
-  return Array.from({ length: count }, (_, offset) => {
-    const index = addToIndex(after, offset + 1);
-    return entries.find(({ last }) => index <= last)?.term ?? noTerm;
-  });
-}

@@ -6,7 +6,7 @@
 import { addToIndex, asNodeId, noIndex } from "../../model/raft/ids.ts";
 import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
 import type { ReadIndexResult } from "../../model/raft/inputs.ts";
-import { expandEntryTerms, mergeEntryRuns } from "../../model/raft/log.ts";
+import { mergeEntryRuns } from "../../model/raft/log.ts";
 import { confChangeTypeNames, membershipOf } from "../../model/raft/membership.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type {
@@ -21,6 +21,7 @@ import type {
 } from "../../model/raft/node.ts";
 import { createNode } from "../../model/raft/restart.ts";
 import type { ClusterSettings, RaftRules } from "../../model/raft/rules.ts";
+import { expandEntryTerms } from "../support/entry-terms.ts";
 
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | JsonObject;
 export interface JsonObject {

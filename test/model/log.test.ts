@@ -9,6 +9,7 @@ import type { RaftLog, LogEntryRun } from "../../model/raft/node.ts";
 import type { LogIndex, Term } from "../../model/raft/ids.ts";
 import * as logs from "../../model/raft/log.ts";
 import { createSeededFastCheckOptions } from "../support/seeded.ts";
+import { expandEntryTerms } from "../support/entry-terms.ts";
 
 /**
  * A reference log as a list of terms. The first element is the term of the compaction point, whose
@@ -38,7 +39,7 @@ const logOf = ({ base, terms }: ListLog): RaftLog => ({
 });
 
 const termsAfter = (log: RaftLog, after: LogIndex): readonly Term[] =>
-  logs.expandEntryTerms(logs.entriesAfter(log, after), after);
+  expandEntryTerms(logs.entriesAfter(log, after), after);
 
 test("a run-length encoded log has the same terms as a list", (context) => {
   const property = fc.property(listLogs, fc.nat({ max: 14 }), (list, index) => {

@@ -26,11 +26,12 @@ import type { RaftLog, NodeState } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
-import { appendEntryRuns, expandEntryTerms } from "../../model/raft/log.ts";
+import { appendEntryRuns } from "../../model/raft/log.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { stepNode } from "../../model/raft/step.ts";
 import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "../../model/cluster/variants.ts";
 import { formatRaftEventAsLogLine } from "../../traces/format/raft-lines.ts";
+import { expandEntryTerms } from "../support/entry-terms.ts";
 
 /**
  * Runs a script, and returns it with the expected output of each block replaced by the actual

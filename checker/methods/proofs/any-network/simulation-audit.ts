@@ -24,7 +24,7 @@ import type { Chooser, RandomPlan } from "../../sampling/random.ts";
 import { observeNode, ScheduleRunner, unreadSharedState } from "../../sampling/runner.ts";
 import { addCoverage, recordCoverage, runWithoutCoverage } from "../../../variants/coverage.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../../variants/step-call.ts";
-import { copyTimers } from "./abstract-protocol.ts";
+import { copyTimers, kindOf } from "./abstract-protocol.ts";
 import type { AbstractProtocol } from "./abstract-protocol.ts";
 import { listLogTerms, obeysTermOrder, simulateStep } from "./assumptions.ts";
 import type { BrokenAssumption } from "./assumptions.ts";
@@ -108,7 +108,7 @@ export class SimulationAudit {
    */
   *testMadeUpSteps(searched: readonly SearchedStep[], count: number): Generator<void> {
     const byKind = groupBy(searched, ({ node, input }) =>
-      [node.role, node.term, input.kind === "deliver" ? input.message.type : input.kind].join(),
+      [node.role, node.term, kindOf(input)].join(),
     );
     const current = searched.filter(({ node }) => node.term === currentTermPlaceholder);
     const nodesByRole = groupBy([...new Set(current.map(({ node }) => node))], ({ role }) => role);
