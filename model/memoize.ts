@@ -19,5 +19,5 @@ export function memoizeByObject<Key extends object, Value>(
 /** Returns a function that numbers distinct texts from 1, in order of first appearance. */
 export function createNumbering(): (text: string) => number {
   let count = 0;
-  return memoize((_text: string) => (count += 1));
+  return memoize<(text: string) => number>(() => (count += 1));
 }
