@@ -8,11 +8,12 @@ import { replay } from "../../../checker/api.ts";
 import { describeAssumptions } from "../../../checker/check/assumptions.ts";
 import { check } from "../../../checker/check/check.ts";
 import { isWideQuestion } from "../../../checker/methods/method.ts";
-import { shortRandomSearch } from "../../../checker/methods/sampling/method.ts";
+import { shortRandomSearch, wideRandomSearch } from "../../../checker/methods/sampling/method.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
+import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 
 const findCase = (name: string): string =>
@@ -41,17 +42,19 @@ for (const [name, property] of [
 }
 
 test("a module is not blamed for a bug of its base variant", async () => {
-  const [question] = listWideQuestions("wide/learners-count");
-  const { setup, anyNetwork } = question!;
-  // Without CheckQuorum, a lease never expires.
-  const rules = { ...setup.variant.rules, readOnly: "leaseBased", checkQuorum: false } as const;
+  const [question] = listWideQuestions("wide/read-local");
+  // The base variant violates this invariant in the same executions as the module.
+  const noLeader: ClusterInvariant = {
+    ...safetyProperties[0]!,
+    checkState: ({ localStates }) =>
+      localStates.some(({ role }) => role === "leader") ? "a member is leader" : null,
+  };
   const inherited = {
     ...question!,
-    setup: { ...setup, variant: { ...setup.variant, rules } },
-    anyNetwork: { ...anyNetwork!, effort: 0.05 },
-    properties: resolveProperties(["LinearizableReads"]),
+    anyNetwork: { ...question!.anyNetwork!, effort: 0.05 },
+    properties: [noLeader],
   };
-  assert.deepEqual((await check([inherited], new Budget())).results, []);
+  assert.deepEqual((await wideRandomSearch.run(inherited, new Budget())).findings, []);
 });
 
 test("a trace is recorded if membership changes were allowed, but it needs none", async () => {

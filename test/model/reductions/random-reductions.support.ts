@@ -47,7 +47,7 @@ const forbid = (
   relevant: () => true,
 });
 
-export const properties: readonly ClusterProperty[] = [
+const properties: readonly ClusterProperty[] = [
   ...safetyProperties,
   ...["ElectionRounds:0", "ElectionRounds:1", "StepDowns:0"].map(getInvariant),
   forbid(
@@ -68,7 +68,7 @@ interface SearchSummary {
   readonly depths: readonly (number | null)[];
 }
 
-export async function summarizeSearch(
+async function summarizeSearch(
   setup: ModelSetup,
   maxStates: number,
 ): Promise<SearchSummary> {
