@@ -6,7 +6,14 @@
 import type { ScenarioName } from "../../model/cluster/scenarios.ts";
 import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "../../model/cluster/variants.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
-import { decrementIndex, incrementTerm, minIndex, noNode, noTerm } from "../../model/raft/ids.ts";
+import {
+  decrementIndex,
+  incrementTerm,
+  maxIndex,
+  minIndex,
+  noNode,
+  noTerm,
+} from "../../model/raft/ids.ts";
 import type { LogIndex } from "../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import * as logs from "../../model/raft/log.ts";
@@ -235,12 +242,14 @@ export const mutantVariants: readonly Mutant[] = definitions.map(
 /** Returns the module of the mutant with this hash, if there is one. */
 export function findMutantModule(hash: string): VariantModule<unknown> | undefined {
   const mutant = definitions.find(({ name }) => hashSourceTexts([name]) === hash);
-  return (
-    mutant && {
-      extends: mutant.name,
-      step: mutant.step as unknown as VariantModule<unknown>["step"],
-    }
-  );
+  if (mutant === undefined) return undefined;
+  const step: MutantStep = (node, input, rules, base) => {
+    const result = mutant.step(node, input, rules, base);
+    // No module may advance its commit index beyond its log, which some bugs would do.
+    const commit = maxIndex(node.commit, logs.lastIndex(result.node.log));
+    return result.node.commit > commit ? withNode(result, { commit }) : result;
+  };
+  return { extends: mutant.name, step: step as unknown as VariantModule<unknown>["step"] };
 }
 
 /** Tests whether the rules refer to a module that is not a mutant, of which nothing is known. */
