@@ -48,7 +48,7 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
 ): T[] {
   return results.map((result) => {
     const expected = expectations.get(result.property);
-    return expected === undefined ? result : { ...result, expected };
+    return expected === undefined || result.optional ? result : { ...result, expected };
   });
 }
 
@@ -60,6 +60,7 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
 export function hasExpectedVerdict(result: PropertyResult): boolean {
   const { verdict, expected } = result;
   if (expected !== undefined) return verdict === expected;
+  if (result.optional) return true;
   return verdict === "holds" || (verdict === "vacuous" && mayBeVacuous(result));
 }
 
@@ -102,9 +103,12 @@ export function listUnexpectedResults(results: readonly PropertyResult[]): Prope
     results.some(
       (result) =>
         result.variant === variant &&
+        !result.optional &&
         (result.verdict !== "vacuous" || result.expected !== undefined),
     );
-  return results.filter((result) => !hasExpectedVerdict(result) || !hasChecked(result.variant));
+  return results.filter(
+    (result) => !hasExpectedVerdict(result) || !(result.optional ?? hasChecked(result.variant)),
+  );
 }
 
 /**
@@ -121,7 +125,7 @@ export function computeCheckExitCode(results: readonly PropertyResult[]): 0 | 1 
 export function summarizeVerdicts(results: readonly PropertyResult[]): string {
   const parts: string[] = [];
   for (const verdict of ["violated", "unknown", "vacuous", "holds"] as const) {
-    const count = results.filter((result) => result.verdict === verdict).length;
+    const count = results.filter((result) => result.verdict === verdict && !result.optional).length;
     if (count > 0) parts.push(`${count} ${verdict === "holds" && count > 1 ? "hold" : verdict}`);
   }
   return parts.join(", ");

@@ -8,9 +8,9 @@ import { groupBy, isEqual, uniqWith } from "es-toolkit";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { CheckConfigurationSummary } from "../../traces/format/documents.ts";
 import { deriveVerdict } from "../properties/evidence.ts";
-import type { ModuleCoverage } from "../variants/coverage.ts";
 import { listModuleStatements } from "../variants/load.ts";
-import type { Finding, MethodOutcome, Question } from "../methods/method.ts";
+import type { Finding, Question } from "../methods/method.ts";
+import type { MethodRun } from "./answer.ts";
 
 export const unchangedVacuity = "no checked step of the module differed from the built-in one";
 
@@ -19,6 +19,8 @@ interface UncheckedCode {
   readonly unreached: NonNullable<CheckConfigurationSummary["unreached"]>;
   /** Whether every step that they took had the result of the built-in step. */
   readonly isUnchanged: boolean;
+  /** Whether this is a default check, whose verdicts on any network speak for the whole module. */
+  readonly isDefaultCheck: boolean;
 }
 
 /**
@@ -28,7 +30,8 @@ interface UncheckedCode {
  * @returns null if the variant is not a module, or if there is no such run.
  */
 export function findUncheckedCode(
-  runs: readonly (MethodOutcome & { question: Question; coverage: ModuleCoverage | null })[],
+  questions: readonly Question[],
+  runs: readonly MethodRun[],
 ): UncheckedCode | null {
   const counted = runs.flatMap(({ findings, coverage }) =>
     findings.some(({ violation, gaps }) => violation === null && gaps.length === 0)
@@ -38,7 +41,8 @@ export function findUncheckedCode(
   if (counted.length === 0) return null;
   const executed = counted.reduce((union, { statements }) => union | statements, 0n);
   return {
-    unreached: listUnreached(runs[0]!.question.setup.variant, executed),
+    unreached: listUnreached(questions[0]!.setup.variant, executed),
+    isDefaultCheck: questions.some(({ scope }) => scope.kind === "sample"),
     isUnchanged: !counted.some(({ differs }) => differs),
   };
 }
@@ -55,15 +59,15 @@ export function listUnreached(variant: RaftVariant, executed: bigint): Unchecked
 /** Adds to a finding that would hold what the check has left out. */
 export function addUncheckedCode(
   finding: Finding,
-  { isPlainCheck }: Question,
+  { scope }: Question,
   unchecked: UncheckedCode | null,
 ): Finding {
   if (unchecked === null || deriveVerdict(finding) !== "holds") return finding;
-  const { unreached, isUnchanged } = unchecked;
+  const { unreached, isUnchanged, isDefaultCheck } = unchecked;
   const vacuity = isUnchanged ? unchangedVacuity : null;
   if (unreached.length === 0) return { ...finding, vacuity };
   const text = `no exhaustive search or proof executed the statements at ${formatLocations(unreached)}`;
-  if (isUnchanged || isPlainCheck !== true)
+  if (isUnchanged || !isDefaultCheck || scope.kind !== "anyNetwork")
     return { ...finding, vacuity, notes: [text, ...(finding.notes ?? [])] };
   const advice = "check them in a scenario, and exempt them with /* c8 ignore next */";
   return { ...finding, gaps: [`${text}; ${advice}`], notes: [] };

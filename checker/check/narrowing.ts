@@ -2,13 +2,13 @@
 
 import { pick, pickBy } from "es-toolkit";
 
+import { listUncoveredFeatures } from "../../model/cluster/features.ts";
 import { mayTermsDiverge } from "../../model/reductions/applicability.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";
 import { findProperty } from "../properties/properties.ts";
 import type { Property } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Question } from "../methods/method.ts";
-import { estimateExactSearch } from "../methods/exhaustive/reductions.ts";
 import { resolveQuestions } from "./questions.ts";
 
 /**
@@ -38,8 +38,16 @@ export function narrowOptions(
   }
 }
 
-function isSmall({ setup, anyNetwork, isFromAnyState }: Question): boolean {
-  if (setup.variant.rules.module !== undefined) return false;
-  if (anyNetwork !== null || isFromAnyState) return setup.scenario.members <= 3;
-  return estimateExactSearch(setup) === "instant" && !mayTermsDiverge(setup.scenario);
+const isSmall = (question: Question): boolean =>
+  question.setup.variant.rules.module === undefined &&
+  isBriefQuestion(question) &&
+  (question.scope.kind !== "scenario" || !mayTermsDiverge(question.setup.scenario));
+
+/** Tests whether a question is expected to take only seconds. This affects no verdict. */
+export function isBriefQuestion({ scope, setup }: Question): boolean {
+  const { members, electionTick } = setup.scenario;
+  if (members > 3 || scope.kind !== "scenario") return members <= 3;
+  const harmless = ["module", "membership", "memberOverrides", "staleProgress"] as const;
+  const isFaultless = listUncoveredFeatures(setup, harmless).length === 0;
+  return isFaultless && electionTick <= 5 && setup.searchConfig.network.skew === 1;
 }

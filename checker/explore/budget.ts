@@ -26,7 +26,7 @@ export interface BudgetOptions extends BudgetLimits {
   readonly label: string;
 }
 
-/** Thrown to abandon a synchronous analysis. */
+/** Thrown to abandon work that has no partial result. */
 export class BudgetSpentError extends Error {
   constructor(readonly stopReason: SearchStopReason) {
     super(stopReason);
@@ -140,5 +140,11 @@ export class Budget {
   async poll(states = 0): Promise<SearchStopReason | null> {
     await this.yieldIfDue(states);
     return this.findStopReason(states);
+  }
+
+  /** Like {@link poll}, but throws `BudgetSpentError` if the search must stop. */
+  async pollOrThrow(states: number): Promise<void> {
+    const stopReason = await this.poll(states);
+    if (stopReason !== null) throw new BudgetSpentError(stopReason);
   }
 }

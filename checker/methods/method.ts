@@ -1,7 +1,10 @@
 /** Defines the interface between `check` and the methods that decide properties. */
 
+import { describeFeature, listUncoveredFeatures } from "../../model/cluster/features.ts";
+import type { Feature } from "../../model/cluster/features.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type {
+  MethodKind,
   MethodName,
   RecoveryTimeOdds,
   SearchStatistics,
@@ -10,45 +13,70 @@ import type {
 import type { Budget } from "../explore/budget.ts";
 import type { Evidence } from "../properties/evidence.ts";
 import type { Property } from "../properties/properties.ts";
-import type { SamplingOptions } from "./sampling/random.ts";
 
-/** Asks whether properties hold in one scope, which is a set of executions of one variant. */
-export interface Question<Asked extends Property = Property> {
-  /** A short name for the scope, such as "any network" or "rejoin, sync, crashes 1". */
-  readonly scope: string;
+/** Selects a set of random executions. */
+export interface Sampling {
+  readonly seed: number;
+  /** The election timeouts to try, in ticks. */
+  readonly electionTicks: readonly number[];
+  /** The size of each sample, as a fraction of its usual size. */
+  readonly effort: number;
+}
+
+/** A set of executions of one variant, for which a verdict is valid. */
+export type Scope =
+  /** The executions of the question's `setup`. */
+  | { readonly kind: "scenario" }
+  /** The executions from any state with the size, timing and network of `setup`. */
+  | { readonly kind: "anyState" }
+  /**
+   * The executions in which no log exceeds `maxEntries` entries, on any network and with any number
+   * of faults. `setup` is the model in which counterexamples are recorded.
+   */
+  | ({ readonly kind: "anyNetwork"; readonly maxEntries: number } & Sampling)
+  /** Random executions of clusters with these sizes. Nothing can hold in such a scope. */
+  | ({ readonly kind: "sample"; readonly sizes: readonly number[] } & Sampling);
+
+/** Asks whether properties hold in one scope. */
+export interface Question<Asked extends Property = Property, Kind = Scope["kind"]> {
+  readonly scope: Scope & { readonly kind: Kind };
+  /** The scope's name in reports, such as "any network" or "rejoin, sync, crashes 1". */
+  readonly scopeName: string;
   readonly setup: ModelSetup;
-  /**
-   * If it is null, the scope consists of the executions of `setup`. Otherwise, it consists of all
-   * executions in which no log exceeds `maxEntries` entries, on any network and with any number of
-   * faults. `setup` is then the model in which counterexamples are recorded.
-   */
-  readonly anyNetwork: ({ readonly maxEntries: number } & Omit<SamplingOptions, "setup">) | null;
-  /**
-   * If set, the scope consists of the executions from any state with the size, timing and network of
-   * `setup`. Only a proof can answer such a question, and the report omits it if that proof fails.
-   */
-  readonly isFromAnyState?: true;
   readonly properties: readonly Asked[];
-  /**
-   * Marks the question about any network in a plain check, which names no scenario and no property.
-   * Its verdicts then speak for the whole module, so a statement that never ran makes them unknown.
-   */
-  readonly isPlainCheck?: boolean;
   /** The names of the properties that a check has by default on other networks, but not on this. */
   readonly omitted?: readonly string[];
 }
 
-/** Tests whether a question is only sampled by wide schedules, so that nothing can hold in it. */
-export const isWideQuestion = ({ anyNetwork }: Question): boolean =>
-  anyNetwork?.wideSizes !== undefined;
-
-/** A way to decide properties: a proof, a search for counterexamples, or the exact search. */
-export interface Method<Decidable extends Property = Property> {
+/** A way to decide properties. */
+export interface Method<Decidable extends Property = Property, Kind = Scope["kind"]> {
   readonly name: MethodName;
-  /** Returns the properties of a question that the method can decide, in one group per run. Empty groups are ignored. */
+  /**
+   * What the method searches:
+   * - "sample": a subset of the scope, so it can only refute a property;
+   * - "exhaustive": all of the scope;
+   * - "proof": a superset, so a violation counts only once a real execution confirms it.
+   */
+  readonly kind: MethodKind;
+  /** The kinds of scope about which it is asked. */
+  readonly scopes: readonly Kind[];
+  /** Returns the properties that it can decide, in one group per run. Empty groups are ignored. */
   plan(question: Question): (readonly Decidable[])[];
-  /** Examines the properties of one group that no earlier method has decided. */
-  run(question: Question<Decidable>, budget: Budget): Promise<MethodOutcome>;
+  /**
+   * Examines the properties of one group that no earlier method has decided.
+   *
+   * @throws ProofFailure or BudgetSpentError if it gives up without a finding.
+   */
+  run(question: Question<Decidable, Kind>, budget: Budget): Promise<MethodOutcome>;
+}
+
+/** Ends a proof that does not apply or does not succeed, and says why. It refutes nothing. */
+export class ProofFailure extends Error {}
+
+/** @throws ProofFailure if the model has a feature that a proof's argument does not cover. */
+export function assertCovered(setup: ModelSetup, covered: readonly Feature[]): void {
+  const uncovered = listUncoveredFeatures(setup, covered).map(describeFeature);
+  if (uncovered.length > 0) throw new ProofFailure(`it does not cover ${uncovered.join(", ")}`);
 }
 
 export interface MethodOutcome {
@@ -79,12 +107,11 @@ export interface Finding extends Evidence {
   readonly notes?: readonly string[];
 }
 
-/** Returns the properties of the given kinds that a question asks about a scenario. */
-export function selectScenarioProperties<Kind extends Property["kind"]>(
-  { anyNetwork, isFromAnyState, properties }: Question,
+/** Returns the properties of the given kinds that a question asks about. */
+export function selectProperties<Kind extends Property["kind"]>(
+  { properties }: Question,
   ...kinds: readonly Kind[]
 ): (Property & { readonly kind: Kind })[] {
-  if (anyNetwork !== null || isFromAnyState) return [];
   return properties.filter((property): property is Property & { readonly kind: Kind } =>
     kinds.some((kind) => kind === property.kind),
   );

@@ -4,8 +4,9 @@
  */
 
 import type { SearchConfig, SearchConfigOverrides } from "../cluster/config.ts";
-import { resolveMemberRules } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
+import { resolveSetupRules } from "../cluster/setup.ts";
+import type { ModelSetup } from "../cluster/setup.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import { isReductionApplicable, mayTermsDiverge } from "./applicability.ts";
 import type { SoundnessArgumentName } from "./applicability.ts";
@@ -116,16 +117,14 @@ export type ReductionName = keyof typeof definitions;
 export const reductionRegistry: Readonly<Record<ReductionName, ReductionDefinition>> = definitions;
 
 /** Returns the reductions that the configuration requests and that are sound for this model. */
-export function selectReductions(
-  rules: RaftRules,
-  scenario: Scenario,
-  config: SearchConfig,
-): ReductionName[] {
-  const memberRules = resolveMemberRules(rules, scenario);
+export function selectReductions(setup: ModelSetup): ReductionName[] {
+  const model = {
+    ...setup.searchConfig,
+    rules: resolveSetupRules(setup),
+    scenario: setup.scenario,
+  };
   return (Object.keys(reductionRegistry) as ReductionName[]).filter((name) => {
     const { argument, isEnabled } = reductionRegistry[name];
-    if (argument !== undefined && !isReductionApplicable(argument, memberRules, scenario, config))
-      return false;
-    return isEnabled({ ...config, rules, scenario });
+    return (argument === undefined || isReductionApplicable(argument, setup)) && isEnabled(model);
   });
 }

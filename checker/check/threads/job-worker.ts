@@ -1,17 +1,15 @@
-/** The entry point of a worker thread, which calls `check` for each job of worker-pool.ts. */
+/** The entry point of a worker thread, which answers the questions that worker-pool.ts sends. */
 
-import { parentPort, workerData } from "node:worker_threads";
+import { parentPort } from "node:worker_threads";
 
-import { check } from "../check.ts";
-import { startBudget } from "../limits.ts";
 import type { ProgressReporter } from "../../explore/progress-reporter.ts";
 import { UsageError } from "../../usage-error.ts";
-import { restoreQuestions } from "./job.ts";
-import type { CheckJob } from "./job.ts";
-import type { JobWorkerData, JobWorkerMessage } from "./worker-pool.ts";
+import { answerQuestion } from "../answer.ts";
+import { startBudget } from "../limits.ts";
+import { restoreQuestion, serializeRun } from "./job.ts";
+import type { WorkerRequest, WorkerResponse } from "./worker-pool.ts";
 
-const { interrupted, memoryFraction } = workerData as JobWorkerData;
-const post = (message: JobWorkerMessage): void => parentPort?.postMessage(message);
+const post = (response: WorkerResponse): void => parentPort?.postMessage(response);
 
 const progress: ProgressReporter = {
   note: (text) => post({ kind: "note", text }),
@@ -19,17 +17,19 @@ const progress: ProgressReporter = {
   done: () => undefined,
 };
 
-async function runJob(job: CheckJob): Promise<void> {
-  const budget = startBudget(job.limits, memoryFraction).with({
+async function handleRequest(request: WorkerRequest): Promise<void> {
+  const budget = startBudget(request.limits, request.memoryFraction).with({
     progress,
-    isInterrupted: () => Atomics.load(interrupted, 0) === 1,
+    label: request.label,
+    isInterrupted: () => Atomics.load(request.interrupted, 0) === 1,
   });
   try {
-    post({ kind: "done", result: await check(restoreQuestions(job), budget) });
+    const runs = await answerQuestion(restoreQuestion(request.question), budget);
+    post({ kind: "done", runs: runs.map(serializeRun) });
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     post({ kind: "usageError", text: error.message });
   }
 }
 
-parentPort?.on("message", (job: CheckJob) => void runJob(job));
+parentPort?.on("message", (request: WorkerRequest) => void handleRequest(request));

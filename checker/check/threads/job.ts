@@ -1,43 +1,54 @@
-/** Defines the serializable form of a check, which a worker thread or another machine can run. */
+/** Converts questions and answers to plain data, which another thread or machine can read. */
 
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
-import type { Question } from "../../methods/method.ts";
-import { resolveProperties } from "../options/user-files.ts";
+import type { Finding, Question } from "../../methods/method.ts";
+import { withPremises } from "../../properties/properties.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
-import type { BudgetLimits } from "../../explore/budget.ts";
+import type { MethodRun } from "../answer.ts";
+import { resolveProperties } from "../options/user-files.ts";
 
 /**
- * The arguments of one call of `check`, with built-in properties given by name. A variant module is
- * identified by its hash, so a job never causes code to be loaded.
+ * A question whose built-in properties are given by name. A variant module is identified by its
+ * hash, so such a question never causes code to be loaded.
  */
+export type SerializedQuestion = Omit<Question, "properties"> & {
+  readonly properties: readonly string[];
+};
+
+export type SerializedRun = Omit<MethodRun, "findings"> & {
+  readonly findings: readonly (Omit<Finding, "property"> & { readonly property: string })[];
+};
+
+/** The arguments of one call of `check`. A time limit counts from the start of the job. */
 export interface CheckJob {
-  readonly questions: readonly (Omit<Question, "properties"> & {
-    readonly properties: readonly string[];
-  })[];
-  /** A time limit counts from the start of the job. A deadline applies even if it starts late. */
-  readonly limits: SearchLimitOptions | BudgetLimits;
+  readonly questions: readonly SerializedQuestion[];
+  readonly limits: SearchLimitOptions;
 }
 
-export const createCheckJob = (
-  questions: readonly Question[],
-  limits: CheckJob["limits"],
-): CheckJob => ({
-  questions: questions.map((question) => ({
-    ...question,
-    properties: question.properties.map(({ name }) => name),
-  })),
-  limits,
+export const serializeQuestion = (question: Question): SerializedQuestion => ({
+  ...question,
+  properties: question.properties.map(({ name }) => name),
 });
 
 /**
- * Returns the questions from which a job was created, and makes their variant module available on
- * this thread.
+ * Reverses {@link serializeQuestion}, and makes the variant module available on this thread.
  *
  * @throws UsageError if the main thread has not loaded that module.
  */
-export function restoreQuestions({ questions }: CheckJob): Question[] {
-  return questions.map((question) => {
-    ensureVariantModuleLoaded(question.setup.variant);
-    return { ...question, properties: resolveProperties(question.properties) };
-  });
+export function restoreQuestion(question: SerializedQuestion): Question {
+  ensureVariantModuleLoaded(question.setup.variant);
+  return { ...question, properties: resolveProperties(question.properties) };
 }
+
+export const serializeRun = (run: MethodRun): SerializedRun => ({
+  ...run,
+  findings: run.findings.map((finding) => ({ ...finding, property: finding.property.name })),
+});
+
+export const restoreRun = (run: SerializedRun, { properties }: Question): MethodRun => ({
+  ...run,
+  findings: run.findings.map((finding) => ({
+    ...finding,
+    property: withPremises(properties).find(({ name }) => name === finding.property)!,
+  })),
+});

@@ -1,92 +1,90 @@
-/** Runs checks on worker threads, for `quorate check`, for sweeps, and for the workers of a queue. */
+/** Answers questions on worker threads, for `quorate check`, `quorate incident` and sweeps. */
 
 import { Worker } from "node:worker_threads";
 
-import { Semaphore } from "es-toolkit";
-
-import { computeWorkerResourceLimits } from "../limits.ts";
-import type { CheckResult } from "../results.ts";
-import { silentProgressReporter } from "../../explore/progress-reporter.ts";
-import type { ProgressReporter } from "../../explore/progress-reporter.ts";
+import type { Budget, BudgetLimits } from "../../explore/budget.ts";
+import type { Question } from "../../methods/method.ts";
 import { UsageError } from "../../usage-error.ts";
-import type { CheckJob } from "./job.ts";
+import type { QuestionRunner } from "../check.ts";
+import { computeWorkerResourceLimits } from "../limits.ts";
+import { restoreRun, serializeQuestion } from "./job.ts";
+import type { SerializedQuestion, SerializedRun } from "./job.ts";
 import { resolveWorkerUrl } from "./worker-entry.ts";
 
-/** The `workerData` of job-worker.ts. */
-export interface JobWorkerData {
-  /** A shared flag, which is set to 1 to stop the check. */
+export interface WorkerRequest {
+  readonly question: SerializedQuestion;
+  readonly limits: BudgetLimits;
+  readonly label: string;
+  /** A shared flag, which is set to 1 to stop the search. */
   readonly interrupted: Int32Array;
-  /** The fraction of the memory limit that one job may use. */
+  /** The fraction of the memory limit that the search may use. */
   readonly memoryFraction: number;
 }
 
-export type JobWorkerMessage =
+export type WorkerResponse =
   | { readonly kind: "note" | "print" | "usageError"; readonly text: string }
-  | { readonly kind: "done"; readonly result: CheckResult };
+  | { readonly kind: "done"; readonly runs: readonly SerializedRun[] };
 
-/** Runs up to `size` jobs at a time. Threads are started on demand and reused. */
+const msBetweenInterruptChecks = 20;
+
+/** Starts threads on demand, and reuses them. */
 export class WorkerPool {
-  readonly #slots: Semaphore;
-  readonly #workerData: JobWorkerData;
-  readonly #progress: ProgressReporter;
   readonly #workers = new Set<Worker>();
   readonly #idle: Worker[] = [];
 
-  /** @param signal - Interrupts all checks, which then return partial results. */
-  constructor(size: number, signal: AbortSignal, progress = silentProgressReporter) {
-    const interrupted = new Int32Array(new SharedArrayBuffer(4));
-    signal.addEventListener("abort", () => Atomics.store(interrupted, 0, 1), { once: true });
-    this.#slots = new Semaphore(size);
-    this.#workerData = { interrupted, memoryFraction: 1 / size };
-    this.#progress = progress;
-  }
+  /** @param size - The number of searches that will run at a time, and thus share the memory. */
+  constructor(readonly size: number) {}
 
-  /**
-   * Runs a job as soon as a thread is free. If the thread dies, only this job fails.
-   *
-   * @throws UsageError if the check throws one.
-   */
-  async run(job: CheckJob): Promise<CheckResult> {
-    await this.#slots.acquire();
+  /** Answers a question on an idle thread. If the thread dies, only this question fails. */
+  readonly answer: QuestionRunner = async (question, budget) => {
     const worker = this.#idle.pop() ?? this.#startWorker();
     try {
-      const result = await this.#runOn(worker, job);
+      const runs = await this.#ask(worker, question, budget);
       this.#idle.push(worker);
-      return result;
+      return runs.map((run) => restoreRun(run, question));
     } catch (error) {
       this.#workers.delete(worker);
       await worker.terminate();
       throw error;
     } finally {
       for (const event of ["message", "error", "exit"]) worker.removeAllListeners(event);
-      this.#slots.release();
     }
-  }
+  };
 
-  /** Terminates all threads. Jobs that are still running fail. */
+  /** Terminates all threads. Questions that are still running fail. */
   async close(): Promise<void> {
     await Promise.all([...this.#workers].map((worker) => worker.terminate()));
   }
 
   #startWorker(): Worker {
     const worker = new Worker(resolveWorkerUrl("check/threads/job-worker"), {
-      workerData: this.#workerData,
       resourceLimits: computeWorkerResourceLimits(),
     });
     this.#workers.add(worker);
     return worker;
   }
 
-  #runOn(worker: Worker, job: CheckJob): Promise<CheckResult> {
-    return new Promise((resolve, reject) => {
+  #ask(worker: Worker, question: Question, budget: Budget): Promise<readonly SerializedRun[]> {
+    const { limits, progress, options } = budget;
+    const interrupted = new Int32Array(new SharedArrayBuffer(4));
+    const forwardInterrupt = () => Atomics.store(interrupted, 0, Number(options.isInterrupted()));
+    forwardInterrupt();
+    const timer = setInterval(forwardInterrupt, msBetweenInterruptChecks);
+    return new Promise<readonly SerializedRun[]>((resolve, reject) => {
       worker.on("error", reject);
       worker.on("exit", () => reject(new Error("the worker thread was terminated")));
-      worker.on("message", (message: JobWorkerMessage) => {
-        if (message.kind === "done") resolve(message.result);
-        else if (message.kind === "usageError") reject(new UsageError(message.text));
-        else this.#progress[message.kind](message.text);
+      worker.on("message", (response: WorkerResponse) => {
+        if (response.kind === "done") resolve(response.runs);
+        else if (response.kind === "usageError") reject(new UsageError(response.text));
+        else progress[response.kind](response.text);
       });
-      worker.postMessage(job);
-    });
+      worker.postMessage({
+        question: serializeQuestion(question),
+        limits,
+        label: options.label,
+        interrupted,
+        memoryFraction: 1 / this.size,
+      } satisfies WorkerRequest);
+    }).finally(() => clearInterval(timer));
   }
 }

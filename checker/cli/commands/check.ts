@@ -3,6 +3,7 @@
 import { availableParallelism } from "node:os";
 
 import type { Command } from "commander";
+import { range } from "es-toolkit";
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
@@ -15,14 +16,13 @@ import {
   parseExpectedVerdicts,
 } from "../../check/expectations.ts";
 import { validateSearchLimits } from "../../check/limits.ts";
-import { isWideQuestion } from "../../methods/method.ts";
 import type { Question } from "../../methods/method.ts";
-import { estimateExactSearch } from "../../methods/exhaustive/reductions.ts";
+import { answerQuestion } from "../../check/answer.ts";
+import { isBriefQuestion } from "../../check/narrowing.ts";
 import { resolveQuestions } from "../../check/questions.ts";
 import { buildCheckReport } from "../../check/results.ts";
 import type { CheckResult } from "../../check/results.ts";
 import { loadProperties } from "../../check/options/user-files.ts";
-import { createCheckJob } from "../../check/threads/job.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
 import { UsageError } from "../../usage-error.ts";
 import { assertDistinctVariantNames } from "../../variants/load.ts";
@@ -77,7 +77,7 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
     )
     .option(
       "--jobs <n>",
-      "number of variants to check in parallel; default: one per core",
+      "number of threads, which does not change the report; default: one per core",
       createIntegerParser(1),
     );
   addQuietOption(addCheckOptions(command).optionsGroup("Output:"))
@@ -113,7 +113,7 @@ async function runCheckCommand(
   assertDistinctVariantNames(checks.map(([question]) => question!.setup.variant));
   const names = checks
     .flat()
-    .filter((question) => !isWideQuestion(question))
+    .filter((question) => question.scope.kind !== "sample")
     .flatMap((question) => question.properties.map(({ name }) => name));
   const expectations = parseExpectedVerdicts(options.expect, names);
 
@@ -153,8 +153,8 @@ async function runCheckCommand(
 }
 
 /**
- * Runs `check` once for each variant, either on this thread or on worker threads. A variant's
- * traces are saved as soon as its check ends.
+ * Runs `check` once for each variant. The threads are divided among the variants, and those of one
+ * variant among its questions. A variant's traces are saved as soon as its check ends.
  */
 function checkVariants(
   checks: readonly (readonly Question[])[],
@@ -162,27 +162,29 @@ function checkVariants(
   files: TraceFileSaver,
 ): Promise<PromiseSettledResult<CheckResult>[]> {
   const limits = validateSearchLimits(pickDefined(options, ["maxStates", "maxSeconds"]));
-  const saveTraces = (result: CheckResult) => files.saveTraces(result);
-  const hasWorkers = needsWorkers(checks, options);
-  const size = hasWorkers ? Math.min(checks.length, options.jobs ?? availableParallelism()) : 1;
-  return runInterruptibleSearch({ ...limits, quiet: options.quiet }, async (budget, signal) => {
-    // The variants run in batches of `size`, and each batch has an equal part of the time limit.
-    const batches = Math.ceil(checks.length / size);
-    const shares = checks.map((_, i) => budget.share(Math.ceil((i + 1) / size) / batches));
-    if (!hasWorkers) {
-      const outcomes: PromiseSettledResult<CheckResult>[] = [];
-      for (const [i, questions] of checks.entries()) {
-        outcomes.push(
-          ...(await Promise.allSettled([check(questions, shares[i]!.share(1)).then(saveTraces)])),
-        );
+  const { threads, usesMainThread } = planThreads(checks.flat(), options);
+  const pool = new WorkerPool(threads);
+  const runners = range(threads).map((i) =>
+    i === 0 && usesMainThread ? answerQuestion : pool.answer,
+  );
+  const lanes = Math.min(threads, checks.length);
+  return runInterruptibleSearch({ ...limits, quiet: options.quiet }, async (budget) => {
+    // The variants run in batches of `lanes`, and each batch has an equal part of the time limit.
+    const batches = Math.ceil(checks.length / lanes);
+    const shares = checks.map((_, i) => budget.share(Math.ceil((i + 1) / lanes) / batches));
+    const results: Promise<CheckResult>[] = [];
+    async function checkRemaining(lane: number): Promise<void> {
+      const own = runners.filter((_, i) => i % lanes === lane);
+      while (results.length < checks.length) {
+        const i = results.length;
+        const checked = check(checks[i]!, shares[i]!.share(1), own);
+        results.push(checked.then((result) => files.saveTraces(result)));
+        await Promise.allSettled([results[i]]);
       }
-      return outcomes;
     }
-    const pool = new WorkerPool(size, signal, budget.progress);
-    const running = checks.map((questions, i) =>
-      pool.run(createCheckJob(questions, shares[i]!.limits)).then(saveTraces),
-    );
-    return await Promise.allSettled(running).finally(() => pool.close());
+    await Promise.all(range(lanes).map(checkRemaining));
+    await pool.close();
+    return await Promise.allSettled(results);
   });
 }
 
@@ -190,31 +192,25 @@ function checkVariants(
 const briefCheckSeconds = 5;
 
 /**
- * Tests whether worker threads are worth the second or two that they take to start. Besides using
- * several cores, a worker has a larger heap than the main thread, and can be interrupted even
- * during a synchronous analysis.
+ * Decides how many threads answer the questions, and whether the main thread is one of them. That
+ * saves the start of a worker. But a worker has a larger heap, and can be interrupted even during a
+ * synchronous analysis, so long searches run only on workers.
  */
-function needsWorkers(
-  checks: readonly (readonly Question[])[],
+function planThreads(
+  questions: readonly Question[],
   { jobs, maxStates = Infinity, maxSeconds = Infinity }: CheckCommandOptions,
-): boolean {
-  const questions = checks.flat();
+): { threads: number; usesMainThread: boolean } {
   // A user-defined property is a function, which cannot be sent to a worker.
-  if (
-    questions.some(({ properties }) =>
-      properties.some(({ kind }) => kind === "user" || kind === "eventually"),
-    )
-  ) {
-    if (jobs === undefined || jobs === 1) return false;
+  const hasPropertyFile = questions.some(({ properties }) =>
+    properties.some(({ kind }) => kind === "user" || kind === "eventually"),
+  );
+  if (hasPropertyFile && jobs !== undefined && jobs > 1)
     throw new UsageError(`--jobs ${jobs} has no effect: a property file runs on the main thread.`);
-  }
-  if (jobs !== undefined) return jobs > 1;
-  if (maxStates <= 10_000 || maxSeconds <= briefCheckSeconds) return false;
-  return checks.length > 1 || !questions.every(isSmall);
+  const isLimited = maxStates <= 10_000 || maxSeconds <= briefCheckSeconds;
+  if (hasPropertyFile || jobs === 1 || (jobs === undefined && isLimited))
+    return { threads: 1, usesMainThread: true };
+  return {
+    threads: Math.min(questions.length, jobs ?? availableParallelism()),
+    usesMainThread: jobs === undefined && questions.every(isBriefQuestion),
+  };
 }
-
-/** Tests whether a question is expected to be answered within a second or two. */
-const isSmall = ({ setup, anyNetwork, isFromAnyState }: Question): boolean =>
-  anyNetwork === null && !isFromAnyState
-    ? estimateExactSearch(setup) === "instant"
-    : setup.scenario.members <= 3;

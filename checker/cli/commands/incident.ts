@@ -11,18 +11,17 @@ import type { Command } from "commander";
 
 import { serializeQuorateDocument, writeQuorateDocument } from "../../../traces/format/write.ts";
 import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
-import { check } from "../../check/check.ts";
+import { answerQuestion } from "../../check/answer.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
 import { isRunningFromSource } from "../../command-hint.ts";
 import type { Budget } from "../../explore/budget.ts";
-import type { CheckRunner } from "../../histories/incident/improvement.ts";
+import type { QuestionRunner } from "../../check/check.ts";
 import type { IncidentAnalysis, IncidentOptions } from "../../histories/incident/incident.ts";
 import {
   buildIncidentReport,
   listIncidentTraces,
   scenarioFileName,
 } from "../../histories/incident/report.ts";
-import { createCheckJob } from "../../check/threads/job.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
 import { unwrapOrThrowUsageError } from "../../usage-error.ts";
 import {
@@ -138,19 +137,15 @@ export async function runIncidentCommand(
 /** Gives `analyze` this thread to run checks on and, if there is a second core, a worker thread. */
 function runOnTwoThreads(
   options: IncidentCommandOptions,
-  analyze: (runners: readonly CheckRunner[], budget: Budget) => Promise<IncidentAnalysis>,
+  analyze: (runners: readonly QuestionRunner[], budget: Budget) => Promise<IncidentAnalysis>,
 ): Promise<IncidentAnalysis> {
-  return runInterruptibleSearch(options, async (budget, signal) => {
+  return runInterruptibleSearch(options, async (budget) => {
     // The table shows the counterexamples, so they are not announced.
     const progress = { ...budget.progress, print: () => undefined };
-    const pool = new WorkerPool(1, signal, progress);
-    const runners: CheckRunner[] = [
-      (questions, share) => check(questions, share.with({ progress })),
-    ];
-    if (availableParallelism() > 1)
-      runners.push((questions, share) => pool.run(createCheckJob(questions, share.limits)));
+    const pool = new WorkerPool(1);
+    const runners = availableParallelism() > 1 ? [answerQuestion, pool.answer] : [answerQuestion];
     try {
-      return await analyze(runners, budget);
+      return await analyze(runners, budget.with({ progress }));
     } finally {
       await pool.close();
     }

@@ -257,7 +257,8 @@ function buildSweepTable(report: SweepReport): TextTable {
 }
 
 function listMeasurements({ results, checks, explorations }: CheckReport): Measurements {
-  const [safety, others] = partition(results, isSafetyResult);
+  const required = results.filter(({ optional }) => !optional);
+  const [safety, others] = partition(required, isSafetyResult);
   const states = sumBy(explorations, (search) => search.states);
   const isStopped =
     checks.some(({ complete }) => !complete) &&

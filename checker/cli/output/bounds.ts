@@ -5,11 +5,11 @@ import { groupBy, sumBy, uniq } from "es-toolkit";
 import type {
   CheckConfigurationSummary,
   CheckReport,
-  MethodName,
   SearchStatistics,
 } from "../../../traces/format/documents.ts";
 import { formatWithThousandsSeparators, wrapText } from "../../../traces/util/format.ts";
 import { formatLocations } from "../../check/module-coverage.ts";
+import { methodTitles } from "../../check/order.ts";
 
 /** The texts that describe one variant or cell of a table, keyed by their titles in the report. */
 export interface LabeledFields {
@@ -18,8 +18,13 @@ export interface LabeledFields {
 }
 
 /** Returns a few lines for each scope. Variants are named only if their bounds differ. */
-export function summarizeScopeBounds({ checks }: CheckReport): string[] {
-  return Object.entries(groupBy(checks, ({ scope }) => scope)).flatMap(([scope, summaries]) => {
+export function summarizeScopeBounds({ checks, results }: CheckReport): string[] {
+  // Nothing is claimed about a scope whose optional proof did not succeed.
+  const claims = results.filter(({ optional, basis }) => !optional || basis?.kind !== "proof");
+  const relevant = checks.filter(({ variant, scope }) =>
+    claims.some((claim) => claim.variant === variant && claim.scope === scope),
+  );
+  return Object.entries(groupBy(relevant, ({ scope }) => scope)).flatMap(([scope, summaries]) => {
     const groups = Object.entries(
       groupBy(summaries, ({ assumptions, notes }) =>
         [`${assumptions.summary}.`, ...notes].join(" "),
@@ -73,30 +78,13 @@ export const listAssumptions = ({
   "Never ran": formatLocations(unreached),
 });
 
-const methodTitles: Readonly<Record<MethodName, string>> = {
-  "random-schedules": "random schedules",
-  "long-random-schedules": "random schedules",
-  "wide-schedules": "wide random schedules",
-  "term-by-term": "term-by-term proof",
-  "absent-member": "absent-member proof",
-  "any-state": "any-state proof",
-  "fixed-timeouts": "search with fixed timeouts",
-  "fixed-timeouts-faults": "search with fixed timeouts",
-  untimed: "proof without tick counters",
-  "stricter-network": "search on a stricter network",
-  "exact-invariants": "exact search",
-  "exact-progress": "exact search",
-  "exact-eventually": "exact search",
-  "markov-chain": "Markov chain",
-};
-
 function describeSearches(
   { complete, notes }: CheckConfigurationSummary,
   searches: readonly SearchStatistics[],
 ): LabeledFields["fields"] {
   const byTitle = groupBy(searches, ({ method }) => methodTitles[method]);
   const sizes = Object.entries(byTitle).map(([title, group]) => {
-    const { seed, testedSteps } = group[0]!;
+    const { seed, testedSteps, failure } = group[0]!;
     const parts = [title];
     const states = sumBy(group, (search) => search.states);
     if (seed !== undefined) {
@@ -108,6 +96,7 @@ function describeSearches(
       parts.push(`assumptions tested on ${formatWithThousandsSeparators(testedSteps)} steps`);
     for (const reason of uniq(group.flatMap(({ stopReason }) => stopReason ?? [])))
       parts.push(`stopped (${reason})`);
+    if (failure !== undefined) parts.push(`gave up (${failure})`);
     return parts.join(", ");
   });
   return {

@@ -5,10 +5,14 @@
 
 import { join } from "node:path";
 
-import { groupBy, uniq, uniqBy } from "es-toolkit";
+import { groupBy, pick, uniq, uniqBy } from "es-toolkit";
 
 import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/documents.ts";
-import { formatCountWithNoun, wrapText } from "../../../traces/util/format.ts";
+import {
+  formatCountWithNoun,
+  formatWithThousandsSeparators,
+  wrapText,
+} from "../../../traces/util/format.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { combineVerdicts, hasExpectedVerdict, isSafetyResult } from "../../check/expectations.ts";
 import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
@@ -78,7 +82,9 @@ function collapseSafety(results: readonly PropertyResult[]): readonly PropertyRe
       else if (member.reason !== undefined) notes.push(member.reason);
       notes.push(...(member.notes ?? []));
     }
-    return [{ variant, scope, property: safetyRowName, verdict, notes: uniq(notes) }];
+    const representative = group.find((member) => member.verdict === verdict) ?? result;
+    const common = pick(representative, ["variant", "scope", "basis", "optional"]);
+    return [{ ...common, property: safetyRowName, verdict, notes: uniq(notes) }];
   });
 }
 
@@ -98,21 +104,42 @@ function tabulateVerdicts(
 ): string[] {
   const rows = Object.values(
     groupBy(results, ({ property, scope }) => `${scope}: ${property}`),
-  ).map((row) => [
-    row[0]!.property,
-    row[0]!.scope,
-    ...variants.map((variant) => {
-      const result = row.find((candidate) => candidate.variant === variant);
-      if (result !== undefined) return formatVerdictCell(result);
-      return row[0]!.method === "any-state" ? "not proved" : "not checked";
-    }),
-  ]);
-  return formatTerminalTable({ head: ["Property", "Scope", ...variants], rows });
+  ).map((row) => {
+    const cells = variants.map((variant) => row.find((result) => result.variant === variant));
+    return [
+      row[0]!.property,
+      row[0]!.scope,
+      ...cells.map((result) => (result === undefined ? "not checked" : formatVerdictCell(result))),
+      describeMethods(cells.filter((result) => result?.basis !== undefined) as Checked[]),
+    ];
+  });
+  return formatTerminalTable({ head: ["Property", "Scope", ...variants, "Method"], rows });
+}
+
+type Checked = PropertyResult & Required<Pick<PropertyResult, "basis">>;
+
+/** Says how the verdicts of a row were reached, such as "exhaustive search, 1,204 and 96 states". */
+function describeMethods(results: readonly Checked[]): string {
+  const methods = Object.entries(groupBy(results, nameMethod)).map(([name, group]) => {
+    const { kind, executions } = group[0]!.basis;
+    if (kind === "proof") return name;
+    const counts = group.map(({ basis }) => basis.executions ?? basis.states);
+    const unit = `${executions === undefined ? "state" : "execution"}${counts.at(-1) === 1 ? "" : "s"}`;
+    return `${name}, ${counts.map(formatWithThousandsSeparators).join(" and ")} ${unit}`;
+  });
+  return methods.join("; ");
+}
+
+function nameMethod({ verdict, basis: { kind } }: Checked): string {
+  if (kind === "sample") return "sample";
+  if (kind === "proof") return verdict === "holds" ? "proof" : "proof attempt";
+  return verdict === "unknown" ? "incomplete search" : "exhaustive search";
 }
 
 /** Formats a verdict with its worst case, such as "holds, at most 1". */
 function formatVerdictCell(result: PropertyResult): string {
   const { property, verdict, worst, atLeast, upperBound, withOneCollision, recovery } = result;
+  if (result.optional) return result.basis!.kind === "proof" ? "not proved" : "no violation found";
   // "holds" beside RecoveryTime:3s would read as a guarantee of recovery within 3 s.
   if (recovery !== undefined && verdict === "holds")
     return summarizeRecoveryTime(recovery) + describeExpectation(result);

@@ -23,8 +23,10 @@ export function formatJunitReport(report: CheckReport): string {
 function formatTestCase(result: PropertyResult, isExpected: boolean): readonly string[] {
   const { variant, scope, property, verdict, reason } = result;
   const start = `    <testcase classname="${escapeXml(`${variant}.${scope}`)}" name="${escapeXml(property)}"`;
-  if (verdict === "vacuous" && isExpected)
-    return [`${start}>`, '      <skipped message="vacuous"/>', "    </testcase>"];
+  if (isExpected && (verdict === "vacuous" || result.optional)) {
+    const why = escapeXml(result.optional ? reason! : verdict);
+    return [`${start}>`, `      <skipped message="${why}"/>`, "    </testcase>"];
+  }
   if (isExpected) return [`${start}/>`];
   const message = escapeXml(reason === undefined ? verdict : `${verdict}: ${reason}`);
   return [`${start}>`, `      <failure message="${message}"/>`, "    </testcase>"];

@@ -8,7 +8,6 @@ import type { ModelOptions, SearchLimitOptions } from "../../../traces/format/op
 import { quoteForShell } from "../../../traces/util/format.ts";
 import { isSafetyResult } from "../../check/expectations.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
-import { isWideQuestion } from "../../methods/method.ts";
 import type { Question } from "../../methods/method.ts";
 import { narrowOptions } from "../../check/narrowing.ts";
 import { formatCommandHint } from "../../command-hint.ts";
@@ -25,8 +24,9 @@ export interface CheckArguments extends SearchLimitOptions {
 /** Returns a paragraph about the first variant that a limit stopped, or no lines if there is none. */
 export function formatNarrowerCommand(report: CheckReport, given: CheckArguments): string[] {
   const undecided = report.results.filter(
-    ({ variant, scope, verdict }) =>
+    ({ variant, scope, verdict, optional }) =>
       verdict === "unknown" &&
+      !optional &&
       report.explorations.some(
         (search) =>
           search.variant === variant && search.scope === scope && search.stopReason !== null,
@@ -42,10 +42,10 @@ export function formatNarrowerCommand(report: CheckReport, given: CheckArguments
     ({ name }) => results.some(({ property }) => property === name),
   );
   // A property from a file can be named only by that file, and only a plain check is wide.
-  const wide = given.checks[position]!.find(isWideQuestion);
+  const wide = given.checks[position]!.find(({ scope }) => scope.kind === "sample");
   const keepsProperties =
     properties.some(({ name }) => findProperty(name) === null) ||
-    results.some(({ scope }) => scope === wide?.scope);
+    results.some(({ scope }) => scope === wide?.scopeName);
   const names = keepsProperties
     ? given.property
     : uniq(results.map((result) => (isSafetyResult(result) ? "safety" : result.property)));

@@ -3,6 +3,9 @@
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { buildCheckReport } from "../../check/results.ts";
 import { UsageError } from "../../usage-error.ts";
+import { check } from "../../check/check.ts";
+import { startBudget } from "../../check/limits.ts";
+import { restoreQuestion } from "../../check/threads/job.ts";
 import type { CheckJob } from "../../check/threads/job.ts";
 import type { SweepJob } from "./plan.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
@@ -25,9 +28,15 @@ export type JobExecutor = (
 ) => Promise<void>;
 
 /** Runs a job of a sweep. A failure is an outcome, so that the other jobs can continue. */
-export async function runSweepJob(pool: WorkerPool, job: CheckJob): Promise<JobOutcome> {
+export async function runSweepJob(
+  pool: WorkerPool,
+  { questions, limits }: CheckJob,
+  signal: AbortSignal,
+): Promise<JobOutcome> {
   try {
-    return { result: buildCheckReport([await pool.run(job)]) };
+    const budget = startBudget(limits).with({ isInterrupted: () => signal.aborted });
+    const result = await check(questions.map(restoreQuestion), budget, [pool.answer]);
+    return { result: buildCheckReport([result]) };
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     return { result: null, error: message, isUsageError: error instanceof UsageError };
@@ -42,12 +51,12 @@ export const createThreadPoolExecutor =
   (count: number): JobExecutor =>
   async (jobs, onOutcome, signal) => {
     const size = Math.min(count, jobs.length);
-    const pool = new WorkerPool(size, signal);
+    const pool = new WorkerPool(size);
     const waiting = jobs.values();
     const drainJobs = async (): Promise<void> => {
       for (const job of waiting) {
         if (signal.aborted) return;
-        onOutcome(job, await runSweepJob(pool, job));
+        onOutcome(job, await runSweepJob(pool, job, signal));
       }
     };
     await Promise.all(Array.from({ length: size }, drainJobs)).finally(() => pool.close());

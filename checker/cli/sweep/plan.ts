@@ -19,7 +19,7 @@ import { resolveQuestions } from "../../check/questions.ts";
 import { resolveProperties, readTextFile } from "../../check/options/user-files.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
 import { isModulePath } from "../../variants/compile.ts";
-import { createCheckJob } from "../../check/threads/job.ts";
+import { serializeQuestion } from "../../check/threads/job.ts";
 import type { CheckJob } from "../../check/threads/job.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
 
@@ -96,7 +96,8 @@ function createSweepJob(
     noReduction: noReduction?.split(","),
   } as unknown as ModelOptions;
   const properties = resolveProperties(property?.split(",") ?? []);
-  const job = createCheckJob(resolveQuestions(resolvePath(variant), options, properties), limits);
+  const questions = resolveQuestions(resolvePath(variant), options, properties);
+  const job = { questions: questions.map(serializeQuestion), limits };
   const args = [resolvePath(variant), ...toCliArguments({ property, ...options, ...limits })];
   const command = `check ${args.map(quoteForShell).join(" ")}`;
   return { ...job, id: computeContentHash(toCanonicalJson(job)), parameters, command };

@@ -133,9 +133,9 @@ export async function runRedisQueueWorker(
   signal: AbortSignal,
 ): Promise<void> {
   const { Worker } = await loadBullMq(url);
-  const pool = new WorkerPool(threadCount, signal);
+  const pool = new WorkerPool(threadCount);
   const processJob = async ({ data }: BullMQ.Job<SweepJob, JobOutcome>): Promise<JobOutcome> => {
-    const outcome = await runSweepJob(pool, data);
+    const outcome = await runSweepJob(pool, data, signal);
     // If the shutdown interrupted the job, never report its result. The job's lock then expires,
     // and BullMQ reassigns the job.
     return signal.aborted ? new Promise(() => undefined) : outcome;

@@ -16,6 +16,8 @@ import type {
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { formatDuration, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
 import type { Question } from "../../methods/method.ts";
+import { check } from "../../check/check.ts";
+import type { QuestionRunner } from "../../check/check.ts";
 import { resolveQuestions } from "../../check/questions.ts";
 import type { CheckResult } from "../../check/results.ts";
 import { buildModel, resolveVariant } from "../../check/options/setup.ts";
@@ -23,9 +25,6 @@ import { resolveProperties } from "../../check/options/user-files.ts";
 import { computeMaxCoveredDelay } from "../../methods/proofs/any-state/applicability.ts";
 import { safetyProperties } from "../../properties/properties.ts";
 import type { Budget } from "../../explore/budget.ts";
-
-/** Calls `check` on this thread or on another. */
-export type CheckRunner = (questions: readonly Question[], budget: Budget) => Promise<CheckResult>;
 
 export interface ImprovementRequest {
   readonly outage: LoggedOutage;
@@ -38,7 +37,7 @@ export interface ImprovementRequest {
   readonly variant: string;
   readonly release: string;
   /** Each runner is given one check at a time. */
-  readonly runners: readonly CheckRunner[];
+  readonly runners: readonly QuestionRunner[];
   /** The budget of all checks together. */
   readonly budget: Budget;
 }
@@ -196,7 +195,7 @@ async function runChecks(
       while (next < checks.length) {
         const i = next++;
         const isLast = checks.length - i <= runners.length;
-        results[i] = await run(checks[i]!, shared.share(isLast ? 1 : 1 / 2));
+        results[i] = await check(checks[i]!, shared.share(isLast ? 1 : 1 / 2), [run]);
       }
     }),
   );

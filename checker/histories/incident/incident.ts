@@ -22,7 +22,8 @@ import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { UsageError } from "../../usage-error.ts";
 import { checkImprovement } from "./improvement.ts";
-import type { CheckRunner, ImprovementResult } from "./improvement.ts";
+import type { QuestionRunner } from "../../check/check.ts";
+import type { ImprovementResult } from "./improvement.ts";
 import { createOutageScenario } from "./outage-scenario.ts";
 import { OutageTraceFinder } from "./outage-trace.ts";
 import type { OutageReproduction } from "./outage-trace.ts";
@@ -88,7 +89,7 @@ export function describeIncident(history: LogHistory, options: IncidentOptions):
 export async function checkIncident(
   described: IncidentAnalysis,
   options: IncidentOptions,
-  runners: readonly CheckRunner[],
+  runners: readonly QuestionRunner[],
   budget: Budget,
 ): Promise<IncidentAnalysis> {
   const { logs, findings, analyzed } = described;

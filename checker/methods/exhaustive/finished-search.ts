@@ -3,6 +3,7 @@
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { selectReductions } from "../../../model/reductions/registry.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import type { ClusterSearchResult } from "./search-gaps.ts";
 import { withZeroCounts } from "../../explore/counters.ts";
@@ -10,7 +11,6 @@ import { exploreStateSpace } from "../../explore/explore.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { canonicalizeState } from "../../explore/successors.ts";
 import type { MethodSearch } from "../method.ts";
-import { listAppliedReductions } from "./reductions.ts";
 
 /** The outcome of a search, together with the model that was explored. */
 export interface FinishedSearch {
@@ -62,7 +62,7 @@ export function toMethodSearch({ setup, cluster, explored }: FinishedSearch): Me
     depth,
     frontier,
     stopReason,
-    reductions: listAppliedReductions(setup),
+    reductions: selectReductions(setup),
     boundHits: withZeroCounts(cluster.bounds, explored.boundHits),
     actions: withZeroCounts(cluster.actionKinds, explored.actions),
   };

@@ -29,7 +29,7 @@ import {
 import { labelSearch, toMethodSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import type { FinishedSearch } from "./finished-search.ts";
-import { selectScenarioProperties } from "../method.ts";
+import { selectProperties } from "../method.ts";
 import type { Finding, Method, MethodOutcome } from "../method.ts";
 import {
   withInvariantReductions,
@@ -40,14 +40,16 @@ import {
 
 export const invariantSearch: Method<ClusterInvariant> = {
   name: "exact-invariants",
+  kind: "exhaustive",
+  scopes: ["scenario"],
 
   // Each kind of invariant allows different reductions. A counter multiplies the number of states,
   // so each invariant that needs one is checked in a separate search.
   plan: (question) => [
-    selectScenarioProperties(question, "safety"),
-    selectScenarioProperties(question, "reads"),
-    ...selectScenarioProperties(question, "counter").map((invariant) => [invariant]),
-    selectScenarioProperties(question, "user"),
+    selectProperties(question, "safety"),
+    selectProperties(question, "reads"),
+    ...selectProperties(question, "counter").map((invariant) => [invariant]),
+    selectProperties(question, "user"),
   ],
 
   run({ setup, properties }, budget) {

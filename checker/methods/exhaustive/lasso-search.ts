@@ -16,7 +16,7 @@ import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
 import { exploreStateGraph, labelSearch } from "./finished-search.ts";
 import type { FinishedSearch } from "./finished-search.ts";
-import { selectScenarioProperties } from "../method.ts";
+import { selectProperties } from "../method.ts";
 import type { Finding, Method, MethodOutcome, MethodSearch } from "../method.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
@@ -31,11 +31,13 @@ const limitToOneAssignment = (budget: Budget): Budget =>
 function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> {
   return {
     name: hasFaults ? "fixed-timeouts-faults" : "fixed-timeouts",
+    kind: "sample",
+    scopes: ["scenario"],
 
     plan(question) {
       const { setup } = question;
       const hasBudget = Object.values({ ...setup.scenario.budgets }).some((count) => count > 0);
-      const properties = selectScenarioProperties(question, "progress").filter(
+      const properties = selectProperties(question, "progress").filter(
         ({ hasLassoSearch }) => hasLassoSearch,
       );
       return hasFaults && !hasBudget ? [] : [properties];
@@ -69,7 +71,9 @@ async function searchForLassos(
     const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
     const explored = await exploreStateGraph(cluster, limitToOneAssignment(budget));
     findings.push(...findLassos({ setup, cluster, explored }, open));
-    searches.push({ states: explored.states, stopReason: null });
+    // The state limit of one assignment is part of the method, and no reason to search again.
+    const { states, stopReason } = explored;
+    searches.push({ states, stopReason: stopReason === "states" ? null : stopReason });
   }
   if (findings.length > 0) {
     const names = findings.map(({ property }) => property.name).join(", ");

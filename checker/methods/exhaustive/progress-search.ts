@@ -1,6 +1,6 @@
 /** Decides liveness properties and worst cases by analyzing the state graph of a scenario. */
 
-import { partition, uniqWith } from "es-toolkit";
+import { difference, partition, uniqWith } from "es-toolkit";
 
 import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
@@ -24,7 +24,7 @@ import type { ProgressProperty } from "../../properties/progress-properties.ts";
 import { exploreStateGraph, labelSearch, toMethodSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import type { FinishedSearch } from "./finished-search.ts";
-import { selectScenarioProperties } from "../method.ts";
+import { selectProperties } from "../method.ts";
 import type { Finding, Method, MethodOutcome, MethodSearch } from "../method.ts";
 import { continueWithFixedTimeouts } from "./progress-continuation.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
@@ -34,8 +34,10 @@ import { listTimeGaps } from "./time-gaps.ts";
 
 export const progressSearch: Method<ProgressProperty> = {
   name: "exact-progress",
+  kind: "exhaustive",
+  scopes: ["scenario"],
 
-  plan: (question) => [selectScenarioProperties(question, "progress")],
+  plan: (question) => [selectProperties(question, "progress")],
 
   run({ setup, properties }, budget) {
     const searchConfig = withProgressReductions(setup.searchConfig);
@@ -55,12 +57,14 @@ export const progressSearch: Method<ProgressProperty> = {
  */
 export const stricterNetworkSearch: Method<ProgressProperty> = {
   name: "stricter-network",
+  kind: "sample",
+  scopes: ["scenario"],
 
   plan(question) {
     if (listStricterNetworks(question.setup.searchConfig).length === 0) return [];
     // A stable leader that is unreachable on the stricter network may still be reachable on the
     // requested one.
-    const properties = selectScenarioProperties(question, "progress").filter(
+    const properties = selectProperties(question, "progress").filter(
       ({ expectation }) => expectation !== "alwaysReachable",
     );
     return [properties];
@@ -123,9 +127,8 @@ const nextCheckpoint = (states: number): number => states * (states < 500_000 ? 
 const continuationStates = 1_000_000;
 
 /**
- * Explores the graph and analyzes it at each checkpoint, stopping early once every property has a
- * final counterexample. If the budget aborts an analysis, the findings of the
- * previous checkpoint are reported. They remain valid, because the graph only grows.
+ * Explores the graph, stopping early once every property has a final counterexample. It then submits
+ * the write of `EventuallyCommitted`, if that property is still open.
  */
 export async function searchProgress(
   setup: ModelSetup,
@@ -133,64 +136,12 @@ export async function searchProgress(
   budget: Budget,
 ): Promise<MethodOutcome> {
   const cluster = createCluster(setup);
-  const label = labelSearch(setup);
-  let latest: readonly Finding[] | undefined;
-  let checkpoint = firstCheckpointStates;
-  let continuedStates = 0;
-  let abortReason: SearchStopReason | null = null;
-  const lassos: Finding[] = [];
-  const withLassos = (findings: readonly Finding[]): readonly Finding[] =>
-    findings.map(
-      (finding) => lassos.find(({ property }) => property === finding.property) ?? finding,
-    );
-
-  /** Returns the analysis of the graph, or `latest` if it was aborted. */
-  const analyze = (explored: ClusterSearchResult): readonly Finding[] => {
-    // Never abort the first analysis. It is small, and the report needs at least one result.
-    const throwIfAborted = latest === undefined ? () => undefined : () => budget.throwIfSpent();
-    try {
-      throwIfAborted();
-      budget.progress.note(`${label}: analyzing ${explored.states.toLocaleString("en")} states`);
-      const graph = explored.graph && { ...explored.graph, throwIfAborted };
-      return withLassos(
-        analyzeGraph({ setup, cluster, explored: { ...explored, graph } }, properties),
-      );
-    } catch (error) {
-      if (!(error instanceof BudgetSpentError) || latest === undefined) throw error;
-      abortReason = error.stopReason;
-      return latest;
-    }
-  };
-
-  let explored = await exploreStateGraph(cluster, budget, async (states, snapshot) => {
-    const known = listRefuted(latest);
-    if (states >= checkpoint) {
-      checkpoint = nextCheckpoint(states);
-      latest = analyze(snapshot());
-    }
-    if (latest !== undefined && states >= continuedStates + continuationStates) {
-      const open = properties.filter(({ name }) => !listRefuted(latest).includes(name));
-      const search = { setup, cluster, explored: snapshot() };
-      lassos.push(...(await continueWithFixedTimeouts(search, continuedStates, open, budget)));
-      continuedStates = states;
-      latest = withLassos(latest);
-    }
-    const refuted = listRefuted(latest);
-    if (refuted.length === properties.length) return true;
-    const names = refuted.filter((name) => !known.includes(name)).join(", ");
-    if (names !== "")
-      budget.progress.print(
-        `${label}: found a counterexample for ${names}. Still searching; press Ctrl-C to stop and print the report.`,
-      );
-    return false;
-  });
-
-  let findings = explored.isDecided && latest !== undefined ? latest : analyze(explored);
-  if (findings === latest && !explored.isDecided) {
-    const stopReason = explored.stopReason ?? abortReason;
-    explored = { ...explored, stopReason };
-    findings = findings.map((finding) => ({ ...finding, gaps: listSearchGaps(explored) }));
-  }
+  const analysis = new IncrementalAnalysis({ setup, cluster }, properties, budget);
+  const { explored, findings } = analysis.finish(
+    await exploreStateGraph(cluster, budget, (states, snapshot) =>
+      analysis.update(states, snapshot),
+    ),
+  );
   const search = { setup, cluster, explored };
   const searches = [toMethodSearch(search)];
   const index = findings.findIndex(({ property }) => submitsWrite(property));
@@ -202,6 +153,89 @@ export async function searchProgress(
     findings: findings.toSpliced(index, 1, ...write.findings),
     searches: [...searches, ...write.searches],
   };
+}
+
+/**
+ * Analyzes a growing graph at each checkpoint. If the budget aborts an analysis, the findings of the
+ * previous checkpoint remain valid, because the graph only grows.
+ */
+class IncrementalAnalysis {
+  #findings: readonly Finding[] | undefined;
+  #checkpoint = firstCheckpointStates;
+  #continuedStates = 0;
+  #abortReason: SearchStopReason | null = null;
+  /** The lassos that lie beyond the frontier, and so in no analysis of the graph. */
+  readonly #lassos: Finding[] = [];
+
+  constructor(
+    readonly model: Omit<FinishedSearch, "explored">,
+    readonly properties: readonly ProgressProperty[],
+    readonly budget: Budget,
+  ) {}
+
+  /** Does the work that is due at this size. Returns whether every property is refuted. */
+  async update(states: number, snapshot: () => ClusterSearchResult): Promise<boolean> {
+    const known = listRefuted(this.#findings);
+    if (states >= this.#checkpoint) {
+      this.#checkpoint = nextCheckpoint(states);
+      this.#analyze(snapshot());
+    }
+    if (states >= this.#continuedStates + continuationStates) await this.#continue(snapshot());
+    const refuted = listRefuted(this.#findings);
+    if (refuted.length === this.properties.length) return true;
+    const names = difference(refuted, known).join(", ");
+    if (names !== "")
+      this.budget.progress.print(
+        `${labelSearch(this.model.setup)}: found a counterexample for ${names}. Still searching; press Ctrl-C to stop and print the report.`,
+      );
+    return false;
+  }
+
+  /** Returns the findings about the final graph, and that graph with the reason why it is incomplete. */
+  finish(final: ClusterSearchResult) {
+    if (final.isDecided || this.#analyze(final))
+      return { explored: final, findings: this.#findings! };
+    const explored = { ...final, stopReason: final.stopReason ?? this.#abortReason };
+    const gaps = listSearchGaps(explored);
+    return { explored, findings: this.#findings!.map((finding) => ({ ...finding, gaps })) };
+  }
+
+  /** Updates the findings. Returns false if the budget aborted the analysis. */
+  #analyze(explored: ClusterSearchResult): boolean {
+    const { model, properties, budget } = this;
+    // Never abort the first analysis. It is small, and the report needs at least one result.
+    const throwIfAborted =
+      this.#findings === undefined ? () => undefined : () => budget.throwIfSpent();
+    try {
+      throwIfAborted();
+      const states = explored.states.toLocaleString("en");
+      budget.progress.note(`${labelSearch(model.setup)}: analyzing ${states} states`);
+      const graph = explored.graph && { ...explored.graph, throwIfAborted };
+      this.#setFindings(analyzeGraph({ ...model, explored: { ...explored, graph } }, properties));
+      return true;
+    } catch (error) {
+      if (!(error instanceof BudgetSpentError)) throw error;
+      this.#abortReason = error.stopReason;
+      return false;
+    }
+  }
+
+  /** Follows the executions of the newest states beyond the frontier. */
+  async #continue(explored: ClusterSearchResult): Promise<void> {
+    const refuted = listRefuted(this.#findings);
+    const open = this.properties.filter(({ name }) => !refuted.includes(name));
+    const search = { ...this.model, explored };
+    const found = await continueWithFixedTimeouts(search, this.#continuedStates, open, this.budget);
+    this.#lassos.push(...found);
+    this.#continuedStates = explored.states;
+    this.#setFindings(this.#findings!);
+  }
+
+  #setFindings(findings: readonly Finding[]): void {
+    this.#findings = findings.map(
+      (finding) => this.#lassos.find(({ property }) => property === finding.property) ?? finding,
+    );
+  }
 }
 
 /** Lists the properties whose result no larger graph can change. */

@@ -4,17 +4,11 @@
  * properties allow. model/reductions/registry.ts then omits those that do not apply to the model.
  */
 
-import { sum } from "es-toolkit";
-
 import {
   overrideSearchConfig,
   defaultMaxCampaignsWithoutNormalization,
 } from "../../../model/cluster/config.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import { resolveSetupRules } from "../../../model/cluster/setup.ts";
-import { selectReductions } from "../../../model/reductions/registry.ts";
-import type { ReductionName } from "../../../model/reductions/registry.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 
 /** Enables the reductions that are sound for invariants of the same kind as `invariant`. */
@@ -101,31 +95,4 @@ function withCounter(
   return overrideSearchConfig(searchConfig, {
     maxCampaigns: Math.min(max + 1, searchConfig.bounds.maxCampaigns ?? Infinity),
   });
-}
-
-/** Returns the reductions that a search of this setup applies. */
-export function listAppliedReductions({
-  variant,
-  scenario,
-  searchConfig,
-}: ModelSetup): ReductionName[] {
-  return selectReductions(resolveSetupRules({ variant, scenario }), scenario, searchConfig);
-}
-
-/** Returns the total number of faults and client requests that a setup allows. */
-export function countFaults({ scenario, searchConfig: { network } }: ModelSetup): number {
-  const { budgets, broken = [], flappingLinks = [] } = scenario;
-  const { soloCampaigns, ...events } = budgets;
-  const links = broken.length + flappingLinks.length;
-  return sum([network.loss, network.dup, links, ...Object.values(events)]);
-}
-
-/** Estimates how long the exact search of a scenario takes. The estimate affects no verdict. */
-export function estimateExactSearch(setup: ModelSetup): "instant" | "seconds" | "long" {
-  const { members, electionTick } = setup.scenario;
-  const { delay, skew } = setup.searchConfig.network;
-  if (delay !== "sync" || skew !== 1 || members > 3 || electionTick > 5) return "long";
-  const faults = countFaults(setup);
-  if (faults === 0) return "instant";
-  return faults === 1 || (faults === 2 && electionTick <= 3) ? "seconds" : "long";
 }

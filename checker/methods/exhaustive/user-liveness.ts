@@ -13,7 +13,7 @@ import { repeatCycle, sampledCycleNote } from "../../properties/growing-cycle.ts
 import { userLivenessViolationText } from "../../properties/user-property.ts";
 import type { UserLivenessProperty } from "../../properties/user-property.ts";
 import { exploreStateGraph, toMethodSearch } from "./finished-search.ts";
-import { selectScenarioProperties } from "../method.ts";
+import { selectProperties } from "../method.ts";
 import type { Finding, Method, MethodOutcome } from "../method.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
@@ -27,8 +27,10 @@ import { listTimeGaps } from "./time-gaps.ts";
  */
 export const userLivenessSearch: Method<UserLivenessProperty> = {
   name: "exact-eventually",
+  kind: "exhaustive",
+  scopes: ["scenario"],
 
-  plan: (question) => selectScenarioProperties(question, "eventually").map((one) => [one]),
+  plan: (question) => selectProperties(question, "eventually").map((one) => [one]),
 
   async run({ setup, properties: [property] }, budget) {
     const concrete = withoutStateSpaceReductions(setup.searchConfig);

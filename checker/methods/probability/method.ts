@@ -10,13 +10,15 @@ import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import type { RecoveryTimeProperty } from "../../properties/properties.ts";
 import { TermNormalizationError } from "../../variants/normalization-audit.ts";
 import { labelSearch } from "../exhaustive/finished-search.ts";
-import { selectScenarioProperties } from "../method.ts";
+import { selectProperties } from "../method.ts";
 import type { Finding, Method, MethodOutcome, MethodSearch } from "../method.ts";
 
 export const markovChainAnalysis: Method<RecoveryTimeProperty> = {
   name: "markov-chain",
+  kind: "exhaustive",
+  scopes: ["scenario"],
 
-  plan: (question) => [selectScenarioProperties(question, "recovery")],
+  plan: (question) => [selectProperties(question, "recovery")],
 
   async run({ setup, properties }, budget) {
     const { maxStates } = budget.limits;

@@ -55,7 +55,7 @@ export async function searchRandomSchedules(
 
   /** Tests whether a wide counterexample shows a bug that the module's base variant has too. */
   const isInherited = ({ start, schedule, property }: Counterexample): boolean =>
-    request.wideSizes !== undefined &&
+    request.sizes !== undefined &&
     new ScheduleRunner(start, stepNodeUnfrozen, [property]).run(schedule).violated !== null;
 
   /** Runs a plan, and runs it again without each invariant that it violates. */
@@ -93,7 +93,7 @@ export async function searchRandomSchedules(
     if (counterexamples.size > 0 || contractError !== undefined)
       maxExecutions = Math.min(maxExecutions, executions + executionsAfterFailure);
     // Wide executions are slow to shrink, and one of them is enough to show the bug.
-    if (counterexamples.size > 0 && request.wideSizes !== undefined) break;
+    if (counterexamples.size > 0 && request.sizes !== undefined) break;
   }
   if (contractError !== undefined && counterexamples.size === 0) throw contractError;
   return { counterexamples, executions, states, stopReason };

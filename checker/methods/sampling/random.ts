@@ -27,19 +27,15 @@ import type { Message, MessageType } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { listTermConstants } from "../../variants/load.ts";
 import type { Execution, ScheduleAction, ScheduleRunner, ScheduleStart } from "./runner.ts";
+import type { Sampling } from "../method.ts";
 import { createClusterArbitrary } from "./wide.ts";
 
 /** The executions to sample, and the seed that selects the sample. */
-export interface SamplingOptions {
+export interface SamplingOptions extends Sampling {
   /** The bootstrap scenario on an asynchronous network that reorders messages. */
   readonly setup: ModelSetup;
-  /** The election timeouts to try, in ticks. */
-  readonly electionTicks: readonly number[];
-  readonly seed: number;
-  /** The size of each sample, as a fraction of its usual size. */
-  readonly effort: number;
   /** The cluster sizes of wide executions. If it is absent, executions start as `setup` does. */
-  readonly wideSizes?: readonly number[];
+  readonly sizes?: readonly number[];
 }
 
 /** The probability of each event, in percent. The first five are decided once per round. */
@@ -149,7 +145,7 @@ export async function generatePlans({
   setup,
   electionTicks,
   seed,
-  wideSizes,
+  sizes,
 }: SamplingOptions): Promise<Generator<RandomPlan, never>> {
   const fc = await import("fast-check");
   // Start just below notable terms too, so that the execution crosses them.
@@ -161,9 +157,8 @@ export async function generatePlans({
     electionTick: fc.constantFrom(...electionTicks),
     oneEntryPerAppend: fc.boolean(),
   });
-  const length = wideSizes === undefined ? 200 * setup.scenario.members : wideChoices;
-  const onlyIfWide = (...rates: number[]) =>
-    wideSizes ? fc.constantFrom(...rates) : fc.constant(0);
+  const length = sizes === undefined ? 200 * setup.scenario.members : wideChoices;
+  const onlyIfWide = (...rates: number[]) => (sizes ? fc.constantFrom(...rates) : fc.constant(0));
   const plans = fc.record({
     start: fc.record({
       setup: settings.map((fields) => ({ ...setup, scenario: { ...setup.scenario, ...fields } })),
@@ -192,8 +187,8 @@ export async function generatePlans({
     }),
     choices: fc.array(fc.nat(), { minLength: length, maxLength: length }),
   });
-  if (wideSizes === undefined) return generateValues(fc, plans, seed);
-  const clusters = createClusterArbitrary(fc, setup.variant.rules, wideSizes, notableTerm);
+  if (sizes === undefined) return generateValues(fc, plans, seed);
+  const clusters = createClusterArbitrary(fc, setup.variant.rules, sizes, notableTerm);
   const profiles = fc.constantFrom<Partial<FaultRates>>(
     {},
     {},

@@ -5,6 +5,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
+import { uniq } from "es-toolkit";
+
 import { methodOrder } from "../../../checker/check/order.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { repositoryRoot } from "../../support/repository.ts";
@@ -26,7 +28,7 @@ async function decide(question: string) {
 test("the table lists every method, in order", () => {
   assert.deepEqual(
     rows.map(([, name]) => name),
-    [...new Set(methodOrder.map(({ method }) => method.name))],
+    uniq(methodOrder.map(({ name }) => name).toReversed()).toReversed(),
   );
 });
 
@@ -34,8 +36,8 @@ for (const [, name, question, verdict] of rows) {
   test(`only ${name} decides ${question}`, async (context) => {
     const result = await decide(question!);
     assert.deepEqual([result.method, result.verdict], [name, verdict]);
-    const { method } = methodOrder.find((row) => row.method.name === name)!;
-    context.mock.method(method, "plan", () => []);
+    for (const method of methodOrder.filter((method) => method.name === name))
+      context.mock.method(method, "plan", () => []);
     assert.notEqual((await decide(question!)).verdict, verdict);
   });
 }

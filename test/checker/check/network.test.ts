@@ -26,7 +26,7 @@ test("each network has a distinct description", () => {
 
 test("a scope names the size and the faults that options changed", () => {
   const nameScopes = (options: ModelOptions) =>
-    resolveQuestions("etcd-3.5", options).map(({ scope }) => scope);
+    resolveQuestions("etcd-3.5", options).map(({ scopeName }) => scopeName);
   assert.deepEqual(nameScopes({ members: 5, crashes: 1, broken: ["1--2"] }), [
     "any network, 5 members, 2 entries",
     "rejoin, sync, 5 members, crashes 1, broken links",

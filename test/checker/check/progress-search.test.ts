@@ -76,15 +76,13 @@ for (const reason of ["time", "interrupted"]) {
   });
 }
 
-test("a scope is not complete if only a stricter network was searched", async () => {
+test("a scope is not complete if only a sample of it was searched", async () => {
   const { checks, results, explorations } = await check(
     { variant: "etcd-3.4", electionTick: 3, loss: 1, noReduction: ["symmetry"] },
-    { properties: ["EventuallyStableLeader"] },
+    { properties: ["EventuallyStableLeader"], maxStates: 300 },
   );
-  assert.deepEqual(
-    explorations.map(({ method, frontier }) => [method, frontier]),
-    [["stricter-network", 0]],
-  );
+  assert.equal(results[0]?.basis?.kind, "sample");
+  assert.ok(explorations.every(({ stopReason }) => stopReason === null));
   assert.deepEqual([results[0]?.verdict, checks[0]?.complete], ["violated", false]);
 });
 

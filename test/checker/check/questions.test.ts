@@ -10,7 +10,7 @@ import type { ModelOptions } from "../../../traces/format/options.ts";
 const listSafetyScopes = (options: ModelOptions, names: readonly string[] = []): string[] =>
   resolveQuestions("etcd-3.5", options, resolveProperties(names))
     .filter(({ properties }) => properties.some(({ kind }) => kind === "safety"))
-    .map(({ scope }) => scope);
+    .map(({ scopeName }) => scopeName);
 
 test("with a delay, the scenario's invariants are checked only if the user asks for them", () => {
   assert.deepEqual(listSafetyScopes({}), ["any network, 2 entries", "rejoin, sync"]);

@@ -41,14 +41,14 @@ test("check returns results, traces and search statistics", async () => {
 
 test("check stops at its state limit or when aborted, and reports progress", async () => {
   const config = { variant: "etcd-3.1.4", scenario: "rejoin" };
-  const limited = await quorate.check(config, { maxStates: 5000 });
+  const limited = await quorate.check(config, { maxStates: 50 });
   assert.deepEqual(new Set(limited.results.map(({ verdict }) => verdict)), new Set(["unknown"]));
   const aborted = await quorate.check(config, { signal: AbortSignal.abort() });
-  assert.equal(aborted.explorations[0]?.stopReason, "interrupted");
+  assert.equal(aborted.explorations.at(-1)?.stopReason, "interrupted");
   const abort = new AbortController();
   setImmediate(() => abort.abort());
   const { explorations } = await quorate.check(config, { signal: abort.signal });
-  assert.equal(explorations[0]?.stopReason, "interrupted");
+  assert.equal(explorations.at(-1)?.stopReason, "interrupted");
 });
 
 /** Returns a trace in which the first member, mn-0, becomes leader. */

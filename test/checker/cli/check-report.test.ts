@@ -29,14 +29,15 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
     "--quiet",
   );
   assert.equal(code, 1);
-  assert.deepEqual(out.split("\n").slice(0, 5), [
-    "Property                Scope                 etcd-3.1.4",
-    "Safety (10 invariants)  any network, 1 entry  holds",
-    "Safety (10 invariants)  rejoin, sync          holds",
-    "EventuallyStableLeader  rejoin, sync          violated",
-    "ElectionRounds          rejoin, sync          violated, unbounded",
+  const [table, reasons, counterexample, bounds, paths] = out.split("\n\n");
+  assert.deepEqual(table!.split("\n").slice(0, 6), [
+    "Property                Scope                 etcd-3.1.4           Method",
+    "Safety (10 invariants)  any network, 1 entry  holds                proof",
+    "EventuallyStableLeader  any state, delay 0    not proved           proof attempt",
+    "Safety (10 invariants)  rejoin, sync          holds                exhaustive search, 19,804 states",
+    "EventuallyStableLeader  rejoin, sync          violated             exhaustive search, 11,738 states",
+    "ElectionRounds          rejoin, sync          violated, unbounded  exhaustive search, 11,738 states",
   ]);
-  const [, , counterexample, bounds] = out.split("\n\n");
   assert.match(counterexample!, /^Counterexample/);
   assert.match(
     bounds!.replaceAll("\n  ", " "),
@@ -49,7 +50,10 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
     /Cycle \(terms increase by \d each time\)[^]*mn-1 campaigns; (ignored|rejected) by/,
   );
   assert.deepEqual(
-    out.split("\n").filter((line) => line.length > 80 && !line.includes(directory)),
+    [reasons, counterexample, bounds]
+      .join("\n")
+      .split("\n")
+      .filter((line) => line.length > 80),
     [],
   );
   const files = readdirSync(directory).sort();
@@ -57,7 +61,7 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
     files.map((name) => name.split(".").at(-1)),
     ["html", "json", "html", "json"],
   );
-  for (const name of files) assert.ok(out.includes(join(directory, name)), name);
+  for (const name of files) assert.ok(paths!.includes(join(directory, name)), name);
 });
 
 test("reports the bounds of an incomplete search in every output format", async () => {

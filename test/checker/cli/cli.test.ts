@@ -73,7 +73,8 @@ test("accepts durations with units, and an etcd version as a variant", async () 
     await checkWith("etcd-3.5", "500"),
   ];
   assert.equal(byRelease.code, 0, byRelease.err);
-  assert.equal(byRelease.out.replaceAll("etcd-3.5.9", "etcd-3.5"), byName.out);
+  const normalize = (out: string) => out.replaceAll("3.5.9", "3.5").replaceAll(/ +/g, " ");
+  assert.equal(normalize(byRelease.out), normalize(byName.out));
   assert.match(byName.out, /election\s+timeout\s+5\s+ticks\s+of\s+100\s+ms/);
   for (const name of ["2.3", "etcd-3.8", "3.10.1"])
     assert.equal((await runQuorate("check", name)).code, 2, name);
@@ -100,7 +101,7 @@ test("a repeated list option accumulates its values", async () => {
       "json",
       ...broken,
     );
-    return [code, (JSON.parse(out) as CheckReport).explorations[0]?.states];
+    return [code, (JSON.parse(out) as CheckReport).results[0]?.basis?.states];
   };
   const both = await checkWith("--broken", "mn-0--sn-2,mn-1--sn-2");
   assert.deepEqual(await checkWith("--broken", "mn-0--sn-2", "--broken", "mn-1--sn-2"), both);

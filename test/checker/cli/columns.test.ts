@@ -39,10 +39,10 @@ test("prints one row per property and scope, and one column per variant", async 
     "etcd-3.4 etcd-3.5 --scenario rejoin --property safety,EventuallyStableLeader,ElectionRounds",
   );
   assert.deepEqual(out.split("\n").slice(0, 4), [
-    "Property                Scope         etcd-3.4             etcd-3.5",
-    "Safety (10 invariants)  rejoin, sync  holds                holds",
-    "EventuallyStableLeader  rejoin, sync  violated             holds",
-    "ElectionRounds          rejoin, sync  violated, unbounded  holds, at most 1",
+    "Property                Scope         etcd-3.4             etcd-3.5          Method",
+    "Safety (10 invariants)  rejoin, sync  holds                holds             exhaustive search, 2,822 and 4,552 states",
+    "EventuallyStableLeader  rejoin, sync  violated             holds             exhaustive search, 3,215 states; proof",
+    "ElectionRounds          rejoin, sync  violated, unbounded  holds, at most 1  exhaustive search, 3,215 and 4,620 states",
   ]);
   assert.match(out, /^In etcd-3\.4:\nCounterexample/m);
 });
@@ -54,7 +54,7 @@ test("exits with 3 and gives the reason when a verdict is vacuous", async () => 
   assert.equal(code, 3);
   assert.match(
     out,
-    /^ElectionSafety +bootstrap, sync, crashes 0, broken links +vacuous +vacuous$/m,
+    /^ElectionSafety +bootstrap, sync, crashes 0, broken links +vacuous +vacuous {2}/m,
   );
   assert.match(out, /^ElectionSafety in etcd-3\.6: no \w+/m);
 });

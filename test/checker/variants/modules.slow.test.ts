@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { check } from "../../support/api.ts";
 import { runCheckAndParseReport } from "./support.ts";
-import { createCheckJob } from "../../../checker/check/threads/job.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
 import { WorkerPool } from "../../../checker/check/threads/worker-pool.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
@@ -16,10 +16,10 @@ test("a worker thread rejects a job whose module has not already been loaded", a
   const options = { scenario: "partition", electionTick: 3, preVote: true };
   const properties = resolveProperties(["ElectionRounds:0"]);
   const [question] = resolveQuestions(writeModule(""), options, properties);
-  const pool = new WorkerPool(1, new AbortController().signal);
+  const pool = new WorkerPool(1);
   context.after(() => pool.close());
-  const [result] = (await pool.run(createCheckJob([question!], {}))).results;
-  assert.match(result!.reason!, /no checked step of the module differed/);
+  const [run] = await pool.answer(question!, new Budget());
+  assert.deepEqual([run!.method, run!.coverage?.differs], ["absent-member", false]);
 
   const detector = writeLoadDetectingModule();
   const { setup } = question!;
@@ -28,8 +28,11 @@ test("a worker thread rejects a job whose module has not already been loaded", a
     name: detector.file,
     rules: { ...setup.variant.rules, module: detector.file },
   };
-  const forged = createCheckJob([{ ...question!, setup: { ...setup, variant } }], {});
-  await assert.rejects(pool.run(forged), { name: "UsageError", message: /not loaded/ });
+  const forged = { ...question!, setup: { ...setup, variant } };
+  await assert.rejects(pool.answer(forged, new Budget()), {
+    name: "UsageError",
+    message: /not loaded/,
+  });
   assert.equal(detector.wasLoaded(), false);
 });
 

@@ -32,8 +32,8 @@ async function runMethod(
   effort = 1,
 ) {
   const [question] = resolveQuestions(variant, options, resolveProperties([property]));
-  const anyNetwork = { ...question!.anyNetwork!, maxEntries: 1, effort };
-  return method.run({ ...question!, anyNetwork }, new Budget());
+  const scope = { ...question!.scope, maxEntries: 1, effort };
+  return method.run({ ...question!, scope }, new Budget());
 }
 
 /** The unsafe modules, by an invariant that they violate. */
@@ -160,7 +160,7 @@ test("a module that holds is reported with the seed and the number of tested ste
 test("an invariant that is vacuous on any network gives exit code 3", async () => {
   const { code, out } = await checkAnyNetwork("safe/never-commits");
   assert.equal(code, 3);
-  assert.match(out, /^Safety \(10 invariants\) +any network, 2 entries +vacuous$/m);
+  assert.match(out, /^Safety \(10 invariants\) +any network, 2 entries +vacuous {2}/m);
 });
 
 test("an invariant that only the abstraction exercises is unknown", async () => {

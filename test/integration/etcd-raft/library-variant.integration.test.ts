@@ -11,7 +11,6 @@ import test from "node:test";
 import type { TestContext } from "node:test";
 
 import { check } from "../../../checker/check/check.ts";
-import { isWideQuestion } from "../../../checker/methods/method.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
@@ -68,7 +67,9 @@ test("with PreVote, the library passes the plain check and agrees with etcd-3.7 
 });
 
 test("without PreVote, the library agrees with etcd-3.7 on wide schedules", async () => {
-  const questions = resolveQuestions("etcd-library+no-prevote", {}).filter(isWideQuestion);
+  const questions = resolveQuestions("etcd-library+no-prevote", {}).filter(
+    ({ scope }) => scope.kind === "sample",
+  );
   const { results, explorations } = await check(questions, new Budget());
   assert.deepEqual(results, []);
   assert.ok(explorations[0]!.states > 5000);

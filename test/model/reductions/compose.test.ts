@@ -22,7 +22,6 @@ import {
   buildMember,
   buildMessage,
   buildNode,
-  buildRules,
   buildScenario,
   buildInFlightMessage,
   buildFixtureSetup,
@@ -180,9 +179,7 @@ test("a response to a leader is not dead if the log may grow or a read ID may be
 
 test("an abstraction is applied only if it is requested and sound", () => {
   const isAbstracted = (config: SearchConfigOverrides): boolean =>
-    selectReductions(buildRules(), buildScenario(), buildSearchConfig(config)).includes(
-      "unread values",
-    );
+    selectReductions(buildFixtureSetup(config)).includes("unread values");
   for (const loss of [0, 1]) {
     assert.equal(isAbstracted({ loss }), false);
     assert.equal(isAbstracted({ loss, abstraction: "safety", dup: 1 }), false);

@@ -19,8 +19,8 @@ import {
 } from "../../../model/reductions/registry.ts";
 import type { ReductionName } from "../../../model/reductions/registry.ts";
 import { assertAcceptsAndRejects } from "../../support/assertions.ts";
-import { buildSearchConfig, buildRules, buildScenario } from "../../support/builders.ts";
-import type { FixtureOverrides, ScenarioFixtureOverrides } from "../../support/builders.ts";
+import { buildFixtureSetup, buildScenario } from "../../support/builders.ts";
+import type { ScenarioFixtureOverrides } from "../../support/builders.ts";
 
 const allArguments: SoundnessArgumentName[] = [
   "renumbering",
@@ -30,21 +30,15 @@ const allArguments: SoundnessArgumentName[] = [
   "deadMessages",
 ];
 const listExcluded = (
-  rules: FixtureOverrides<RaftRules>,
+  rules: Partial<RaftRules>,
   scenario: ScenarioFixtureOverrides = {},
   config: SearchConfigOverrides = {},
 ) =>
   allArguments.filter(
-    (argument) =>
-      !isReductionApplicable(
-        argument,
-        [buildRules(), buildRules(rules)],
-        buildScenario(scenario),
-        buildSearchConfig(config),
-      ),
+    (argument) => !isReductionApplicable(argument, buildFixtureSetup(config, scenario, rules)),
   );
 const select = (config: SearchConfigOverrides, scenario: ScenarioFixtureOverrides = {}) =>
-  selectReductions(buildRules(), buildScenario(scenario), buildSearchConfig(config));
+  selectReductions(buildFixtureSetup(config, scenario));
 const links = [{ from: 1, to: 2, oneWay: false }];
 const lastingFaults: ScenarioFixtureOverrides[] = [
   { broken: links },

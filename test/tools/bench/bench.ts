@@ -94,6 +94,11 @@ const root = fileURLToPath(new URL("../../..", import.meta.url));
 const readmeCommands = [
   { name: "npm run incident", target: "6 s", runs: 3 },
   { name: "npm run check -- etcd-3.4+prevote", target: "4 s", runs: 3 },
+  {
+    name: "npm run check -- checker/examples/variants/keep-timer.variant.ts",
+    target: "12 s",
+    runs: 1,
+  },
   { name: "npm run -s quorate -- list", target: "0.8 s", runs: 3 },
   { name: "npm test", target: "60 s", runs: 1 },
 ];

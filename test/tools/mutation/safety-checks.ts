@@ -18,12 +18,14 @@ import type {
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 
 const [question] = resolveQuestions("etcd-3.5", { network: "async" }, properties);
-const { setup, anyNetwork } = question!;
+const { setup, scope } = question!;
+assert.equal(scope.kind, "anyNetwork");
+const sampling = scope;
 
 async function assertRandomRunsAreSafe(step: ConcreteTimeoutStepFunction): Promise<void> {
   // The proof tests its assumptions on the executions of the default seed, so use others.
-  const seed = anyNetwork!.seed + 1;
-  const plans = await generatePlans({ ...anyNetwork!, setup, seed, electionTicks: [2, 2, 3] });
+  const seed = sampling.seed + 1;
+  const plans = await generatePlans({ ...sampling, setup, seed, electionTicks: [2, 2, 3] });
   for (let i = 0; i < Number(process.env["QUORATE_EXECUTIONS"]); i += 1) {
     const plan = plans.next().value;
     assert.equal(runPlan(new ScheduleRunner(plan.start, step, properties), plan).violated, null);
@@ -71,6 +73,9 @@ test("long random runs find no violation", () => assertRandomRunsAreSafe(stepNod
 
 test("the proof alone reports that some invariant holds", async () => {
   const context = new Budget();
-  const { findings } = await termByTermProof.run({ ...question!, properties }, context);
+  const { findings } = await termByTermProof.run(
+    { ...question!, scope: sampling, properties },
+    context,
+  );
   assert.ok(findings.some((finding) => deriveVerdict(finding) === "holds"));
 });

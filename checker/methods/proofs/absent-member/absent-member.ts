@@ -45,6 +45,10 @@ import { incrementTerm, asNodeId } from "../../../../model/raft/ids.ts";
 import { hasCycle } from "../../exhaustive/scc.ts";
 import { listSearchGaps } from "../../exhaustive/search-gaps.ts";
 import type { ClusterSearchResult } from "../../exhaustive/search-gaps.ts";
+import { featureGroups } from "../../../../model/cluster/features.ts";
+import type { Feature } from "../../../../model/cluster/features.ts";
+import { assertCovered, ProofFailure } from "../../method.ts";
+import { BudgetSpentError } from "../../../explore/budget.ts";
 import type { Budget } from "../../../explore/budget.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
@@ -59,6 +63,22 @@ interface AbsentMemberProof {
   /** The result of the timed search of the other members (step 3 above). */
   readonly explored: ClusterSearchResult;
 }
+
+/** The budgets of retries and expiries have no effect without reads and free timers. */
+const coveredFeatures: readonly Feature[] = [
+  ...featureGroups.memberFaults,
+  ...featureGroups.messageFaults,
+  "proposals",
+  "delay",
+  "unfairTimeouts",
+  "pauseTicks",
+  "unlimitedFaults",
+  "module",
+  "memberOverrides",
+  "staleProgress",
+  "readRetries",
+  "expiries",
+];
 
 /**
  * The maximum number of node states. Without this limit, building the automaton would never end if
@@ -81,18 +101,22 @@ const noSuspiciousEdge: ClusterInvariant = {
 /**
  * Tries to verify that the scenario's only fault target never disrupts the leader.
  *
- * @returns The proof, or null if the argument above does not apply, a suspicious transition is
- *   reachable, or a search limit was reached.
+ * @throws ProofFailure if the argument above does not apply, or a suspicious transition is reachable.
+ * @throws BudgetSpentError if a search limit was reached.
  */
 export async function verifyAbsentMemberCannotDisrupt(
   setup: ModelSetup,
   budget: Budget,
-): Promise<AbsentMemberProof | null> {
-  if (!hasOneFaultyMember(setup)) return null;
+): Promise<AbsentMemberProof> {
+  assertCovered(setup, coveredFeatures);
   const { scenario, searchConfig } = setup;
-  const absent = asNodeId(scenario.targets[0]!);
+  const { targets, members } = scenario;
+  if (targets.length !== 1 || targets[0]! > members || members < 3)
+    throw new ProofFailure("it needs three or more members, of which only one can fail");
+  const absent = asNodeId(targets[0]!);
   const exact = createUnreducedCluster(setup);
-  if (!startsHealthy(exact.initial[0].localStates, absent - 1)) return null;
+  if (!startsHealthy(exact.initial[0].localStates, absent - 1))
+    throw new ProofFailure("the other members do not start with a leader in the same term");
 
   // A forwarded write that the network duplicates is appended twice, so each duplicate counts
   // toward the bound on writes.
@@ -102,19 +126,7 @@ export async function verifyAbsentMemberCannotDisrupt(
     absent,
     proposals > 0 ? proposals + searchConfig.network.dup : 0,
   );
-  try {
-    for (const builder = automaton.build(); builder.next().done !== true;) {
-      const { length } = automaton.nodes;
-      if (automaton.mayDisrupt || length > maxNodes || (await budget.poll(length)) !== null)
-        return null;
-    }
-  } catch (error) {
-    // The automaton over-approximates the possible inputs, so a variant module may have failed on
-    // an input that no real execution produces. If the input can occur, the search of the exact
-    // model reports the error.
-    if (error instanceof VariantModuleContractError) return null;
-    throw error;
-  }
+  await buildAutomaton(automaton, budget);
 
   const explored = await exploreStateSpace(buildTimedCluster(setup, automaton), {
     properties: [noSuspiciousEdge],
@@ -122,42 +134,43 @@ export async function verifyAbsentMemberCannotDisrupt(
     exploresAll: false,
     budget,
   });
-  if (explored.violations[0] !== null || listSearchGaps(explored).length > 0) return null;
+  if (explored.violations[0] !== null) throw new ProofFailure("the leader may be disrupted");
+  if (explored.stopReason !== null) throw new BudgetSpentError(explored.stopReason);
+  const [gap] = listSearchGaps(explored);
+  if (gap !== undefined) throw new ProofFailure(gap);
   // If heartbeats can be exchanged forever, time stops, and no timeout has been tested.
-  if (hasCycle(explored.graph!, edgeLabelFlags.time | edgeLabelFlags.fault)) return null;
+  if (hasCycle(explored.graph!, edgeLabelFlags.time | edgeLabelFlags.fault))
+    throw new ProofFailure("time can stop");
   return { memberName: exact.members[absent - 1]!.name, automaton, explored };
 }
 
-/**
- * Tests whether the proof applies: only one member is a fault target, delay and clock skew are
- * bounded, and there are no link faults, leader transfers, compactions or reads.
- */
-export function hasOneFaultyMember({ scenario, searchConfig: { network } }: ModelSetup): boolean {
-  const { targets, members, broken, flappingLinks, budgets } = scenario;
-  const isTimed = network.delay !== "async" && network.skew !== "async";
-  const hasOtherEvents =
-    broken !== undefined ||
-    flappingLinks !== undefined ||
-    budgets.transfers > 0 ||
-    (budgets.compactions ?? 0) > 0 ||
-    (budgets.reads ?? 0) > 0;
-  return (
-    targets.length === 1 && targets[0]! <= members && members >= 3 && isTimed && !hasOtherEvents
-  );
+async function buildAutomaton(automaton: MemberTimingAutomaton, budget: Budget): Promise<void> {
+  try {
+    for (const builder = automaton.build(); builder.next().done !== true;) {
+      const { length } = automaton.nodes;
+      if (automaton.mayDisrupt) throw new ProofFailure("that member may disrupt the leader");
+      if (length > maxNodes) throw new ProofFailure("a member has too many states");
+      await budget.pollOrThrow(length);
+    }
+  } catch (error) {
+    // The automaton over-approximates the possible inputs, so a variant module may have failed on
+    // an input that no real execution produces. If the input can occur, the search of the exact
+    // model reports the error.
+    if (!(error instanceof VariantModuleContractError)) throw error;
+    throw new ProofFailure("the module breaks its contract in a state that may be unreachable");
+  }
 }
 
 /**
- * Tests whether the cluster starts with a fixed membership, one term and no messages in flight, and
+ * Tests whether the cluster starts with one term and no messages in flight, and
  * whether the other members are up, connected and include the leader.
  */
 function startsHealthy(members: readonly Member[], absent: number): boolean {
   const others = members.toSpliced(absent, 1);
   const leader = others.find(({ node }) => node.role === "leader");
   return (
-    members.every(
-      ({ node, inbox }) =>
-        node.term === leader?.node.term && node.applied === undefined && inbox.length === 0,
-    ) && others.every(({ up, isolated }) => up && !isolated)
+    members.every(({ node, inbox }) => node.term === leader?.node.term && inbox.length === 0) &&
+    others.every(({ up, isolated }) => up && !isolated)
   );
 }
 

@@ -4,26 +4,27 @@
  */
 
 import { formatCountWithNoun } from "../../../../traces/util/format.ts";
-import { hasOneFaultyMember, verifyAbsentMemberCannotDisrupt } from "./absent-member.ts";
+import { verifyAbsentMemberCannotDisrupt } from "./absent-member.ts";
 import { completeEvidence } from "../../../properties/evidence.ts";
-import { selectScenarioProperties } from "../../method.ts";
+import { selectProperties } from "../../method.ts";
 import type { Finding, Method } from "../../method.ts";
 import { withoutStateSpaceReductions } from "../../exhaustive/reductions.ts";
 
 export const absentMemberProof: Method = {
   name: "absent-member",
+  kind: "proof",
+  scopes: ["scenario"],
 
   plan(question) {
-    const properties = selectScenarioProperties(question, "counter", "progress").filter(
+    const properties = selectProperties(question, "counter", "progress").filter(
       (property) => property.kind !== "progress" || property.followsFromUnchangedLeader,
     );
-    return hasOneFaultyMember(question.setup) ? [properties] : [];
+    return question.setup.scenario.targets.length === 1 ? [properties] : [];
   },
 
   async run({ setup, properties }, budget) {
     const searchConfig = withoutStateSpaceReductions(setup.searchConfig);
     const proof = await verifyAbsentMemberCannotDisrupt({ ...setup, searchConfig }, budget);
-    if (proof === null) return { findings: [], searches: [] };
     const entries = formatCountWithNoun(proof.automaton.maxWrites, "write");
     const bound =
       proof.automaton.maxWrites === 0

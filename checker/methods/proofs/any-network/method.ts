@@ -3,6 +3,7 @@
  * over-approximation of the protocol one term at a time (see methods/proofs/any-network/).
  */
 
+import { featureGroups } from "../../../../model/cluster/features.ts";
 import { formatWithThousandsSeparators } from "../../../../traces/util/format.ts";
 import { listSearchGaps } from "../../exhaustive/search-gaps.ts";
 import { describeBrokenAssumption } from "./assumptions.ts";
@@ -10,15 +11,20 @@ import { checkAsyncSafety } from "./async-safety.ts";
 import type { AsyncSafetyOutcome } from "./async-safety.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
+import { assertCovered, selectProperties } from "../../method.ts";
 import type { Finding, Method } from "../../method.ts";
-import { selectAnyNetworkInvariants } from "../../sampling/method.ts";
 
-export const termByTermProof: Method<ClusterInvariant> = {
+const { memberFaults, messageFaults, asynchrony } = featureGroups;
+
+export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
   name: "term-by-term",
-  plan: selectAnyNetworkInvariants,
+  kind: "proof",
+  scopes: ["anyNetwork"],
+  plan: (question) => [selectProperties(question, "safety")],
 
-  async run({ setup, anyNetwork, properties }, budget) {
-    const request = { ...anyNetwork!, setup, properties, step: loadStepFunction(setup.variant) };
+  async run({ setup, scope, properties }, budget) {
+    assertCovered(setup, [...memberFaults, ...messageFaults, ...asynchrony, "proposals", "module"]);
+    const request = { ...scope, setup, properties, step: loadStepFunction(setup.variant) };
     const outcome = await checkAsyncSafety(request, budget);
     const { states, transitions, depth, frontier, stopReason, testedSteps } = outcome;
     const steps = formatWithThousandsSeparators(testedSteps);

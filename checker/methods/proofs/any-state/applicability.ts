@@ -1,6 +1,7 @@
 /** Tests whether every fair execution of a model satisfies the assumptions in README.md. */
 
-import { assumesFairTimeouts } from "../../../../model/cluster/collisions.ts";
+import { featureGroups } from "../../../../model/cluster/features.ts";
+import type { Feature } from "../../../../model/cluster/features.ts";
 import { getMaxMessageDelayTicks } from "../../../../model/cluster/config.ts";
 import { toObservableEnvironmentState } from "../../../../model/cluster/environment.ts";
 import { toObservableMemberState } from "../../../../model/cluster/member.ts";
@@ -14,31 +15,35 @@ import * as logs from "../../../../model/raft/log.ts";
 import { quorumSize } from "../../../../model/raft/node.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
+import { assertCovered, ProofFailure } from "../../method.ts";
 
 /** Returns the largest delay with 2 × delay + 2 × skew < the election timeout. It may be negative. */
 export const computeMaxCoveredDelay = (electionTick: number, skew: number): number =>
   Math.floor((electionTick - 1) / 2) - skew;
 
-export function isAnyStateProofApplicable({
-  variant,
-  scenario,
-  searchConfig,
-}: ModelSetup): boolean {
-  const { network } = searchConfig;
-  const delay = getMaxMessageDelayTicks(network);
-  // Budgets end lost and duplicated messages, pauses and transfers, but none of these.
-  const { broken, flappingLinks, unlimitedFaults, memberOverrides } = scenario;
-  const isCovered =
-    // Without PreVote, the proof would only fail.
-    variant.rules.preVote &&
-    variant.rules.module === undefined &&
-    [broken, flappingLinks, unlimitedFaults, memberOverrides].every((field) => !field) &&
-    network.order === "fifo" &&
-    (network.delay === "sync" || assumesFairTimeouts(network)) &&
-    delay !== null &&
-    network.skew !== "async" &&
-    delay <= computeMaxCoveredDelay(scenario.electionTick, network.skew);
-  if (!isCovered) return false;
+/** Budgets end lost and duplicated messages, pauses and requests, so the argument starts after them. */
+const coveredFeatures: readonly Feature[] = [
+  ...featureGroups.memberFaults,
+  ...featureGroups.requests,
+  "loss",
+  "dup",
+  "delay",
+  "pauseTicks",
+  "expiries",
+];
+
+/** @throws ProofFailure with the first assumption that the model may not satisfy. */
+export function assertAnyStateProofApplies(setup: ModelSetup): void {
+  assertCovered(setup, coveredFeatures);
+  const { variant, scenario, searchConfig } = setup;
+  if (!variant.rules.preVote) throw new ProofFailure("it needs PreVote");
+  const delay = getMaxMessageDelayTicks(searchConfig.network)!;
+  const skew = searchConfig.network.skew as number;
+  if (delay > computeMaxCoveredDelay(scenario.electionTick, skew)) {
+    throw new ProofFailure(
+      `for this delay and skew, it needs --election-tick ${2 * (delay + skew) + 1} or more`,
+    );
+  }
 
   const rules = resolveSetupRules({ variant, scenario });
   const { localStates, shared } = createInitialState(rules, scenario, searchConfig);
@@ -46,26 +51,13 @@ export function isAnyStateProofApplicable({
     localStates: localStates.map(toObservableMemberState),
     shared: toObservableEnvironmentState(shared),
   };
-  return (
-    // The applied index is tracked only if there are learners or membership changes.
-    localStates.every(({ node }) => node.applied === undefined) &&
-    keepsMajority(localStates, scenario) &&
-    scenario.cluster?.some(({ progress }) => progress !== undefined) !== true &&
-    safetyProperties.every(({ checkState }) => (checkState?.(observed) ?? null) === null) &&
-    staysSafe(localStates.map(({ node }) => node))
+  if (!keepsMajority(localStates, scenario))
+    throw new ProofFailure("the faults may leave no majority running and connected");
+  const isSafe = safetyProperties.every(
+    ({ checkState }) => (checkState?.(observed) ?? null) === null,
   );
-}
-
-/** Says why a variant with PreVote and a delay is not covered, if its timing or a module is the reason. */
-export function describeUncoveredDelay({ variant, scenario, searchConfig }: ModelSetup): string[] {
-  const { delay, skew } = searchConfig.network;
-  if (!variant.rules.preVote || typeof delay !== "number" || skew === "async") return [];
-  if (variant.rules.module !== undefined)
-    return ["the proof from any state does not cover modules"];
-  if (delay <= computeMaxCoveredDelay(scenario.electionTick, skew)) return [];
-  return [
-    `for this delay and skew, the proof from any state needs --election-tick ${2 * (delay + skew) + 1} or more`,
-  ];
+  if (!isSafe || !staysSafe(localStates.map(({ node }) => node)))
+    throw new ProofFailure("the initial state does not satisfy Raft's invariants");
 }
 
 /** Tests whether a majority remains even if no member restarts and no partition heals. */

@@ -5,7 +5,7 @@
 
 import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
-import { isAnyStateProofApplicable } from "./applicability.ts";
+import { assertAnyStateProofApplies } from "./applicability.ts";
 import { proveFromAnyState } from "./prove.ts";
 import { completeEvidence } from "../../../properties/evidence.ts";
 import { eventuallyStableLeader } from "../../../properties/progress-properties.ts";
@@ -13,16 +13,15 @@ import type { Method } from "../../method.ts";
 
 export const anyStateProof: Method = {
   name: "any-state",
+  kind: "proof",
+  scopes: ["anyState", "scenario"],
 
-  plan: ({ setup, properties }) =>
-    properties.includes(eventuallyStableLeader) && isAnyStateProofApplicable(setup)
-      ? [[eventuallyStableLeader]]
-      : [],
+  plan: ({ properties }) => [properties.filter((property) => property === eventuallyStableLeader)],
 
-  async run({ setup: { variant, scenario } }, budget) {
-    const rules = resolveSetupRules({ variant, scenario });
-    const { states, failure } = await proveFromAnyState({ rules, step: stepNodeUnfrozen }, budget);
-    if (failure !== null) return { findings: [], searches: [] };
+  async run({ setup }, budget) {
+    assertAnyStateProofApplies(setup);
+    const rules = resolveSetupRules(setup);
+    const states = await proveFromAnyState({ rules, step: stepNodeUnfrozen }, budget);
     return {
       findings: [{ property: eventuallyStableLeader, ...completeEvidence }],
       searches: [{ states, stopReason: null }],

@@ -6,7 +6,7 @@ import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import { quorumSize } from "../../../../model/raft/node.ts";
 import type { Budget } from "../../../explore/budget.ts";
 import { checkFacts } from "./facts.ts";
-import { demand, listAnswers, listTallies, listTimeouts, ProofFailure } from "./steps.ts";
+import { demand, listAnswers, listTallies, listTimeouts } from "./steps.ts";
 import type {
   AbstractMember,
   AbstractMessage,
@@ -31,17 +31,13 @@ interface Election {
   readonly raisesTerm: boolean;
 }
 
-interface AnyStateProof {
-  readonly states: number;
-  /** Why the claim was not proved, or null if it was. A failure does not refute the claim. */
-  readonly failure: string | null;
-}
-
-/** Tries to prove the claim of README.md for every majority of the members. */
-export async function proveFromAnyState(
-  protocol: Protocol,
-  budget: Budget,
-): Promise<AnyStateProof> {
+/**
+ * Proves the claim of README.md for every majority of the members.
+ *
+ * @returns The number of abstract states.
+ * @throws ProofFailure if a part of the argument cannot be shown, or BudgetSpentError.
+ */
+export async function proveFromAnyState(protocol: Protocol, budget: Budget): Promise<number> {
   const { length } = protocol.rules.members;
   const { start, advance } = createElectionModel(protocol);
   const startAny = (members: readonly AbstractMember[], rises: number): Election[] =>
@@ -52,7 +48,7 @@ export async function proveFromAnyState(
     const found = new Map(initial.map((election) => [toElectionKey(election), election]));
     for (const election of found.values()) {
       states += 1;
-      demand((await budget.poll(states)) === null, "the claim holds within the limits");
+      await budget.pollOrThrow(states);
       for (const next of expand(election)) found.set(toElectionKey(next), next);
     }
   }
@@ -73,19 +69,14 @@ export async function proveFromAnyState(
     return advance(election).filter(keepsTerms);
   }
 
-  try {
-    checkFacts(protocol);
-    for (const running of range(quorumSize(length), length + 1)) {
-      const startAll = (isKnown: boolean): Election[] =>
-        listClusters(running, isKnown).flatMap((members) => startAny(members, 0));
-      await explore(startAll(false), expandAny);
-      await explore(startAll(true).filter(keepsTerms), expandWithConstantTerms);
-    }
-    return { states, failure: null };
-  } catch (error) {
-    if (!(error instanceof ProofFailure)) throw error;
-    return { states, failure: error.message };
+  checkFacts(protocol);
+  for (const running of range(quorumSize(length), length + 1)) {
+    const startAll = (isKnown: boolean): Election[] =>
+      listClusters(running, isKnown).flatMap((members) => startAny(members, 0));
+    await explore(startAll(false), expandAny);
+    await explore(startAll(true).filter(keepsTerms), expandWithConstantTerms);
   }
+  return states;
 }
 
 /**

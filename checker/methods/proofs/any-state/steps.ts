@@ -23,6 +23,7 @@ import { createPeerProgress } from "../../../../model/raft/peer-progress.ts";
 import { createNode } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import type { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { ProofFailure } from "../../method.ts";
 
 /** The rules of all members, and the step function that interprets them. */
 export interface Protocol {
@@ -30,11 +31,8 @@ export interface Protocol {
   readonly step: typeof stepNodeUnfrozen;
 }
 
-/** Ends the proof. Its message says which part of the argument does not hold. */
-export class ProofFailure extends Error {}
-
 export function demand(isTrue: boolean, claim: string): void {
-  if (!isTrue) throw new ProofFailure(`cannot show that ${claim}`);
+  if (!isTrue) throw new ProofFailure(`it cannot show that ${claim}`);
 }
 
 /** A term, relative to the highest term of a running member. */

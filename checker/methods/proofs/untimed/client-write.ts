@@ -9,12 +9,13 @@
 import { groupBy } from "es-toolkit";
 
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
+import { BudgetSpentError } from "../../../explore/budget.ts";
 import type { Budget } from "../../../explore/budget.ts";
 import { hasLeaderWithQuorum, isLogCommittedOnAll } from "../../../properties/invariants.ts";
+import { ProofFailure } from "../../method.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
 import { toModelMembers } from "./model.ts";
 import type { UntimedModel, UntimedState } from "./model.ts";
-import { ProofAbandoned } from "./steps.ts";
 import type { UntimedSteps } from "./steps.ts";
 
 /**
@@ -37,7 +38,6 @@ export async function proveWriteCommits(
     for (const [end, settled] of Object.entries(statesByEnd)) {
       const initial = settled.map((state) => prepareForWrite(state, steps));
       const graph = await exploreUntimedModel(model, initial, assertNoCampaign, budget);
-      if (graph === null) return null;
       // Without an election, only the write can extend the leader's log.
       const isSettled = findFairRecurrence(graph).states.every(
         (state) => state.budget.proposals > 0 || (findCommittedEnd(state) ?? 0) > Number(end),
@@ -46,7 +46,7 @@ export async function proveWriteCommits(
       states += graph.states;
     }
   } catch (error) {
-    if (error instanceof ProofAbandoned) return null;
+    if (error instanceof ProofFailure || error instanceof BudgetSpentError) return null;
     throw error;
   }
   return states;
@@ -74,7 +74,7 @@ const prepareForWrite = (
 
 function assertNoCampaign({ members }: UntimedState): void {
   if (members.some(({ up, node }) => up && !node.isLeader && node.state.role !== "follower"))
-    throw new ProofAbandoned("a member of a settled cluster may campaign");
+    throw new ProofFailure("a member of a settled cluster may campaign");
 }
 
 /**

@@ -10,8 +10,8 @@ import { findSccs, hasCycle } from "../../exhaustive/scc.ts";
 import { StateGraphBuilder } from "../../../explore/graph.ts";
 import type { StateGraph } from "../../../explore/graph.ts";
 import type { Budget } from "../../../explore/budget.ts";
+import { ProofFailure } from "../../method.ts";
 import type { UntimedEdge, UntimedMember, UntimedModel, UntimedState } from "./model.ts";
-import { ProofAbandoned } from "./steps.ts";
 import { createUntimedCanonicalizer } from "./symmetry.ts";
 
 export interface UntimedGraph extends StateGraph {
@@ -32,15 +32,15 @@ const readPosition = (packed: number, i: number): number => (packed >> (bitsPerM
  *
  * @param initial - The states to start from. The last one becomes state 0.
  * @param visit - Called once for each stored state.
- * @returns The complete graph, or null if a limit was reached.
- * @throws ProofAbandoned if the model or `visit` throws it.
+ * @throws BudgetSpentError if a limit was reached.
+ * @throws ProofFailure if the model or `visit` throws it.
  */
 export async function exploreUntimedModel(
   model: UntimedModel,
   initial: readonly UntimedState[],
   visit: (state: UntimedState) => void,
   budget: Budget,
-): Promise<UntimedGraph | null> {
+): Promise<UntimedGraph> {
   const memberCount = model.initial.members.length;
   const canonicalize = createUntimedCanonicalizer(memberCount);
   const idsByKey = new Map<string, number>();
@@ -71,7 +71,8 @@ export async function exploreUntimedModel(
   let count = 0;
   for (const state of initial) store(state);
   for (let next = unexpanded.pop(); next !== undefined; next = unexpanded.pop()) {
-    if (orders.length > maxMapSize || (await budget.poll(orders.length)) !== null) return null;
+    if (orders.length > maxMapSize) throw new ProofFailure("there are too many states");
+    await budget.pollOrThrow(orders.length);
     const { id, state } = next;
     while (numbersById.length <= id) numbersById.push(-1);
     numbersById[id] = count;
@@ -124,10 +125,10 @@ export interface FairRecurrence {
  * Finds the strongly connected components in which every running member can reset its timer again
  * and again. Every fair execution ends in one of them.
  *
- * @throws ProofAbandoned if messages can be exchanged forever, so that time stops.
+ * @throws ProofFailure if messages can be exchanged forever, so that time stops.
  */
 export function findFairRecurrence(graph: UntimedGraph): FairRecurrence {
-  if (hasCycle(graph, edgeLabelFlags.time)) throw new ProofAbandoned("time can stop");
+  if (hasCycle(graph, edgeLabelFlags.time)) throw new ProofFailure("time can stop");
   const { states, starts, targets, edgeLabels, memberCount } = graph;
   const { componentOf, count } = findSccs(graph);
   // A thread is a member in a state. Within a component, every edge can be undone by a path, so the

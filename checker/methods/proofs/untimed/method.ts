@@ -4,7 +4,6 @@
  */
 
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
-import { isUntimedModelApplicable } from "./model.ts";
 import { proveWithoutTickCounters } from "./prove.ts";
 import type { UntimedProof } from "./prove.ts";
 import { completeEvidence } from "../../../properties/evidence.ts";
@@ -12,18 +11,19 @@ import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { submitsWrite } from "../../../properties/properties.ts";
 import type { Property } from "../../../properties/properties.ts";
 import { listExercisedInvariants } from "../../exhaustive/lasso-search.ts";
-import { selectScenarioProperties } from "../../method.ts";
+import { selectProperties } from "../../method.ts";
 import type { Finding, Method } from "../../method.ts";
 
 export const untimedProof: Method = {
   name: "untimed",
+  kind: "proof",
+  scopes: ["scenario"],
 
   plan(question) {
-    if (!isUntimedModelApplicable(question.setup)) return [];
-    const progress = selectScenarioProperties(question, "progress").filter(
+    const progress = selectProperties(question, "progress").filter(
       (property) => "goal" in property || property.expectation === "boundedCount",
     );
-    return [[...selectScenarioProperties(question, "safety", "counter"), ...progress]];
+    return [[...selectProperties(question, "safety", "counter"), ...progress]];
   },
 
   async run({ setup, properties }, budget) {
@@ -32,7 +32,6 @@ export const untimedProof: Method = {
     );
     const hasWrite = properties.some(submitsWrite);
     const proof = await proveWithoutTickCounters(setup, { invariants, hasWrite }, budget);
-    if (proof === null) return { findings: [], searches: [] };
     // The untimed model has more executions, so an invariant that it exercises may be vacuous.
     const exercised = await listExercisedInvariants(setup, proof.invariants, budget);
     const findings = properties.flatMap(

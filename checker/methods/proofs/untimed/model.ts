@@ -35,12 +35,13 @@ import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
 import { createMember } from "../../../../model/cluster/member.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
-import { scenarioHasMembershipChanges } from "../../../../model/cluster/scenarios.ts";
+import { featureGroups } from "../../../../model/cluster/features.ts";
+import type { Feature } from "../../../../model/cluster/features.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
-import { isLibraryVariant } from "../../../variants/load.ts";
-import { assertTimerInRange, ProofAbandoned } from "./steps.ts";
+import { ProofFailure } from "../../method.ts";
+import { assertTimerInRange } from "./steps.ts";
 import type { UntimedMessage, UntimedNode, UntimedStep, UntimedSteps } from "./steps.ts";
 
 export interface UntimedMember {
@@ -85,28 +86,22 @@ export const untimedBudgetKinds = [
   "proposals",
 ] as const;
 
-/** Tests whether the argument above covers the rules, the network and the scenario. */
-export function isUntimedModelApplicable({ variant, scenario, searchConfig }: ModelSetup): boolean {
-  const { delay, order, dup, skew, timers } = searchConfig.network;
-  const { budgets, broken, flappingLinks, pauseTicks, unlimitedFaults, voters } = scenario;
-  return (
-    !isLibraryVariant(variant) &&
-    delay === "sync" &&
-    order === "fifo" &&
-    dup === 0 &&
-    skew !== "async" &&
-    scenario.members > 1 &&
-    budgets.transfers === 0 &&
-    (budgets.reads ?? 0) === 0 &&
-    (budgets.compactions ?? 0) === 0 &&
-    !scenarioHasMembershipChanges(scenario) &&
-    [timers, broken, flappingLinks, pauseTicks, unlimitedFaults, voters].every(
-      (feature) => feature === undefined,
-    )
-  );
-}
+/**
+ * What the argument above covers. The budgets of retries and expiries have no effect without reads
+ * and free timers.
+ */
+export const untimedFeatures: readonly Feature[] = [
+  ...featureGroups.memberFaults,
+  "proposals",
+  "loss",
+  "module",
+  "memberOverrides",
+  "staleProgress",
+  "readRetries",
+  "expiries",
+];
 
-/** The transition relation. Its methods may throw {@link ProofAbandoned}. */
+/** The transition relation. Its methods may throw {@link ProofFailure}. */
 export class UntimedModel {
   readonly initial: UntimedState;
   readonly #cluster: ClusterTransitionSystem;
@@ -129,7 +124,7 @@ export class UntimedModel {
     // A higher limit would add states without excluding executions: a connected follower misses at
     // most `loss` heartbeats in a row.
     this.#silenceLimit = Math.min(loss + 1, shortestTimeout - Math.max(1, 2 * Number(skew)));
-    if (this.#silenceLimit < 1) throw new ProofAbandoned("the election timeout is too short");
+    if (this.#silenceLimit < 1) throw new ProofFailure("the election timeout is too short");
     const [{ localStates, shared }] = cluster.initial;
     for (const [i, { node, up }] of localStates.entries())
       if (up) assertTimerInRange(node, cluster.memberRules[i]!);
@@ -268,7 +263,7 @@ export class UntimedModel {
     const { node, advance, isolated } = state.members[i]!;
     // A pending advance has no effect before the next tick, so it can wait for an empty network.
     if (isolated || (advance === "pending" && state.messages.length > 0)) return [];
-    if (node.isLeader) throw new ProofAbandoned("a leader advances its clock");
+    if (node.isLeader) throw new ProofFailure("a leader advances its clock");
     const advanced = update(i, state, { advance: "none", silence: this.#silenceLimit });
     const timeouts = advance === "late" ? this.#steps.timeOut(node) : [];
     return [
@@ -375,7 +370,7 @@ export class UntimedModel {
     const isIgnored = this.#deliver(receiver, response).every(
       ({ node, sent, resetsTimer }) => node === receiver.node && sent.length === 0 && !resetsTimer,
     );
-    if (!isIgnored) throw new ProofAbandoned("an obsolete response has an effect");
+    if (!isIgnored) throw new ProofFailure("an obsolete response has an effect");
     return true;
   }
 }

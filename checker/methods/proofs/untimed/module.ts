@@ -27,11 +27,12 @@ import type { MemberPermutation } from "../../../../model/reductions/relabel.ts"
 import { reconcileEvents } from "../../../variants/audited-transitions.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
 import { stepResultKey } from "../../../variants/step-call.ts";
-import { assertTimerInRange, ProofAbandoned, stepRenamed, SymmetryBroken } from "./steps.ts";
+import { ProofFailure } from "../../method.ts";
+import { assertTimerInRange, stepRenamed, SymmetryBroken } from "./steps.ts";
 import type { UntimedRules } from "./steps.ts";
 
 /**
- * Adapts a loaded module. Its functions throw {@link ProofAbandoned} or a `VariantModuleContractError`.
+ * Adapts a loaded module. Its functions throw {@link ProofFailure} or a `VariantModuleContractError`.
  *
  * @param normalizedFromTerm - The initial term if terms are normalized, otherwise null.
  */
@@ -64,7 +65,7 @@ export function adaptModule(
       const merged = mergeResults(results, node, rules);
       if (merged !== null) return merged;
       if (isSymmetric) throw new SymmetryBroken("a step may depend on member IDs");
-      throw new ProofAbandoned("a step depends on the random timeout");
+      throw new ProofFailure("a step depends on the random timeout");
     },
 
     audit(node, input, rules) {
@@ -72,7 +73,7 @@ export function adaptModule(
       const outcomes = branches(before, input, rules, { timeouts: "eager", normalizedFromTerm });
       const results = outcomes.map(({ step }) => step);
       if (mergeResults(results, node, rules) === null)
-        throw new ProofAbandoned("a step depends on its draws");
+        throw new ProofFailure("a step depends on its draws");
     },
   };
 }

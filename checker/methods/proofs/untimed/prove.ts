@@ -12,18 +12,19 @@ import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import { countEdgesWithLabel, findWorstCasePath } from "../../exhaustive/worst-case.ts";
-import { BudgetSpentError } from "../../../explore/budget.ts";
+import { isLibraryVariant } from "../../../variants/load.ts";
 import type { Budget } from "../../../explore/budget.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { VariantModuleContractError } from "../../../variants/step-call.ts";
+import { assertCovered, ProofFailure } from "../../method.ts";
 import { proveWriteCommits } from "./client-write.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
 import type { UntimedGraph } from "./graph.ts";
-import { toModelMembers, UntimedModel } from "./model.ts";
+import { toModelMembers, untimedFeatures, UntimedModel } from "./model.ts";
 import type { UntimedState } from "./model.ts";
 import { adaptModule } from "./module.ts";
 import { createRenumberer } from "./renumber.ts";
-import { ProofAbandoned, SymmetryBroken, UntimedSteps } from "./steps.ts";
+import { SymmetryBroken, UntimedSteps } from "./steps.ts";
 import type { UntimedNode } from "./steps.ts";
 
 export interface UntimedProof {
@@ -52,16 +53,21 @@ export interface UntimedGoals {
 }
 
 /**
- * Runs the proof on a setup for which `isUntimedModelApplicable` holds.
+ * Runs the proof.
  *
- * @returns Null if a limit was reached, an assumption about the rules failed, or terms kept growing.
+ * @throws ProofFailure if it does not cover the model, an assumption about the rules fails, or
+ *   terms keep growing.
+ * @throws BudgetSpentError if a limit was reached.
  */
 export async function proveWithoutTickCounters(
   setup: ModelSetup,
   goals: UntimedGoals,
   budget: Budget,
   isSymmetric = true,
-): Promise<UntimedProof | null> {
+): Promise<UntimedProof> {
+  assertCovered(setup, untimedFeatures);
+  if (isLibraryVariant(setup.variant)) throw new ProofFailure("it does not cover etcd's library");
+  if (setup.scenario.members < 2) throw new ProofFailure("it needs two or more members");
   const cluster = createCluster(setup);
   const nodes = cluster.initial[0].localStates.map(({ node }) => node);
   // Term 0 is never renumbered.
@@ -71,7 +77,7 @@ export async function proveWithoutTickCounters(
   const countTerms = ({ term, log }: NodeState): number => (normalizes ? log.runs.length : term);
   const maxTerms = Math.max(...nodes.map(countTerms)) + estimateElections(setup);
   const onStep = (before: NodeState, after: NodeState): void => {
-    if (countTerms(after) > maxTerms) throw new ProofAbandoned("terms keep growing");
+    if (countTerms(after) > maxTerms) throw new ProofFailure("terms keep growing");
     monitor.checkStep(before, after);
   };
   const { variant } = setup;
@@ -89,7 +95,6 @@ export async function proveWithoutTickCounters(
       (state) => monitor.check(state),
       budget,
     );
-    if (explored === null) return null;
     const graph = { ...explored, throwIfAborted: () => budget.throwIfSpent() };
     const recurrence = findFairRecurrence(graph);
     const keepsElecting = (recurrence.edgeLabels & edgeLabelFlags.election) !== 0;
@@ -114,10 +119,8 @@ export async function proveWithoutTickCounters(
   } catch (error) {
     if (error instanceof SymmetryBroken)
       return await proveWithoutTickCounters(setup, goals, budget, false);
-    // A module may break its contract in a state that only the untimed model reaches.
-    const expected = [ProofAbandoned, BudgetSpentError, VariantModuleContractError];
-    if (expected.some((type) => error instanceof type)) return null;
-    throw error;
+    if (!(error instanceof VariantModuleContractError)) throw error;
+    throw new ProofFailure("the module breaks its contract in a state that may be unreachable");
   }
 }
 

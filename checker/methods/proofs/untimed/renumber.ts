@@ -23,13 +23,13 @@ import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { CanonicalStateRelabeling } from "../../../../model/cluster/system.ts";
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import { createCanonicalizer } from "../../../../model/reductions/canonical.ts";
+import { ProofFailure } from "../../method.ts";
 import type { UntimedState } from "./model.ts";
-import { ProofAbandoned } from "./steps.ts";
 import type { UntimedMessage, UntimedNode, UntimedSteps } from "./steps.ts";
 
 type Renumbering = (state: UntimedState) => UntimedState;
 
-/** Returns a function that lists the one or two canonical forms of a state. It may throw {@link ProofAbandoned}. */
+/** Returns a function that lists the one or two canonical forms of a state. It may throw {@link ProofFailure}. */
 export function createRenumberer(
   { scenario, searchConfig }: ModelSetup,
   steps: UntimedSteps,
@@ -58,7 +58,7 @@ export function createRenumberer(
       members.map(({ node }, i) => canonical.signature(i, toMember(node, i === 0 ? messages : []))),
     );
     if (relabeling === null) return [(state) => state];
-    if (relabeling.boundHit !== null) throw new ProofAbandoned("a large gap may have closed");
+    if (relabeling.boundHit !== null) throw new ProofFailure("a large gap may have closed");
     const { alternative } = relabeling;
     return (alternative ? [relabeling, alternative] : [relabeling]).map(toRenumbering);
   }

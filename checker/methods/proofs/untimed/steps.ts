@@ -37,12 +37,10 @@ import {
 import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
 import { findRaftLogOverlapsUpTo } from "../../../properties/invariants.ts";
 import { stepResultKey } from "../../../variants/step-call.ts";
-
-/** Thrown when the proof cannot continue. It says nothing about the properties. */
-export class ProofAbandoned extends Error {}
+import { ProofFailure } from "../../method.ts";
 
 /** Thrown when a step depends on member IDs. The proof can be repeated without symmetry. */
-export class SymmetryBroken extends ProofAbandoned {}
+export class SymmetryBroken extends ProofFailure {}
 
 type StepFunction<Result> = (
   node: NodeState,
@@ -99,7 +97,7 @@ export interface UntimedStep {
 /** The ranges of `electionElapsed` in which a step is run. */
 type TimerRange = "any" | "beforeQuorumCheck" | "atQuorumCheck" | "atTimeout";
 
-/** The steps of the members of one cluster. Every method may throw {@link ProofAbandoned}. */
+/** The steps of the members of one cluster. Every method may throw {@link ProofFailure}. */
 export class UntimedSteps {
   readonly isModule: boolean;
   readonly #memberRules: readonly RaftRules[];
@@ -195,7 +193,7 @@ export class UntimedSteps {
     const isForgotten = (step: UntimedStep): boolean =>
       this.restart(crashed).some((known) => hasSameEffect(known, { ...step, edgeLabels: 0 }));
     if (this.isModule && !this.restart(node).every(isForgotten))
-      throw new ProofAbandoned("a restart depends on volatile state");
+      throw new ProofFailure("a restart depends on volatile state");
     return crashed;
   }
 
@@ -218,7 +216,7 @@ export class UntimedSteps {
       const { node, sent } = this.#rules.step(before, tick, rules);
       const expected = { ...before, electionElapsed: electionElapsed + 1 };
       if (sent.length > 0 || nodeStateKey(node) !== nodeStateKey(expected))
-        throw new ProofAbandoned("a tick before the election timeout has an effect");
+        throw new ProofFailure("a tick before the election timeout has an effect");
     }
   }
 
@@ -291,7 +289,7 @@ export class UntimedSteps {
       const before = { ...node.state, electionElapsed };
       const step = this.#run(before, input);
       if (!step.resetsTimer && (timers === "atTimeout" || timers === "atQuorumCheck"))
-        throw new ProofAbandoned("an expired timer is not reset");
+        throw new ProofFailure("an expired timer is not reset");
       // A timer that stays at 0 may or may not have been reset.
       const isUnclear = electionElapsed === 0 && timers === "any" && step.resetsTimer;
       if (isUnclear && steps.some((known) => known.isPossibleInLease && hasSameEffect(known, step)))
@@ -319,22 +317,22 @@ export class UntimedSteps {
     const result = this.#rules.step(before, input, rules);
     const effects = extractRaftStepEffects(before, result, this.isModule);
     const { node: after, campaigns, isElected, isDeposed } = effects;
-    if (after === null || campaigns > 1) throw new ProofAbandoned("a member may panic");
+    if (after === null || campaigns > 1) throw new ProofFailure("a member may panic");
     const elapsed = result.node.electionElapsed;
     const isCounted = elapsed === before.electionElapsed + (input.kind === "tick" ? 1 : 0);
     const isTimerRegular = elapsed === 0 || isCounted || input.kind === "restart";
     if (!isTimerRegular || after.timeout < rules.electionTick)
-      throw new ProofAbandoned("a step changes the election timer in an unknown way");
+      throw new ProofFailure("a step changes the election timer in an unknown way");
     const sent = result.sent.map((message) => this.internMessage(message));
     if (input.kind === "deliver" && isRequest(input.message)) {
       const onlyResponds = sent.every(
         ({ message }) => isResponse(message) && message.to === input.message.from,
       );
       if (!onlyResponds || isElected || campaigns > 0)
-        throw new ProofAbandoned("a request causes more than a response");
+        throw new ProofFailure("a request causes more than a response");
     } else if (input.kind === "deliver" && isResponse(input.message)) {
       if (!result.sent.every(isRequest))
-        throw new ProofAbandoned("a response causes more than requests");
+        throw new ProofFailure("a response causes more than requests");
     }
     return {
       node: this.intern(after),
@@ -377,7 +375,7 @@ export function assertTimerInRange(node: NodeState, rules: RaftRules): void {
   const longest = computeMaxElectionTimeout(rules);
   const isRegular = timeout >= rules.electionTick && timeout <= longest && maxTimeout === undefined;
   if (!isRegular || electionElapsed >= (role === "leader" ? rules.electionTick : longest))
-    throw new ProofAbandoned("a timer or a timeout is outside etcd's range");
+    throw new ProofFailure("a timer or a timeout is outside etcd's range");
 }
 
 /**

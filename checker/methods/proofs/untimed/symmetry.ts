@@ -5,9 +5,9 @@
  * distinguish keep their positions. That can only leave equivalent states apart.
  */
 
+import { ProofFailure } from "../../method.ts";
 import { untimedBudgetKinds } from "./model.ts";
 import type { UntimedMember, UntimedState } from "./model.ts";
-import { ProofAbandoned } from "./steps.ts";
 
 export interface CanonicalForm {
   readonly key: string;
@@ -74,7 +74,7 @@ function encodeCondition(member: UntimedMember): number {
 }
 
 function toCode(value: number): number {
-  if (value >= codeLimit) throw new ProofAbandoned("there are too many distinct nodes or messages");
+  if (value >= codeLimit) throw new ProofFailure("there are too many distinct nodes or messages");
   return value;
 }
 

@@ -262,7 +262,7 @@ test("a flag that disables a reduction never narrows what is checked", async () 
   for (const flag of flags) {
     const { code, out } = await runQuorate("check", ...mutant.split(" "), flag);
     assert.equal(code, 1, flag);
-    assert.match(out, /^VoteOncePerTerm +any network, 2 entries +violated$/m);
+    assert.match(out, /^VoteOncePerTerm +any network, 2 entries +violated {2}/m);
   }
   // Without term normalization, campaigns are limited to 4 unless the property bounds them itself.
   const config = {

@@ -67,11 +67,14 @@ test("a sweep returns the same results as the equivalent commands, and runs only
 
 test("a thread that dies fails only its own job", async (context) => {
   const { cell, result } = await createFinishedJob();
-  const pool = new WorkerPool(1, new AbortController().signal);
+  const pool = new WorkerPool(1);
   context.after(() => pool.close());
-  // A job without a model makes the thread throw an uncaught TypeError.
-  const malformed = { ...cell, questions: [{ ...cell.questions[0]!, setup: null as never }] };
-  const [failed, next] = await Promise.all([runSweepJob(pool, malformed), runSweepJob(pool, cell)]);
+  // A question without a network makes the thread throw an uncaught TypeError.
+  const question = cell.questions[0]!;
+  const setup = { ...question.setup, searchConfig: null as never };
+  const { signal } = new AbortController();
+  const failed = await runSweepJob(pool, { ...cell, questions: [{ ...question, setup }] }, signal);
+  const next = await runSweepJob(pool, cell, signal);
   assert.deepEqual([failed.result, failed.isUsageError], [null, false]);
   assert.deepEqual(next.result, result);
 });

@@ -7,7 +7,7 @@ import { brotliDecompressSync } from "node:zlib";
 
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { validateLogsAgainstVariants } from "../../../../checker/histories/conformance/select-variant.ts";
-import { check } from "../../../../checker/check/check.ts";
+import { answerQuestion } from "../../../../checker/check/answer.ts";
 import {
   checkIncident,
   describeIncident,
@@ -74,7 +74,7 @@ for (const name of [
 ]) {
   test(`${name} has a trace, and no table because PreVote is on`, async () => {
     const described = await describeLogs(samples[name]!);
-    const { model } = await checkIncident(described, {}, [check], new Budget());
+    const { model } = await checkIncident(described, {}, [answerQuestion], new Budget());
     assert.deepEqual([model?.improvement.preVote, model?.improvement.rows], ["alreadyOn", []]);
   });
 }
@@ -157,12 +157,17 @@ test("answers logs that hold only warnings, and leaves out those of other progra
 
 test("without PreVote, the table needs a known state and results that the outage bears out", async () => {
   const described = await describeLogs(samples["leader-killed-and-back-3.6.6"]!);
-  const { scenario } = (await checkIncident(described, {}, [check], new Budget())).model!;
+  const { scenario } = (await checkIncident(described, {}, [answerQuestion], new Budget())).model!;
   const outage = described.findings.outages[0]!;
   const ask = async (change: Partial<ImprovementRequest>) => {
     const { improvement } = await checkImprovement({
       ...{ outage, rounds: 2, isStateKnown: true, scenario: { ...scenario, electionTick: 3 } },
-      ...{ variant: "etcd-3.4", release: "etcd 3.4", runners: [check], budget: new Budget() },
+      ...{
+        variant: "etcd-3.4",
+        release: "etcd 3.4",
+        runners: [answerQuestion],
+        budget: new Budget(),
+      },
       ...change,
     });
     assert.deepEqual(improvement.rows, []);

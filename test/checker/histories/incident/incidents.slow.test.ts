@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { replay } from "../../../../checker/api.ts";
-import { check } from "../../../../checker/check/check.ts";
+import { answerQuestion } from "../../../../checker/check/answer.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import {
   checkIncident,
@@ -41,7 +41,12 @@ test("finds a trace in which a paused member handles several equal pre-votes", a
       await readLogHistoryOrThrow(...findRecording(seed).logs),
       {},
     );
-    const { reproductions, analyzed } = await checkIncident(described, {}, [check], new Budget());
+    const { reproductions, analyzed } = await checkIncident(
+      described,
+      {},
+      [answerQuestion],
+      new Budget(),
+    );
     const { trace, message } = reproductions.get(analyzed!)!;
     assert.ok(trace !== null && replay(trace).ok, message);
   }

@@ -39,7 +39,7 @@ test("after the leader's crash, the next election takes at least one timeout", (
 test("an inexact distribution is marked as approximate, and its verdict is unknown", async () => {
   const { code, out } = await checkRecovery("--scenario figure-8");
   assert.equal(code, 3);
-  assert.match(out, /^RecoveryTime:3s +figure-8, sync +unknown$/m);
+  assert.match(out, /^RecoveryTime:3s +figure-8, sync +unknown {2}/m);
   assert.match(out, /takes at least 3 s is ~0 %\./);
   assert.match(out, /^seconds +~0\.00/m);
 });

@@ -3,6 +3,7 @@
 import { verifyAbsentMemberCannotDisrupt } from "../../../../checker/methods/proofs/absent-member/absent-member.ts";
 import type { ModelOptions } from "../../../../checker/api.ts";
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
+import { tryProof } from "../../../support/proofs.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 
@@ -15,4 +16,4 @@ export const partition = (variant: string, options: ModelOptions = {}): ModelSet
   });
 
 export const verify = (setup: ModelSetup, maxStates = Infinity) =>
-  verifyAbsentMemberCannotDisrupt(setup, new Budget({ maxStates }));
+  tryProof(verifyAbsentMemberCannotDisrupt(setup, new Budget({ maxStates })));

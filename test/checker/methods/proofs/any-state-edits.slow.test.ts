@@ -11,6 +11,7 @@ import { Budget } from "../../../../checker/explore/budget.ts";
 import { exploreStateGraph } from "../../../../checker/methods/exhaustive/finished-search.ts";
 import { analyzeProgressProperties } from "../../../../checker/methods/exhaustive/progress-analysis.ts";
 import { proveFromAnyState } from "../../../../checker/methods/proofs/any-state/prove.ts";
+import { findProofFailure } from "../../../support/proofs.ts";
 import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
 import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
@@ -38,7 +39,7 @@ const buildSetups = (variant: string): ModelSetup[] =>
 
 async function isProved(setup: ModelSetup, step: Step): Promise<boolean> {
   const protocol = { rules: resolveSetupRules(setup), step };
-  return (await proveFromAnyState(protocol, new Budget())).failure === null;
+  return (await findProofFailure(proveFromAnyState(protocol, new Budget()))) === null;
 }
 
 /** Returns why the exact search does not confirm EventuallyStableLeader, or null if it does. */

@@ -6,7 +6,7 @@ import test from "node:test";
 import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { buildModel } from "../../../../checker/check/options/setup.ts";
-import { isAnyStateProofApplicable } from "../../../../checker/methods/proofs/any-state/applicability.ts";
+import { isAnyStateProofApplicable } from "../../../support/proofs.ts";
 import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
 import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
@@ -23,9 +23,9 @@ test("the exact search agrees on both sides of the timing inequality", async () 
     const scenario = "checker/examples/leader-down.json";
     const setup = buildModel("etcd-3.6", { scenario, electionTick, delay });
     const question = {
-      scope: "test",
+      scope: { kind: "scenario" } as const,
+      scopeName: "test",
       setup,
-      anyNetwork: null,
       properties: [eventuallyStableLeader],
     };
     const { findings } = await progressSearch.run(question, new Budget());

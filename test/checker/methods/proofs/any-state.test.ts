@@ -6,7 +6,7 @@ import test from "node:test";
 import { resolveQuestions } from "../../../../checker/check/questions.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { buildModel } from "../../../../checker/check/options/setup.ts";
-import { isAnyStateProofApplicable } from "../../../../checker/methods/proofs/any-state/applicability.ts";
+import { findProofFailure, isAnyStateProofApplicable } from "../../../support/proofs.ts";
 import { proveFromAnyState } from "../../../../checker/methods/proofs/any-state/prove.ts";
 import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
@@ -22,7 +22,7 @@ import { runQuorate } from "../../cli/in-process.ts";
 async function findFailure(variant: string, members = 3, step = stepNodeUnfrozen) {
   const setup = buildModel(variant, { members });
   const rules = resolveSetupRules(setup);
-  return (await proveFromAnyState({ rules, step }, new Budget())).failure;
+  return await findProofFailure(proveFromAnyState({ rules, step }, new Budget()));
 }
 
 test("proves the releases with PreVote, also with an even size or without CheckQuorum", async () => {
@@ -154,9 +154,11 @@ test("applies only if every fair execution satisfies the assumptions", () => {
 
 test("only a plain check asks about any state, with the largest covered delay", () => {
   const findScope = (options: ModelOptions) =>
-    resolveQuestions("etcd-3.6", options).find(({ isFromAnyState }) => isFromAnyState)?.scope;
+    resolveQuestions("etcd-3.6", options).find(({ scope }) => scope.kind === "anyState")?.scopeName;
   assert.equal(findScope({ members: 5, electionTick: 10 }), "any state, delay 3, 5 members");
-  for (const options of [{ delay: 2 }, { electionTick: 2 }, { scenario: "rejoin" }, { loss: 1 }])
+  assert.equal(findScope({ delay: 2 }), "any state, delay 1");
+  assert.equal(findScope({ electionTick: 2 }), "any state, delay 0");
+  for (const options of [{ network: "async" } as const, { scenario: "rejoin" }, { loss: 1 }])
     assert.equal(findScope(options), undefined, JSON.stringify(options));
 });
 

@@ -80,8 +80,8 @@ test("uses the exact search for an invariant that the term-by-term search does n
   );
   const alone = resolveQuestions("etcd-3.4", { network: "async" }, [oneLeader]);
   assert.deepEqual(
-    alone.map(({ anyNetwork, properties }) => [anyNetwork, properties]),
-    [[null, [oneLeader]]],
+    alone.map(({ scope, properties }) => [scope.kind, properties]),
+    [["scenario", [oneLeader]]],
   );
 });
 

@@ -16,7 +16,7 @@ import { resolveProperties } from "../../../../checker/check/options/user-files.
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { exploreUntimedModel } from "../../../../checker/methods/proofs/untimed/graph.ts";
 import {
-  isUntimedModelApplicable,
+  untimedFeatures,
   toModelMembers,
   untimedBudgetKinds,
   UntimedModel,
@@ -28,6 +28,8 @@ import { loadVariantModuleObject } from "../../../../checker/variants/load.ts";
 import type { VariantModule } from "../../../../checker/variants/types.ts";
 import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
+import { listUncoveredFeatures } from "../../../../model/cluster/features.ts";
+import { tryProof } from "../../../support/proofs.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
@@ -53,11 +55,18 @@ export const provable = [
 ];
 
 export const ask = (setup: ModelSetup, names: readonly string[]): Question => ({
-  scope: "test",
+  scope: { kind: "scenario" } as const,
+  scopeName: "test",
   setup,
-  anyNetwork: null,
   properties: resolveProperties(names),
 });
+
+/** Returns the findings of the proof, of which it has none if it gives up. */
+export const listFindings = async (
+  question: Question,
+  budget: Budget,
+): Promise<readonly Finding[]> =>
+  (await tryProof(untimedProof.run(question, budget)))?.findings ?? [];
 
 type ModuleStep = VariantModule["step"];
 
@@ -81,7 +90,7 @@ export async function provesNoPanic(condition: Condition, options: ModelOptions)
     Object.assign(step, { toString: () => String(condition) }),
   );
   const question = ask(resolveModelOptions(variant, options), ["NoPanic"]);
-  return (await untimedProof.run(question, limitStates(Infinity))).findings.length > 0;
+  return (await listFindings(question, limitStates(Infinity))).length > 0;
 }
 
 export const exampleModule = (name: string): string =>
@@ -102,7 +111,10 @@ const arbitrarySetup = fc
     const rules = { ...setup.variant.rules, preVote: true };
     return { ...setup, variant: { ...setup.variant, rules } };
   })
-  .filter((setup): setup is ModelSetup => setup !== null && isUntimedModelApplicable(setup));
+  .filter(
+    (setup): setup is ModelSetup =>
+      setup !== null && listUncoveredFeatures(setup, untimedFeatures).length === 0,
+  );
 
 async function runExactSearch(question: Question, maxStates: number): Promise<Finding[]> {
   const findings: Finding[] = [];
@@ -121,7 +133,7 @@ export async function compareWithExactSearch(
   maxStates = 30_000,
 ): Promise<number> {
   const question = ask(setup, provable);
-  const proved = (await untimedProof.run(question, limitStates(maxStates))).findings;
+  const proved = await listFindings(question, limitStates(maxStates));
   const properties = proved.map(({ property }) => property);
   const exact = await runExactSearch({ ...question, properties }, maxStates);
   for (const { property, violation, largest, gaps, vacuity } of exact) {

@@ -6,7 +6,6 @@ import test from "node:test";
 import { listExercisedInvariants } from "../../../../checker/methods/exhaustive/lasso-search.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/method.ts";
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
-import { planRuns } from "../../../../checker/check/order.ts";
 import { exploreUntimedModel } from "../../../../checker/methods/proofs/untimed/graph.ts";
 import { UntimedModel } from "../../../../checker/methods/proofs/untimed/model.ts";
 import { UntimedSteps } from "../../../../checker/methods/proofs/untimed/steps.ts";
@@ -22,6 +21,7 @@ import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { checkSetup } from "../../../support/model.ts";
 import {
   ask,
+  listFindings,
   exampleModule,
   limitStates,
   provable,
@@ -38,7 +38,7 @@ const replaceRules = (setup: ModelSetup, stepNode: typeof stepNodeUnfrozen): Unt
 
 async function listProved(variant: string | RaftVariant, options: ModelOptions): Promise<string[]> {
   const question = ask(resolveModelOptions(variant, options), provable.slice(1));
-  const { findings } = await untimedProof.run(question, limitStates(Infinity));
+  const findings = await listFindings(question, limitStates(Infinity));
   return findings.map(({ property }) => property.name);
 }
 
@@ -93,24 +93,19 @@ test("runs a leader's tick at every timer value", () => {
   assert.deepEqual([...seen], [0, 1, 2, 3, 4]);
 });
 
-test("is not planned where its argument does not apply, or an exact result is cheap", () => {
-  const isPlanned = (variant: string, options: ModelOptions): boolean =>
-    planRuns(ask(resolveModelOptions(variant, options), ["ElectionRounds"])).some(
-      ({ method }) => method === untimedProof,
-    );
-  assert.ok(isPlanned("etcd-3.5", { members: 5 }));
-  assert.ok(!isPlanned("etcd-3.5", {}));
-  assert.ok(!isPlanned("etcd-3.5", { loss: 1 }));
+test("declines where its argument does not apply", async () => {
   const uncovered: ModelOptions[] = [
     { delay: 0 },
     { dup: 1 },
     { order: "any" },
     { transfers: 1 },
     { broken: ["1--2"] },
-    { noReduction: ["abstraction"] },
     { scenario: "replace-member" },
   ];
-  for (const options of uncovered) assert.ok(!isPlanned("etcd-3.5", { members: 5, ...options }));
+  for (const options of uncovered) {
+    const question = ask(resolveModelOptions("etcd-3.5", options), ["ElectionRounds"]);
+    await assert.rejects(untimedProof.run(question, limitStates(1)), /it does not cover/);
+  }
 });
 
 test("gives up if the step function breaks an assumption", async () => {

@@ -1,0 +1,124 @@
+/** Answers one question by running methods, in the order of order.ts, until nothing is undecided. */
+
+import type { MethodKind, MethodName, Verdict } from "../../traces/format/documents.ts";
+import { BudgetSpentError } from "../explore/budget.ts";
+import type { Budget } from "../explore/budget.ts";
+import { ProofFailure } from "../methods/method.ts";
+import type { Finding, Method, MethodOutcome, Question } from "../methods/method.ts";
+import { deriveVerdict } from "../properties/evidence.ts";
+import { eventuallyStableLeader } from "../properties/progress-properties.ts";
+import { presupposesStableLeader, submitsWrite, withPremises } from "../properties/properties.ts";
+import type { Property } from "../properties/properties.ts";
+import { recordCoverage } from "../variants/coverage.ts";
+import type { ModuleCoverage } from "../variants/coverage.ts";
+import { listModuleStatements } from "../variants/load.ts";
+import { planRuns } from "./order.ts";
+
+/** The outcome of running one method on some properties of a question. */
+export interface MethodRun extends MethodOutcome {
+  readonly method: MethodName;
+  readonly kind: MethodKind;
+  /** The names of the properties that the method was given. */
+  readonly examined: readonly string[];
+  /** It is null unless the variant is a module. */
+  readonly coverage: ModuleCoverage | null;
+}
+
+/**
+ * Runs the methods on this thread. `Budget.allot` divides the time among them.
+ *
+ * @throws UsageError if a variant module or a user's property breaks its contract.
+ */
+export async function answerQuestion(question: Question, budget: Budget): Promise<MethodRun[]> {
+  // Without bounded clock skew, the model has no time, and thus no fair executions.
+  const hasTime = question.setup.searchConfig.network.skew !== "async";
+  const asked = question.properties;
+  const plan = planRuns({ ...question, properties: hasTime ? withPremises(asked) : asked });
+  const runs: MethodRun[] = [];
+  for (const [i, { method, properties: planned }] of plan.entries()) {
+    const open = planned.filter((property) => mayChangeVerdict(method, property, asked, runs));
+    if (open.length === 0) continue;
+    // An exhaustive search that runs anyway also turns upper bounds into exact worst cases.
+    const isImprovable = (property: Property): boolean =>
+      method.kind === "exhaustive" && findBest(property, runs)?.finding.upperBound !== undefined;
+    const properties = planned.filter((each) => open.includes(each) || isImprovable(each));
+    const later = plan
+      .slice(i + 1)
+      .filter((run) =>
+        run.properties.some((each) => mayChangeVerdict(run.method, each, asked, runs)),
+      );
+    const share = budget.allot(plan.length, later.length);
+    runs.push(await runMethod(method, { ...question, properties }, share));
+    if (refutesSafety(question, runs)) break;
+  }
+  return runs;
+}
+
+function mayChangeVerdict(
+  method: Method,
+  property: Property,
+  asked: readonly Property[],
+  runs: readonly MethodRun[],
+): boolean {
+  const getVerdict = (subject: Property): Verdict => {
+    const best = findBest(subject, runs);
+    return best === undefined ? "unknown" : deriveVerdict(best.finding);
+  };
+  if (getVerdict(property) !== "unknown") return false;
+  if (findBest(property, runs)?.run.method === method.name) return false;
+  const liveness = getVerdict(eventuallyStableLeader);
+  // A limit is examined even beside a livelock, because its own counterexample says more.
+  if (submitsWrite(property)) return liveness !== "violated";
+  // A sample refutes a worst case with a livelock.
+  if (method.kind === "sample" && "unit" in property && liveness === "holds") return false;
+  // A premise that was not requested matters only while a property depends on it.
+  return (
+    asked.includes(property) ||
+    asked.some((other) => presupposesStableLeader(other) && getVerdict(other) !== "violated")
+  );
+}
+
+async function runMethod(method: Method, question: Question, budget: Budget): Promise<MethodRun> {
+  const isModule = listModuleStatements(question.setup.variant) !== null;
+  const run = () => method.run(question, budget).catch(describeFailure);
+  const [running, coverage] = isModule ? recordCoverage(run) : [run(), null];
+  const outcome = await running;
+  budget.progress.done();
+  const examined = question.properties.map(({ name }) => name);
+  return { method: method.name, kind: method.kind, examined, ...outcome, coverage };
+}
+
+/** Returns the outcome of a method that gave up, so that the report can say why. */
+function describeFailure(error: unknown): MethodOutcome {
+  if (error instanceof BudgetSpentError)
+    return { findings: [], searches: [{ states: 0, stopReason: error.stopReason }] };
+  if (!(error instanceof ProofFailure)) throw error;
+  return { findings: [], searches: [{ states: 0, stopReason: null, failure: error.message }] };
+}
+
+/** A finding, and the run that made it. */
+export interface AttributedFinding {
+  readonly run: MethodRun;
+  readonly finding: Finding;
+}
+
+/** Returns the last finding that decides a property or, if none does, the last one about it. */
+export function findBest(
+  property: Property,
+  runs: readonly MethodRun[],
+): AttributedFinding | undefined {
+  const all = runs.flatMap((run) =>
+    run.findings.flatMap((finding) => (finding.property === property ? [{ run, finding }] : [])),
+  );
+  return all.findLast(({ finding }) => deriveVerdict(finding) !== "unknown") ?? all.at(-1);
+}
+
+/**
+ * Tests whether the protocol is unsafe, whatever the scenario. Its state space may then be infinite,
+ * so further searches might never end.
+ */
+export const refutesSafety = ({ scope }: Question, runs: readonly MethodRun[]): boolean =>
+  scope.kind !== "scenario" &&
+  runs.some(({ findings }) =>
+    findings.some(({ property, violation }) => violation !== null && property.kind !== "progress"),
+  );

@@ -1,0 +1,100 @@
+/**
+ * Names what a model has beyond a synchronous, reliable cluster of voters with built-in rules.
+ *
+ * Each proof and reduction lists the features that its soundness argument covers, and declines a
+ * model with any other. A budget, a scenario field or a network field that this file does not know
+ * is a feature under its own name, so a new fault is covered only where somebody has added it.
+ */
+
+import { budgetDefinitions } from "./budgets.ts";
+import type { BudgetName } from "./budgets.ts";
+import type { NetworkModel } from "./config.ts";
+import { scenarioHasMembershipChanges } from "./scenarios.ts";
+import type { Scenario } from "./scenarios.ts";
+import type { ModelSetup } from "./setup.ts";
+
+/** The features that are not simply a budget or a field, with their names in reports. */
+const derivedFeatures = {
+  module: "variant modules",
+  delay: "delayed messages",
+  unboundedDelay: "unbounded delay",
+  unboundedSkew: "unbounded clock skew",
+  reordering: "reordered messages",
+  unfairTimeouts: "timeouts that collide forever",
+  membership: "learners or membership changes",
+  staleProgress: "a leader's outdated record of its followers",
+};
+
+/** The fields of a scenario that only describe a cluster, or that a derived feature accounts for. */
+const neutralFields = [
+  "name",
+  "start",
+  "description",
+  "members",
+  "term",
+  "electionTick",
+  "tickMs",
+  "oneEntryPerAppend",
+  "budgets",
+  "targets",
+  "defaultNetwork",
+  "properties",
+  "cluster",
+  "steps",
+  "voters",
+  "learners",
+  "removedMembers",
+] as const satisfies readonly (keyof Scenario)[];
+
+export type Feature =
+  | keyof typeof derivedFeatures
+  | BudgetName
+  | Exclude<keyof Scenario, (typeof neutralFields)[number]>
+  | Exclude<keyof NetworkModel, "delay" | "order" | "skew" | "fairTimeouts">;
+
+/** Groups that shorten the lists of covered features. A new feature must not be added to these. */
+export const featureGroups = {
+  memberFaults: ["crashes", "restarts", "partitions", "heals", "soloCampaigns"],
+  linkFaults: ["broken", "flappingLinks"],
+  messageFaults: ["loss", "dup", "reordering"],
+  requests: ["proposals", "transfers", "compactions", "reads", "readRetries"],
+  asynchrony: ["delay", "unboundedDelay", "unboundedSkew", "unfairTimeouts"],
+  membership: ["membership", "reconfigurations"],
+} as const satisfies Record<string, readonly Feature[]>;
+
+/** Lists the features of a model that are not among `covered`. */
+export function listUncoveredFeatures(
+  { variant, scenario, searchConfig }: ModelSetup,
+  covered: readonly Feature[],
+): Feature[] {
+  const { delay, order, skew, fairTimeouts, ...network } = searchConfig.network;
+  const derived: Record<keyof typeof derivedFeatures, boolean> = {
+    module: variant.rules.module !== undefined,
+    delay: typeof delay === "number",
+    unboundedDelay: delay === "async",
+    unboundedSkew: skew === "async",
+    reordering: order === "any",
+    unfairTimeouts: typeof delay === "number" && fairTimeouts === false,
+    membership: scenarioHasMembershipChanges(scenario) || scenario.voters !== undefined,
+    staleProgress: scenario.cluster?.some(({ progress }) => progress !== undefined) === true,
+  };
+  const known: readonly string[] = [...neutralFields, ...covered];
+  return Object.entries({ ...derived, ...network, ...scenario, ...scenario.budgets })
+    .filter(([name, value]) => Boolean(value) && !known.includes(name))
+    .map(([name]) => name as Feature);
+}
+
+const featureNames: Partial<Record<Feature, string>> = {
+  ...derivedFeatures,
+  ...Object.fromEntries(budgetDefinitions.map(({ name, nouns }) => [name, nouns[1]])),
+  loss: "lost messages",
+  dup: "duplicated messages",
+  timers: "timers without ticks",
+  broken: "broken links",
+  flappingLinks: "flapping links",
+  pauseTicks: "pauses",
+  unlimitedFaults: "faults that never stop",
+  memberOverrides: "members with their own rules",
+};
+
+export const describeFeature = (feature: Feature): string => featureNames[feature] ?? feature;

@@ -1,0 +1,64 @@
+/** Tests that a proof or a reduction covers only the features that it lists. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { methodOrder } from "../../../checker/check/order.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { Budget, BudgetSpentError } from "../../../checker/explore/budget.ts";
+import { ProofFailure } from "../../../checker/methods/method.ts";
+import type { Question } from "../../../checker/methods/method.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { isReductionApplicable } from "../../../model/reductions/applicability.ts";
+import { reductionRegistry } from "../../../model/reductions/registry.ts";
+import { buildFixtureSetup } from "../../support/builders.ts";
+
+const addFault: Readonly<Record<string, (setup: ModelSetup) => ModelSetup>> = {
+  budget: ({ scenario, ...setup }) => {
+    const budgets = { ...scenario.budgets, diskLosses: 1 };
+    return { ...setup, scenario: { ...scenario, budgets } };
+  },
+  "scenario field": (setup) => {
+    const scenario = { ...setup.scenario, diskLosses: [2] };
+    return { ...setup, scenario };
+  },
+  "network field": ({ searchConfig, ...setup }) => {
+    const network = { ...searchConfig.network, diskLosses: 1 };
+    return { ...setup, searchConfig: { ...searchConfig, network } };
+  },
+};
+
+const questions = [
+  ...resolveQuestions("etcd-3.6", { scenario: "partition" }),
+  ...resolveQuestions("etcd-3.6", {}),
+];
+
+for (const [where, add] of Object.entries(addFault)) {
+  test(`every proof declines a fault that is an invented ${where}`, async () => {
+    const proofs = methodOrder.filter(({ kind }) => kind === "proof");
+    assert.ok(proofs.length >= 4);
+    for (const proof of proofs) {
+      const question = questions.find(({ scope }) => proof.scopes.includes(scope.kind))!;
+      const run = (setup: ModelSetup) => {
+        const asked: Question = { ...question, setup, properties: proof.plan(question)[0]! };
+        return proof.run(asked, new Budget({ maxStates: 0 }));
+      };
+      // Without the fault, the proof starts, and only the limit stops it.
+      await run(question.setup).catch((error) => assert.ok(error instanceof BudgetSpentError));
+      await assert.rejects(
+        run(add(question.setup)),
+        new ProofFailure("it does not cover diskLosses"),
+      );
+    }
+  });
+
+  test(`every reduction declines a fault that is an invented ${where}`, () => {
+    const setup = buildFixtureSetup();
+    for (const [name, { argument }] of Object.entries(reductionRegistry)) {
+      // These two only delay a random choice, and stop a search that no read can follow.
+      if (["lazy timeouts", "finished reads"].includes(name)) continue;
+      assert.ok(isReductionApplicable(argument!, setup), name);
+      assert.ok(!isReductionApplicable(argument!, add(setup)), name);
+    }
+  });
+}

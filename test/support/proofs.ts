@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+
+import { BudgetSpentError } from "../../checker/explore/budget.ts";
+import { ProofFailure } from "../../checker/methods/method.ts";
+import { assertAnyStateProofApplies } from "../../checker/methods/proofs/any-state/applicability.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+
+/** Returns the result of a proof, or null if it gives up. */
+export async function tryProof<Result>(proof: Promise<Result>): Promise<Result | null> {
+  try {
+    return await proof;
+  } catch (error) {
+    if (error instanceof ProofFailure || error instanceof BudgetSpentError) return null;
+    throw error;
+  }
+}
+
+/** Returns the reason why a proof gives up, or null if it succeeds. */
+export async function findProofFailure(proof: Promise<unknown>): Promise<string | null> {
+  try {
+    await proof;
+    return null;
+  } catch (error) {
+    if (error instanceof ProofFailure) return error.message;
+    throw error;
+  }
+}
+
+export function isAnyStateProofApplicable(setup: ModelSetup): boolean {
+  try {
+    assertAnyStateProofApplies(setup);
+    return true;
+  } catch (error) {
+    assert.ok(error instanceof ProofFailure, String(error));
+    return false;
+  }
+}
