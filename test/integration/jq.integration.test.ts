@@ -17,7 +17,7 @@ requireProgram("jq", "jq");
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
 const commands = read("traces/README.md").match(/^jq .*$/gm) ?? [];
-const [afterStep, leaderChanges, rejections, cycle] = commands.map((command) =>
+const [afterStep, leaderChanges, rejections, delays, cycle] = commands.map((command) =>
   execSync(command, { cwd: repositoryRoot, encoding: "utf8" })
     .trimEnd()
     .split("\n")
@@ -49,6 +49,17 @@ test("the time of each change of leader", () => {
 test("all rejected votes", () => {
   const logged = read("traces/examples/incident.txt").match(/\] rejected MsgVote from/g);
   assert.equal(rejections?.length, logged?.length);
+});
+
+test("the delay of each message", () => {
+  const expected = incident.steps.flatMap(({ action, timeMs }) => {
+    if (action.kind !== "deliver") return [];
+    const { id, type } = action.message;
+    const sending = incident.steps.find(({ sent }) => sent.some((message) => message.id === id))!;
+    return { id, type, delayMs: timeMs! - sending.timeMs! };
+  });
+  assert.deepEqual(delays, expected);
+  assert.ok(expected.some(({ delayMs }) => delayMs > 0));
 });
 
 test("the steps of the cycle", () => {

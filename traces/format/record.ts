@@ -3,7 +3,7 @@
  * `RecordableClusterModel`.
  */
 
-import { maxBy, pickBy } from "es-toolkit";
+import { maxBy, omit, pickBy } from "es-toolkit";
 
 import { overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
@@ -18,6 +18,7 @@ import type { VersionRules } from "../../model/raft/rules.ts";
 import { formatRaftEventAsLogLine } from "./raft-lines.ts";
 import type { FieldChanges, TraceStateChanges, Trace, TraceClaim, TraceStep } from "./documents.ts";
 import { nameMembers, numberMembers } from "./member-names.ts";
+import { createMessageLinker } from "./message-ids.ts";
 import type { TraceEnvironmentState, TraceMemberState, TraceMessage } from "./model-schema.ts";
 import { createTickCounter, hasCommonTime } from "./step-times.ts";
 import { isJsonEqual } from "../util/json-diff.ts";
@@ -83,7 +84,7 @@ export function recordTrace(
   };
   return {
     format: "quorate-trace",
-    version: 3,
+    version: 4,
     claim,
     reason,
     ...settings,
@@ -124,6 +125,7 @@ export function createStepRecorder(
 ): (step: ClusterStepWithOutputs, index: number) => TraceStep {
   const idOf = (node: NodeId): string => (node === 0 ? "0" : members[node - 1]!.id);
   const countTicks = createTickCounter();
+  const linkMessages = createMessageLinker();
   let before = initial;
   return ({ action, events, sent, after }, index) => {
     const tick = countTicks(action, after.localStates);
@@ -133,7 +135,7 @@ export function createStepRecorder(
     const changes = diffStates(before, after, members);
     const summaries = after.localStates.map(({ up, node: { term, role } }) => ({ up, term, role }));
     before = after;
-    return {
+    return linkMessages({
       index,
       tick,
       timeMs: hasCommonTime(network) ? tick * scenarioSettings.tickMs : null,
@@ -144,7 +146,7 @@ export function createStepRecorder(
       leader: findLeader(after, members),
       members: keyByName(summaries, members),
       hash: hashOf(after),
-    };
+    });
   };
 }
 
@@ -160,9 +162,13 @@ function toTraceAction(
 }
 
 /** Tests whether a step of a trace records this action of the model. */
-export const recordsAction = (step: TraceStep, action: ClusterAction, members: Members): boolean =>
-  step.action.kind === action.kind &&
-  isJsonEqual({ member: step.member, action: step.action }, toTraceAction(action, members));
+export function recordsAction(step: TraceStep, action: ClusterAction, members: Members): boolean {
+  const { member, action: recorded } = step;
+  if (recorded.kind !== action.kind) return false;
+  const withoutId =
+    "message" in recorded ? { ...recorded, message: omit(recorded.message, ["id"]) } : recorded;
+  return isJsonEqual({ member, action: withoutId }, toTraceAction(action, members));
+}
 
 const keyByName = <Value>(values: readonly Value[], members: Members): Record<string, Value> =>
   Object.fromEntries(values.map((value, i) => [members[i]!.name, value]));

@@ -118,6 +118,8 @@ test("exports a lasso in ITF, but has no client history for it", async () => {
   const text = await exportTrace(trace, "itf");
   const { vars, states, loop } = JSON.parse(text, (key, value: unknown) => {
     assert.ok(value !== null && (typeof value !== "number" || key === "index" || key === "loop"));
+    // itf-py makes a named tuple of each record, so no field may be a Python keyword.
+    assert.doesNotMatch(key, /^(from|in|is|as|if|for|not|and|or|with|class|global|pass|_.*)$/);
     return value;
   }) as { vars: string[]; states: Record<string, unknown>[]; loop: number };
   assert.deepEqual([states.length, loop], [trace.steps.length + 1, trace.claim.cycle?.start]);

@@ -11,12 +11,14 @@ import type { SearchConfig } from "../../../model/cluster/config.ts";
 import { builtInScenarios } from "../../../model/cluster/scenarios.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
+import type { TraceMessage } from "../../../traces/format/model-schema.ts";
 import { formatTraceAsLogLines } from "../../../traces/render/text-export.ts";
 import type {
+  ModelClusterState,
   RecordableClusterModel,
   ClusterStepWithOutputs,
 } from "../../../traces/format/record.ts";
-import { readScenario, recordTrace } from "../../../traces/format/record.ts";
+import { readScenario, recordTrace, toTraceMessage } from "../../../traces/format/record.ts";
 import type { TraceHeader } from "../../../traces/format/record.ts";
 import type { TraceReplayResult } from "../../../traces/format/replay.ts";
 import { replayTraceSteps } from "../../../traces/format/replay.ts";
@@ -84,6 +86,25 @@ const faultyNetwork: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
   por: false,
 });
 
+/** Asserts that the messages whose IDs were sent, but not delivered or lost, are those in the inboxes. */
+export function assertIdsFollowInboxes(trace: Trace, states: readonly ModelClusterState[]): void {
+  const inFlight = new Map<number | undefined, TraceMessage>();
+  const sort = (messages: TraceMessage[]) => messages.map((one) => JSON.stringify(one)).sort();
+  for (const { index, action, sent, lost = [] } of trace.steps) {
+    if ("message" in action) {
+      const { id, ...content } = action.message;
+      assert.deepEqual(inFlight.get(id), content);
+      if (action.kind === "deliver") inFlight.delete(id);
+    }
+    for (const { id, ...content } of sent) inFlight.set(id, content);
+    for (const id of lost) assert.ok(inFlight.delete(id));
+    const queued = states[index + 1]!.localStates.flatMap(({ inbox }) =>
+      inbox.map(({ message }) => toTraceMessage(message, trace.members)),
+    );
+    assert.deepEqual(sort([...inFlight.values()]), sort(queued), `step ${index}`);
+  }
+}
+
 export function testRandomWalks(runs: number): void {
   test("random walks of the cluster model can be parsed, replayed and exported", (context) => {
     const anyVariant = fc.constantFrom(...etcdVariants.map(({ name }) => name));
@@ -99,6 +120,7 @@ export function testRandomWalks(runs: number): void {
         assert.deepEqual(parsed.value, JSON.parse(JSON.stringify(trace)));
         const replayed = replay(parsed.value);
         assert.ok(replayed.ok, JSON.stringify(replayed));
+        assertIdsFollowInboxes(parsed.value, replayed.states);
         const lines = formatTraceAsLogLines(parsed.value).split("\n").length - 1;
         assert.equal(lines, trace.steps.flatMap(({ log }) => log).length);
       }),

@@ -16,6 +16,7 @@ import { readScenario, recordTrace } from "../../../traces/format/record.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import {
+  assertIdsFollowInboxes,
   createMachine,
   createSetup,
   recordWalk,
@@ -105,4 +106,23 @@ test("names the members in a scenario's settings, and rejects an unknown name", 
     ok: false,
     error: 'scenarioSettings: unknown member "sn-3"; expected one of "mn-0", "mn-1", "sn-2".',
   });
+});
+
+test("message IDs follow the inboxes through crashes, partitions and open-ended pauses", () => {
+  const setup = createSetup("etcd-3.4+prevote", "leader-crash", withoutPor);
+  const budgets = { ...setup.scenario.budgets, crashes: 3, restarts: 3, partitions: 3, heals: 3 };
+  const scenario: Scenario = { ...setup.scenario, budgets, openEndedPauses: true };
+  const causes = new Set<string>();
+  for (let stride = 1; stride <= 12; stride += 1) {
+    const choices = Array.from({ length: 150 }, (_, i) => (i * i * stride) % 101);
+    const trace = recordWalk({ ...setup, scenario }, choices, false);
+    const replayed = replay(trace);
+    assert.ok(replayed.ok);
+    assertIdsFollowInboxes(trace, replayed.states);
+    for (const { action, lost } of trace.steps) if (lost !== undefined) causes.add(action.kind);
+  }
+  assert.deepEqual(
+    ["crash", "isolate", "tick"].filter((kind) => !causes.has(kind)),
+    [],
+  );
 });

@@ -3,10 +3,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import test from "node:test";
+import { gunzipSync } from "node:zlib";
 import type { TestContext } from "node:test";
 
 import fc from "fast-check";
 
+import { replay } from "../../../checker/api.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type {
   RecoveryTimeOdds,
@@ -119,16 +121,13 @@ test("randomly generated documents are unchanged after serializing and parsing",
   for (const document of [report, variantFile]) assertRoundTrip(context, document);
 });
 
-test("reads a version-3 trace whose rules have the former field `bug: null`", () => {
-  const text = readFileSync(
-    new URL("../../../traces/examples/livelock.trace.json", import.meta.url),
-    "utf8",
-  );
-  const parseWith = (bug: string | null) =>
-    parseQuorateDocument(
-      "quorate-trace",
-      text.replace('"rules": {', `$& "bug": ${JSON.stringify(bug)},`),
-    );
-  assert.deepEqual(parseWith(null), parseQuorateDocument("quorate-trace", text));
-  assert.deepEqual([parseWith(null).ok, parseWith("minorityQuorum").ok], [true, false]);
+test("a trace that an earlier release wrote in version 3 replays, with message IDs", () => {
+  const text = gunzipSync(readFileSync(new URL("version-3.trace.json.gz", import.meta.url)));
+  const parse = (bug: string) =>
+    parseQuorateDocument("quorate-trace", String(text).replace('"bug": null', `"bug": ${bug}`));
+  const parsed = parse("null");
+  assert.ok(parsed.ok);
+  assert.equal(parsed.value.version, 4);
+  assert.ok(replay(parsed.value).ok);
+  assert.equal(parse('"minorityQuorum"').ok, false);
 });
