@@ -30,9 +30,10 @@ export const methodOrder: readonly Method[] = [
   wideRandomSearch,
   absentMemberProof,
   anyStateProof,
-  // A small model is left to the exhaustive search, which finds exact worst cases and short lassos.
-  limitStates(invariantSearch, 100_000),
-  limitStates(progressSearch, 200_000),
+  // A small model is left to the exhaustive search, which finds shorter lassos than the next two
+  // methods. It alone finds exact worst cases, so those are worth a longer try.
+  limitStates(invariantSearch, () => 100_000),
+  limitStates(progressSearch, (property) => ("unit" in property ? 200_000 : 10_000)),
   faultFreeLassoSearch,
   faultyLassoSearch,
   untimedProof,
@@ -61,13 +62,14 @@ export const methodTitles: Readonly<Record<MethodName, string>> = {
   "markov-chain": "Markov chain",
 };
 
-/** Returns a method that gives up at `maxStates`, and then reports only what is final. */
-function limitStates(method: Method, maxStates: number): Method {
+/** Returns a method that gives up at a number of states, and then reports only what is final. */
+function limitStates(method: Method, getMaxStates: (property: Property) => number): Method {
   const isFinal = ({ gaps, violation, largest }: Finding): boolean =>
     gaps.length === 0 || (violation !== null && typeof largest !== "number");
   return {
     ...method,
     async run(question, budget) {
+      const maxStates = Math.max(...question.properties.map(getMaxStates));
       const limit = Math.min(maxStates, budget.limits.maxStates);
       const outcome = await method.run(question, budget.with({ maxStates: limit }));
       if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
