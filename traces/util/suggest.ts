@@ -1,5 +1,6 @@
 /** Suggests corrections for a misspelled name. */
 
+import { minBy } from "es-toolkit";
 import leven from "leven";
 
 /**
@@ -16,6 +17,13 @@ export function suggestSimilarNames(name: string, known: readonly string[]): rea
     .slice(0, 3)
     .map(({ candidate }) => candidate);
 }
+
+/** Returns the known name that is closest to `name`, however far. A name that it contains is preferred. */
+export const findNearestName = (name: string, known: readonly string[]): string | undefined =>
+  minBy(
+    known,
+    (other) => editDistance(name, other) - (name.toLowerCase().includes(other) ? name.length : 0),
+  );
 
 const maxListedNames = 8;
 

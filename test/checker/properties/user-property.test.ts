@@ -45,8 +45,6 @@ test("passes a user property a frozen state that has member names and omits time
         {
           name: names[0],
           role: "leader",
-          timeout: undefined,
-          timeoutOpen: undefined,
           inbox: [{ type: "MsgVote" }],
           progress: names.map((member) => ({ member, match: 6 })),
         },
@@ -55,6 +53,7 @@ test("passes a user property a frozen state that has member names and omits time
       environment: { remainingBudget: { crashes: 0 } },
     },
   ]);
+  assert.ok(!("timeout" in views[0]!.members[0]!) && !("timeoutOpen" in views[0]!.members[0]!));
   assert.ok(Object.isFrozen(views[0]!.members[0]!.progress[0]));
   assertFieldsEqual(state, {
     localStates: members.map(toObservableMemberState),
@@ -121,4 +120,30 @@ test("reports the function name when a user's function throws", () => {
       /checkTransition threw/,
     );
   }
+});
+
+test("rejects a property that reads an unknown field, and names the nearest one", () => {
+  type Loose = Record<string, Record<string, unknown>>;
+  const first = ({ members }: StateView) => members[0] as unknown as Loose;
+  const cases: [(view: StateView) => unknown, RegExp][] = [
+    [(view) => first(view)["state"], /"state" in members\. The nearest name is "role"/],
+    [(view) => first(view)["commitIndex"], /nearest name is "commit"/],
+    [(view) => first(view)["currentTerm"], /nearest name is "term"/],
+    [(view) => first(view)["log"]!["length"], /"length" in log.*expected one of base, runs/],
+    [(view) => first(view)["progress"]!["match"], /"match" of progress, which is an array/],
+    [(view) => (view as unknown as Loose)["member"], /nearest name is "members"/],
+  ];
+  for (const [read, message] of cases) {
+    const { relevant } = adapt({ relevant: (view: StateView) => read(view) === 0 });
+    assert.throws(() => relevant(state), { name: "UsageError", message });
+  }
+  const readAbsent = ({ members: [leader], environment }: StateView) =>
+    JSON.stringify([
+      leader,
+      leader!.applied,
+      leader!.inbox[0]!.reject,
+      leader!.inbox[9],
+      environment.remainingBudget.reads,
+    ]) !== "";
+  assert.ok(adapt({ relevant: readAbsent }).relevant(state));
 });
