@@ -63,7 +63,7 @@ export function explainUnfairTimeouts(setup: ModelSetup): string | null {
 }
 
 /**
- * Ticks the possible states of one member until it asks for votes or pre-votes.
+ * Ticks the possible states of one member until it starts an election.
  *
  * @returns The possible numbers of ticks, in ascending order, and the states after the lowest one.
  */

@@ -212,8 +212,8 @@ function dropsLastWrite(
   const writer = linked.find(({ id }) => members[id - 1]!.name === steps[write]!.member);
   if (leader === undefined || writer === undefined) return false;
   return states.slice(write).every(({ localStates }) => {
-    // The client would retry once the member knows of a leader.
-    if (!knowsLeader(writer) && knowsLeader(localStates[writer.id - 1]!.node)) return false;
+    // The client would try the leader, once the member knows of one.
+    if (writer !== leader && knowsLeader(localStates[writer.id - 1]!.node)) return false;
     const { role, term, log } = localStates[leader.id - 1]!.node;
     return role !== "leader" || term !== leader.term || lastIndex(log) <= lastIndex(leader.log);
   });

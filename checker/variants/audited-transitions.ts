@@ -169,7 +169,7 @@ function extractRestartedNode(
 ): NodeState {
   // This restart precedes the initial state, so the invariants would not detect a loss of
   // persistent state. Check for that here.
-  const keepsState = (["term", "vote", "commit", "log"] as const).every((field) =>
+  const keepsState = (["term", "vote", "log"] as const).every((field) =>
     isJsonEqual(node[field], branch?.step.node[field]),
   );
   if (
@@ -181,7 +181,7 @@ function extractRestartedNode(
     return branch.step.node;
   throw new UsageError(
     `${file}: the scenario begins just after a restart, so the module's restart step must produce a single state with ` +
-      "a single range of timeouts. The step must also preserve the member's term, vote, commit index and log, and must not send messages. To check this module, use --scenario partition, which begins before the restart.",
+      "a single range of timeouts. The step must also preserve the member's term, vote and log, and must not send messages. To check this module, use --scenario partition, which begins before the restart.",
   );
 }
 

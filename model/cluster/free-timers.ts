@@ -10,15 +10,23 @@
  *
  * States that differ only in their timer values are therefore merged into one. The `expiries` and
  * `heartbeats` budgets limit the number of election timeouts and heartbeats.
+ *
+ * A variant module may use its timers in any way, so it takes each step with every value that a
+ * merged state stands for. Timers outside etcd's ranges are not merged, and are counted exactly.
  */
 
-import { createTimeoutWithLowerBound } from "../raft/election.ts";
-import type { NodeState } from "../raft/node.ts";
+import { range, uniqBy } from "es-toolkit";
+
+import { computeMaxElectionTimeout, createTimeoutWithLowerBound } from "../raft/election.ts";
+import type { InputWithoutTimeoutDraws } from "../raft/inputs.ts";
+import type { NodeState, PeerProgress } from "../raft/node.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import { memoizeByObject } from "../memoize.ts";
 import type { BudgetKind } from "./environment.ts";
-import { nodeStateKey } from "./member.ts";
+import { messageKey, nodeStateKey } from "./member.ts";
 import type { Member } from "./member.ts";
+import type { StepCache, StepOutcomeWithProbability } from "./step-cache.ts";
+import { startsElection } from "./variant-modules.ts";
 
 /** A tick on which an election timer or a heartbeat timer expires. */
 interface TimerExpiry {
@@ -28,7 +36,8 @@ interface TimerExpiry {
    * check, and false means that it sends heartbeats.
    */
   readonly fires: boolean;
-  readonly spends: BudgetKind;
+  /** Null for a module's tick that sends nothing, but may change its state. */
+  readonly spends: BudgetKind | null;
 }
 
 /**
@@ -40,14 +49,12 @@ export function listFreeTimerExpiryChoices(
   rules: RaftRules,
 ): readonly TimerExpiry[] {
   const { node } = member;
-  if (node.role !== "leader") return [{ member, fires: true, spends: "expiries" }];
+  const expiry = { member, fires: true, spends: "expiries" } as const;
+  const heartbeat = { member, fires: false, spends: "heartbeats" } as const;
+  if (rules.module !== undefined) return [expiry, heartbeat, { ...heartbeat, spends: null }];
+  if (node.role !== "leader") return [expiry];
   const withoutQuorum = { ...member, node: beforeFailedQuorumCheck(rules)(node) };
-  return [
-    { member, fires: false, spends: "heartbeats" },
-    ...(rules.checkQuorum
-      ? [{ member: withoutQuorum, fires: true, spends: "expiries" } as const]
-      : []),
-  ];
+  return rules.checkQuorum ? [heartbeat, { ...expiry, member: withoutQuorum }] : [heartbeat];
 }
 
 /** Returns a copy of a leader's state in which the next tick fails the quorum check. */
@@ -66,7 +73,9 @@ export function createTimerValueCanonicalizer(
   return memoizeByObject((node) => {
     const rules = memberRules[node.id - 1];
     if (rules === undefined) throw new Error(`member ${node.id} has no rules`);
-    const normalized = { ...node, ...representativeTimers(node, rules) };
+    if (!hasOrdinaryTimers(node, rules)) return node;
+    const { maxTimeout, ...others } = node;
+    const normalized = { ...others, ...representativeTimers(node, rules) };
     return nodeStateKey(normalized) === nodeStateKey(node) ? node : normalized;
   });
 }
@@ -81,3 +90,72 @@ const representativeTimers = (
   heartbeatElapsed: 0,
   progress: progress.map((peer) => ({ ...peer, recentActive: true })),
 });
+
+/** Returns the number of values of the election timer. A non-voter's stops at two timeouts. */
+const countElapsedValues = ({ role }: NodeState, { electionTick }: RaftRules): number =>
+  role === "leader" ? electionTick : 2 * electionTick + 1;
+
+const hasOrdinaryTimers = (node: NodeState, rules: RaftRules): boolean =>
+  node.timeout >= rules.electionTick &&
+  (node.maxTimeout ?? node.timeout) <= computeMaxElectionTimeout(rules) &&
+  node.electionElapsed < countElapsedValues(node, rules) &&
+  node.heartbeatElapsed < rules.heartbeatTick;
+
+/** Lists the nodes that are merged with `node`. Its open timeout already stands for every value. */
+function listTimerValues(node: NodeState, rules: RaftRules): NodeState[] {
+  if (!hasOrdinaryTimers(node, rules)) return [node];
+  let progresses: PeerProgress[][] = [[]];
+  for (const peer of node.progress) {
+    const peers = [true, false].map((recentActive) => ({ ...peer, recentActive }));
+    progresses = progresses.flatMap((others) => peers.map((next) => [...others, next]));
+  }
+  return range(countElapsedValues(node, rules)).flatMap((electionElapsed) =>
+    range(rules.heartbeatTick).flatMap((heartbeatElapsed) =>
+      progresses.map((progress) => ({ ...node, electionElapsed, heartbeatElapsed, progress })),
+    ),
+  );
+}
+
+/**
+ * Gives each step of a module its outcomes with all timer values. A tick fires if it starts an
+ * election or changes the role.
+ *
+ * @param screening - The same steps without the costly audit of term normalization, which only the
+ *   distinct outcomes then undergo.
+ */
+export function withAllTimerValues(
+  steps: StepCache,
+  screening: StepCache,
+  memberRules: readonly RaftRules[],
+): StepCache {
+  const normalize = createTimerValueCanonicalizer(memberRules);
+  const outcomeKey = ({ step: { node, sent, panic, readStates } }: StepOutcomeWithProbability) =>
+    JSON.stringify([nodeStateKey(normalize(node)), sent.map(messageKey), panic, readStates]);
+  const listOutcomes = (node: NodeState, input: InputWithoutTimeoutDraws) => {
+    const inputs =
+      input.kind === "tick" ? [false, true].map((fires) => ({ ...input, fires })) : [input];
+    const calls = listTimerValues(node, memberRules[node.id - 1]!).flatMap((timed) =>
+      inputs.map((each) => [timed, each] as const),
+    );
+    const distinct = uniqBy(calls, (call) =>
+      screening
+        .outcomes(...call)
+        .map(outcomeKey)
+        .join(),
+    );
+    return uniqBy(
+      distinct.flatMap((call) => steps.outcomes(...call)),
+      outcomeKey,
+    ).filter(
+      ({ step }) =>
+        input.kind !== "tick" ||
+        input.fires === (step.node.role !== node.role || startsElection({ step })),
+    );
+  };
+  const cache: Record<string, StepOutcomeWithProbability[]> = {};
+  return {
+    ...steps,
+    outcomes: (node, input) =>
+      (cache[nodeStateKey(node) + JSON.stringify(input)] ??= listOutcomes(node, input)),
+  };
+}

@@ -66,9 +66,16 @@ export function getVariantModuleTransitions(rules: VersionRules): VariantModuleT
   return transitions;
 }
 
-/** Tests whether a step asks for votes or pre-votes. */
-export function startsElection({ step }: TimeoutDrawOutcome): boolean {
-  return step.sent.some(({ type }) => type === "MsgVote" || type === "MsgPreVote");
+/**
+ * Tests whether a tick starts an election. Asking for votes or pre-votes is not enough, because a
+ * module may repeat its requests while the election timer keeps running.
+ */
+export function startsElection({ step }: Pick<TimeoutDrawOutcome, "step">): boolean {
+  if (!step.sent.some(({ type }) => type === "MsgVote" || type === "MsgPreVote")) return false;
+  return (
+    step.node.electionElapsed === 0 ||
+    step.events.some(({ kind }) => kind === "becameCandidate" || kind === "becamePreCandidate")
+  );
 }
 
 /**

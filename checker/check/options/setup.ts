@@ -42,7 +42,7 @@ import {
   isModuleOrLibraryVariantName,
   loadModuleOrEtcdLibraryVariant,
 } from "../../variants/load.ts";
-import { hasUserModule, mutantVariants } from "../../variants/mutants.ts";
+import { mutantVariants } from "../../variants/mutants.ts";
 
 export const variantsAndMutants: readonly RaftVariant[] = [...etcdVariants, ...mutantVariants];
 
@@ -100,11 +100,6 @@ export function buildModel(
   const targets =
     options.targets?.map((name) => parseMemberNameOrNumber(name, names, "--targets")) ??
     resizeTargets(scenario.targets, members);
-  if (hasUserModule(variant.rules) && searchConfig.network.timers === "free") {
-    throw new UsageError(
-      `${variant.name}: reads on the asynchronous network use a timer abstraction that is not verified for variant modules. Use --network sync or --delay N.`,
-    );
-  }
   return {
     variant,
     scenario: {

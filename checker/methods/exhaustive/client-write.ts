@@ -4,8 +4,8 @@
  * The write is submitted once the cluster has settled: its leader is stable, and its state lies on
  * a fair cycle. Every fair execution that has a stable leader ends among such states. The write may
  * be submitted at any point of the cycle, and to any member that is connected to the leader. No
- * fault follows it. A member that knows of no leader may drop the write, provided that it later
- * learns of one, so that the client can retry.
+ * fault follows it. Only the leader must accept the write. Another member may drop it, as with
+ * etcd's DisableProposalForwarding, provided that it eventually knows of a leader for the client to try.
  *
  * With the built-in rules, one order of deliveries is enough, for the reasons given in
  * model/reductions/stable-leader.ts: the leader appends the one entry whenever it arrives, and then
@@ -60,7 +60,7 @@ export function listSettledStates(explored: ClusterSearchResult): number[] {
 interface EnvironmentWithWrite extends ClusterEnvironment {
   /**
    * The process indexes of the members to which the write may be submitted. Afterward, only the
-   * member that received it remains, and only if it knew of no leader.
+   * member that received it remains, and only if it was not the leader.
    */
   readonly writers: readonly number[];
   /** Whether a leader has appended an entry since the write was submitted. */
@@ -69,7 +69,7 @@ interface EnvironmentWithWrite extends ClusterEnvironment {
 
 interface EffectWithWrite extends SharedEffect {
   readonly appends?: boolean;
-  readonly isLeaderless?: boolean;
+  readonly mayDrop?: boolean;
 }
 
 /** Converts a settled state to an initial state of {@link withClientWrite}. */
@@ -148,7 +148,7 @@ export function withClientWrite(
       const result = cluster.guard(shared, effect);
       if (result.shared === null) return result;
       const isSubmitted = result.shared.remainingBudget.proposals === 0;
-      const waiting = effect.isLeaderless === true ? [effect.processIndex] : [];
+      const waiting = effect.mayDrop === true ? [effect.processIndex] : [];
       const after: EnvironmentWithWrite = {
         ...result.shared,
         writers: effect.spends === "proposals" ? waiting : writers,
@@ -165,6 +165,6 @@ function trackWrite({ node }: Member, transition: ModelMemberTransition): ModelM
   const appends = staysLeader && lastIndex(after.log) > lastIndex(node.log);
   if (!appends && transition.kind !== "propose") return transition;
   const effect = transition.sharedEffect ?? createSharedEffect(transition.localState);
-  const sharedEffect: EffectWithWrite = { ...effect, appends, isLeaderless: !knowsLeader(node) };
+  const sharedEffect: EffectWithWrite = { ...effect, appends, mayDrop: node.role !== "leader" };
   return { ...transition, sharedEffect };
 }

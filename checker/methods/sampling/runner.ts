@@ -91,11 +91,13 @@ export const observeNode = (node: NodeState): ObservableMemberState =>
 export function listViolatedInvariants(
   properties: readonly ClusterInvariant[],
   before: NodeState,
+  input: InputWithoutTimeoutDraws,
   { node, panic }: RaftStepResult,
   others: readonly NodeState[] = [],
 ): ClusterInvariant[] {
   if (properties.length === 0) return [];
-  const [earlier, after] = [observeNode(before), { ...observeNode(node), panic }];
+  const earlier = { ...observeNode(before), up: input.kind !== "restart" };
+  const after = { ...observeNode(node), panic };
   if (isPlainDataEqual(earlier, after)) return [];
   const state = { localStates: [after, ...others.map(observeNode)], shared: unreadSharedState };
   return properties.filter(
@@ -178,7 +180,7 @@ export class ScheduleRunner {
     do {
       result = this.step(node, input, rules);
       reads &&= advanceReads(reads, { node, input, rules, result });
-      [violated] = listViolatedInvariants(this.properties, node, result, others);
+      [violated] = listViolatedInvariants(this.properties, node, input, result, others);
       if (reads?.clients.stale) violated ??= this.properties.find(({ kind }) => kind === "reads");
       if (result.panic !== null && violated === undefined) return null;
       node = result.node;

@@ -25,6 +25,14 @@ const neverForwardsWrites: VariantModule = {
   },
 };
 
+const dropsLeadersWrite: VariantModule = {
+  extends: "etcd-3.5",
+  step: (node, input, rules, base) =>
+    input.kind === "propose" && node.role === "leader"
+      ? { node, sent: [], events: [] }
+      : base(node, input, rules),
+};
+
 const neverRecordsLeader: VariantModule = {
   extends: "etcd-3.5",
   step(before, input, rules, base) {
@@ -34,9 +42,14 @@ const neverRecordsLeader: VariantModule = {
 };
 
 testEventuallyCommitted([
-  ["drops a follower's write", neverForwardsWrites],
+  ["drops the leader's write", dropsLeadersWrite],
   ["never records the leader", neverRecordsLeader],
 ]);
+
+test("EventuallyCommitted holds without forwarding, because the client tries the leader", async () => {
+  const config = { variant: neverForwardsWrites, ...healthy };
+  assert.deepEqual(await listVerdicts(config, "EventuallyCommitted"), ["holds"]);
+});
 
 test("EventuallyCommitted exempts a member that is not connected to the leader", async () => {
   const config = { variant: "etcd-3.5", ...healthy, broken: ["mn-0->sn-2"] };

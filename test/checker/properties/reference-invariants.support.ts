@@ -94,7 +94,9 @@ const referenceInvariants: Readonly<Record<string, ViolationCheck>> = {
       previous.term === current.term && previous.vote !== 0 && previous.vote !== current.vote,
   ),
   TermMonotonic: someStep((previous, current) => current.node.term < previous.node.term),
-  CommitMonotonic: someStep((previous, current) => current.node.commit < previous.node.commit),
+  CommitMonotonic: someStep(
+    (previous, current) => previous.up && current.node.commit < previous.node.commit,
+  ),
   CommittedEntriesSurvive: someStep((previous, current) =>
     lacksEntryUpTo(current.node.log, previous.node.log, previous.node.commit),
   ),

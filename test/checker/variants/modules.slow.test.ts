@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import { replay } from "../../../checker/api.ts";
 import { check } from "../../support/api.ts";
 import { runCheckAndParseReport } from "./support.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
@@ -73,4 +74,36 @@ test("a module that votes twice fails the default check", async () => {
       ({ property, verdict }) => property === "VoteOncePerTerm" && verdict === "violated",
     ),
   );
+});
+
+test("a restart may lose the commit index, but no other step, and no committed entry with it", async () => {
+  const forget = "commit: node.log.base.last";
+  const onRestart = (fields: string) =>
+    `if (input.kind === "restart") return base({ ...node, ${fields} }, input, rules)`;
+  for (const [body, property, verdict] of [
+    [onRestart(forget), "CommitMonotonic", "holds"],
+    [onRestart(`${forget}, log: { ...node.log, runs: [] }`), "CommittedEntriesSurvive", "violated"],
+    [`if (r.node.role === "candidate") return set({ ${forget} })`, "CommitMonotonic", "violated"],
+  ] as const) {
+    for (const scope of [
+      { maxEntries: 1 },
+      { scenario: "leader-crash", electionTick: 2, proposals: 0, preVote: true },
+    ]) {
+      const { results } = await check(
+        { variant: writeModule(body), ...scope },
+        { properties: [property] },
+      );
+      assert.equal(results[0]?.verdict, verdict, `${body} in ${JSON.stringify(scope)}`);
+    }
+  }
+});
+
+test("the scenario reads checks a module, and finds a stale read that depends on a timer", async () => {
+  const config = { scenario: "reads", electionTick: 2, reads: 1, readRetries: 0 };
+  assert.equal((await check({ variant: unchanged, ...config })).results[0]?.verdict, "holds");
+  const variant =
+    writeModule(`if (input.kind === "readIndex" && node.role === "leader" && node.electionElapsed === 1)
+    return { node, sent: [], events: [], readStates: [{ context: input.context, index: node.log.runs.at(-1).last }] }`);
+  const { traces } = await check({ variant, ...config });
+  assert.ok(replay(traces["LinearizableReads"]!).ok);
 });

@@ -298,7 +298,7 @@ export class MemberReachableStatesCache {
     );
     const step = { node: before, input };
     if (!obeysTermOrder(before, outcome)) this.brokenAssumption ??= { name: "termOrder", step };
-    const violations = listViolatedInvariants(safetyProperties, before, outcome);
+    const violations = listViolatedInvariants(safetyProperties, before, input, outcome);
     const violated = selectInvariantsAsBitmask((property) => violations.includes(property));
     if (node.term !== currentTermPlaceholder) {
       // The search of the term in which this step ends must have a counterpart of it.

@@ -76,9 +76,9 @@ export async function proveWithoutTickCounters(
   const monitor = new InvariantMonitor(goals.invariants);
   const countTerms = ({ term, log }: NodeState): number => (normalizes ? log.runs.length : term);
   const maxTerms = Math.max(...nodes.map(countTerms)) + estimateElections(setup);
-  const onStep = (before: NodeState, after: NodeState): void => {
+  const onStep = (before: NodeState, after: NodeState, wasUp = true): void => {
     if (countTerms(after) > maxTerms) throw new ProofFailure("terms keep growing");
-    monitor.checkStep(before, after);
+    monitor.checkStep(before, after, wasUp);
   };
   const { variant } = setup;
   const module =
@@ -167,9 +167,10 @@ class InvariantMonitor {
     }
   }
 
-  checkStep(before: NodeState, after: NodeState): void {
+  checkStep(before: NodeState, after: NodeState, wasUp: boolean): void {
+    const earlier = { ...observeNode(before), up: wasUp };
     for (const invariant of this.#unviolated) {
-      const violation = invariant.checkTransition?.(observeNode(before), observeNode(after));
+      const violation = invariant.checkTransition?.(earlier, observeNode(after));
       if ((violation ?? null) !== null) this.#unviolated.delete(invariant);
     }
   }

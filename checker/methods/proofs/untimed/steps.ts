@@ -101,7 +101,7 @@ type TimerRange = "any" | "beforeQuorumCheck" | "atQuorumCheck" | "atTimeout";
 export class UntimedSteps {
   readonly isModule: boolean;
   readonly #memberRules: readonly RaftRules[];
-  readonly #onStep: (before: NodeState, after: NodeState) => void;
+  readonly #onStep: (before: NodeState, after: NodeState, wasUp?: boolean) => void;
   readonly #rules: UntimedRules;
   readonly #isSymmetric: boolean;
   /** The combinations of a node's shape and an input's shape that have been tested for symmetry. */
@@ -117,7 +117,7 @@ export class UntimedSteps {
    */
   constructor(
     memberRules: readonly RaftRules[],
-    onStep: (before: NodeState, after: NodeState) => void,
+    onStep: (before: NodeState, after: NodeState, wasUp?: boolean) => void,
     rules: UntimedRules = { step: stepBuiltIn },
     isSymmetric = true,
   ) {
@@ -298,7 +298,7 @@ export class UntimedSteps {
         (known) => known.resetsTimer === step.resetsTimer && hasSameEffect(known, step),
       );
       if (position === -1) {
-        this.#onStep(before, step.node.state);
+        this.#onStep(before, step.node.state, input.kind !== "restart");
         this.#rules.audit?.(before, input, rules);
         this.#assertSymmetric(kind, before, input);
         steps.push(step);
