@@ -25,11 +25,12 @@ const banner = `import { createRequire as requireFrom } from "node:module"; cons
 /**
  * Bundles the entry points with code splitting, so that each command loads only what it needs.
  *
- * @param {Pick<import("esbuild").BuildOptions, "outdir" | "define" | "plugins">} options
+ * @param {Pick<import("esbuild").BuildOptions, "outdir" | "define" | "plugins" | "logLevel">} options
  * @returns {Promise<import("esbuild").Metafile>}
  */
 export async function bundleSources(options) {
   const { metafile } = await build({
+    logLevel: "error",
     ...options,
     absWorkingDir: root,
     entryPoints: {
@@ -50,7 +51,6 @@ export async function bundleSources(options) {
     jsx: "automatic",
     jsxImportSource: "preact",
     external,
-    logLevel: "error",
   });
   return metafile;
 }

@@ -1,9 +1,10 @@
 /**
  * Runs the command line of a checkout from a bundle, which starts in a fraction of the time that
  * tsx needs. A bundle is named after the hash of its sources, so a stale one is never run.
+ * If it cannot start the command, it says why in one line and exits with 2, as 1 means a violation.
  */
 
-import { createHash } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import {
   existsSync,
   mkdirSync,
@@ -14,7 +15,9 @@ import {
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
 } from "node:fs";
+import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
 import process from "node:process";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -58,27 +61,50 @@ const keepSourceLocations = {
   },
 };
 
-/** Builds the bundle. It appears atomically, because several commands may start at once. */
-async function writeBundle(directory) {
+/** Returns the directory of a current bundle, and builds one if none can be read. */
+async function provideBundle() {
+  const cached = join(cache, hashSources());
+  if (existsSync(join(cached, "cli.js"))) return cached;
   const { bundleSources } = await import("./bundle.js");
-  mkdirSync(cache, { recursive: true });
-  for (const old of readdirSync(cache).map((name) => join(cache, name))) {
-    if (statSync(old, { throwIfNoEntry: false })?.mtimeMs < Date.now() - retentionMs)
-      rmSync(old, { recursive: true, force: true });
-  }
-  const outdir = mkdtempSync(`${directory}-`);
+  // The bundle is built elsewhere and appears atomically, because several commands may start at once.
+  const outdir = createBuildDirectory();
+  process.on("exit", () => rmSync(outdir, { recursive: true, force: true }));
+  await bundleSources({ outdir, plugins: [keepSourceLocations], logLevel: "silent" });
+  if (!outdir.startsWith(cache)) return outdir;
   try {
-    await bundleSources({ outdir, plugins: [keepSourceLocations] });
-    renameSync(outdir, directory);
-  } catch (error) {
-    rmSync(outdir, { recursive: true, force: true });
-    // esbuild has printed the location of each error. Exit code 1 would read as a violation.
-    if ("errors" in error) process.exit(2);
-    if (!existsSync(directory)) throw error;
+    renameSync(outdir, cached);
+    return cached;
+  } catch {
+    // Another command was faster, or another user owns a bundle of that name.
+    return outdir;
   }
 }
 
-const bundle = join(cache, hashSources());
-if (!existsSync(bundle)) await writeBundle(bundle);
-process.argv[1] = realpathSync(join(bundle, "cli.js"));
-await import(pathToFileURL(process.argv[1]).href);
+/** Creates a directory in the cache or, if that is not writable, among the temporary files. */
+function createBuildDirectory() {
+  try {
+    mkdirSync(cache, { recursive: true });
+    for (const old of readdirSync(cache).map((name) => join(cache, name))) {
+      if (statSync(old, { throwIfNoEntry: false })?.mtimeMs < Date.now() - retentionMs)
+        rmSync(old, { recursive: true, force: true });
+    }
+    // Unlike `mkdtempSync`, this lets other users read the bundle.
+    return mkdirSync(join(cache, randomUUID()), { recursive: true });
+  } catch {
+    const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+    symlinkSync(join(root, "node_modules"), join(directory, "node_modules"), "junction");
+    return directory;
+  }
+}
+
+try {
+  process.argv[1] = realpathSync(join(await provideBundle(), "cli.js"));
+  await import(pathToFileURL(process.argv[1]).href);
+} catch (error) {
+  const isUninstalled = /^Cannot find package|Could not resolve "[^.]/.test(error.message);
+  const problem = isUninstalled
+    ? `a dependency is missing. Run "npm ci" in ${root}`
+    : error.message.split("\n", 2).join(" ");
+  process.stderr.write(`quorate: cannot start: ${problem}\n`);
+  process.exitCode = 2;
+}

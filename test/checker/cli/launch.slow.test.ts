@@ -2,22 +2,70 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
+import type { TestContext } from "node:test";
 
 import { repositoryRoot } from "../../support/repository.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 
-test("an edit takes effect in the next command, and a stack trace names its source line", (t) => {
-  const root = createTempDirectory(t);
+function copySources(context: TestContext): string {
+  const root = createTempDirectory(context);
   for (const name of [".ci", "model", "checker", "traces", "package.json", "tsconfig.json"])
     cpSync(join(repositoryRoot, name), join(root, name), { recursive: true });
+  return root;
+}
+
+function installPackages(root: string): void {
   mkdirSync(join(root, "node_modules"));
   for (const name of readdirSync(join(repositoryRoot, "node_modules"))) {
     if (name.startsWith(".")) continue;
     symlinkSync(join(repositoryRoot, "node_modules", name), join(root, "node_modules", name));
   }
+}
+
+test("runs without a usable cache, and asks for npm ci in one line", (t) => {
+  const root = copySources(t);
+  const temporary = createTempDirectory(t);
+  const launch = (...command: string[]) =>
+    spawnSync(
+      process.execPath,
+      ["checker/cli/launch.js", ...command, "traces/examples/prevote.trace.json"],
+      { cwd: root, encoding: "utf8", env: { ...process.env, TMPDIR: temporary } },
+    );
+  const uninstalled = launch("replay");
+  assert.equal(uninstalled.status, 2);
+  assert.match(uninstalled.stderr, /^quorate: cannot start: .*"npm ci".*\n$/);
+
+  installPackages(root);
+  assert.equal(launch("replay").status, 0);
+  const cache = join(root, "node_modules/.cache/quorate");
+  const [bundle = ""] = readdirSync(cache).map((name) => join(cache, name));
+  assert.equal(statSync(bundle).mode, statSync(cache).mode, "other users can read the bundle");
+
+  // Permissions do not bind root, so these stand in for an unreadable bundle and a read-only cache.
+  rmSync(join(bundle, "cli.js"));
+  assert.equal(launch("replay").status, 0);
+  rmSync(cache, { recursive: true });
+  writeFileSync(cache, "");
+  // A page needs esbuild, which the bundle does not contain.
+  assert.match(launch("export", "--to", "html").stdout, /^<!doctype html>/);
+  assert.deepEqual(readdirSync(temporary), []);
+});
+
+test("an edit takes effect in the next command, and a stack trace names its source line", (t) => {
+  const root = copySources(t);
+  installPackages(root);
   const check = (...options: string[]) =>
     spawnSync(
       process.execPath,
