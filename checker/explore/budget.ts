@@ -129,9 +129,10 @@ export class Budget {
   }
 
   /** From time to time, reports progress and yields to the event loop, which delivers Ctrl-C. */
-  async yieldIfDue(states: number): Promise<void> {
+  async yieldIfDue(states?: number): Promise<void> {
     if (this.options.nowMs() - this.#yieldedMs < msBetweenYields) return;
-    this.progress.note(`${this.options.label}: ${states.toLocaleString("en")} states`);
+    if (states !== undefined)
+      this.progress.note(`${this.options.label}: ${states.toLocaleString("en")} states`);
     await new Promise((resume) => setImmediate(resume));
     this.#yieldedMs = this.options.nowMs();
   }

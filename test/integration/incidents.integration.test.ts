@@ -88,7 +88,7 @@ async function checkLineOrder(version: string, context: TestContext): Promise<vo
     context,
   );
   const history = await readLogHistoryOrThrow(...logs);
-  const report = validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
+  const report = await validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
   const unknownLines = history.sources.flatMap(({ unknown }) => unknown);
   assert.deepEqual(
     [report.variant, report.verdict, report.lines.missing, unknownLines],

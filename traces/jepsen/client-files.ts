@@ -38,8 +38,9 @@ export async function classifyFiles(
         files.push({ name, chunks, isHistory, isNamed: name === sourceName });
       }
     } catch (error) {
+      const { path = sourceName } = error as NodeJS.ErrnoException;
       const reason = describeSystemError(error);
-      return err(`${sourceName}: cannot be read (${reason}). Check the path and its permissions.`);
+      return err(`${path}: cannot be read (${reason}). Check the path and its permissions.`);
     }
   }
   return { ok: true, value: files };
@@ -77,10 +78,12 @@ async function bufferHead(name: string, stream: FileChunks) {
   return { name, head, chunks: replay() };
 }
 
-/** Decodes the first bytes of a file. Errors are left for whoever reads the whole file. */
+/** Decodes the first bytes of a file. Errors in its content are left for whoever reads all of it. */
 async function decodeHead(chunks: FileChunks): Promise<string> {
   const parts: Uint8Array[] = [];
-  await collectBytes(chunks, headBytes, parts).catch(() => undefined);
+  await collectBytes(chunks, headBytes, parts).catch((error: NodeJS.ErrnoException) => {
+    if (error.syscall === "open") throw error;
+  });
   return new TextDecoder().decode(Buffer.concat(parts).subarray(0, headBytes));
 }
 

@@ -9,7 +9,7 @@ import { join } from "node:path";
 
 import type { Command } from "commander";
 
-import { serializeQuorateDocument, writeQuorateDocument } from "../../../traces/format/write.ts";
+import { replaceReportFiles, serializeQuorateDocument } from "../../../traces/format/write.ts";
 import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
 import { answerQuestion } from "../../check/answer.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
@@ -20,6 +20,7 @@ import type { IncidentAnalysis, IncidentOptions } from "../../histories/incident
 import {
   buildIncidentReport,
   listIncidentTraces,
+  reportFilePattern,
   scenarioFileName,
 } from "../../histories/incident/report.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
@@ -113,15 +114,30 @@ export async function runIncidentCommand(
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
 
   const described = describeIncident(history, options);
-  if (options.format === "text") out(formatLogFindings(buildIncidentReport(described, null)));
-  const analysis = await runOnTwoThreads(options, (runners, budget) =>
-    checkIncident(described, options, runners, budget),
-  );
+  // Ctrl-C stops the searches only, so that their results are still saved and printed.
+  const { findings, analyzed, model } = await runInterruptibleSearch(options, async (budget) => {
+    if (options.format === "text") out(formatLogFindings(buildIncidentReport(described, null)));
+    const analysis = await runOnTwoThreads(budget, (runners, quietBudget) =>
+      checkIncident(described, options, runners, quietBudget),
+    );
+    budget.progress.done();
+    await saveAndPrint(analysis, options, out);
+    return analysis;
+  });
+  if (findings.violations.length > 0) return 1;
+  return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
+}
+
+/** Writes the files, and prints the results even if that fails. */
+async function saveAndPrint(
+  analysis: IncidentAnalysis,
+  options: IncidentCommandOptions,
+  out: (text: string) => void,
+): Promise<void> {
   let directory: string | null = null;
   try {
     if (options.out !== false) directory = await writeReportFiles(analysis, options.out);
   } finally {
-    // The analysis is printed even if a file cannot be written.
     const report = buildIncidentReport(analysis, directory);
     const text =
       options.format === "json"
@@ -129,40 +145,34 @@ export async function runIncidentCommand(
         : formatModelResults(report);
     if (text !== "") out(text);
   }
-  const { findings, analyzed, model } = analysis;
-  if (findings.violations.length > 0) return 1;
-  return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
 }
 
 /** Gives `analyze` this thread to run checks on and, if there is a second core, a worker thread. */
-function runOnTwoThreads(
-  options: IncidentCommandOptions,
+async function runOnTwoThreads(
+  budget: Budget,
   analyze: (runners: readonly QuestionRunner[], budget: Budget) => Promise<IncidentAnalysis>,
 ): Promise<IncidentAnalysis> {
-  return runInterruptibleSearch(options, async (budget) => {
-    // The table shows the counterexamples, so they are not announced.
-    const progress = { ...budget.progress, print: () => undefined };
-    const pool = new WorkerPool(1);
-    const runners = availableParallelism() > 1 ? [answerQuestion, pool.answer] : [answerQuestion];
-    try {
-      return await analyze(runners, budget.with({ progress }));
-    } finally {
-      await pool.close();
-    }
-  });
+  // The table shows the counterexamples, so they are not announced.
+  const progress = { ...budget.progress, print: () => undefined };
+  const pool = new WorkerPool(1);
+  const runners = availableParallelism() > 1 ? [answerQuestion, pool.answer] : [answerQuestion];
+  try {
+    return await analyze(runners, budget.with({ progress }));
+  } finally {
+    await pool.close();
+  }
 }
 
 /** Writes the scenario, the traces and the HTML pages, and returns `directory`. */
 async function writeReportFiles(analysis: IncidentAnalysis, directory: string): Promise<string> {
-  const { writeIncidentPages } = await import("../../../traces/render/html/page.tsx");
+  const { renderIncidentFiles } = await import("../../../traces/render/html/page.tsx");
   const { buildLogPageData } = await import("../../histories/incident/log-page.ts");
   const { logs, analyzed, model } = analysis;
-  if (model !== null)
-    unwrapOrThrowUsageError(writeQuorateDocument(directory, scenarioFileName, model.scenario));
   const report = buildIncidentReport(analysis, directory);
   const page = buildLogPageData(logs, report, analyzed);
-  unwrapOrThrowUsageError(
-    await writeIncidentPages(directory, report, page, listIncidentTraces(analysis)),
-  );
+  const files = await renderIncidentFiles(directory, report, page, listIncidentTraces(analysis));
+  if (model !== null)
+    files.set(scenarioFileName, serializeQuorateDocument(model.scenario, directory));
+  unwrapOrThrowUsageError(replaceReportFiles(directory, reportFilePattern, files));
   return directory;
 }

@@ -117,7 +117,7 @@ export async function runValidateLogsCommand(
   const startMs = Date.now();
   const budget = startBudget({ maxSeconds: options.maxSeconds });
 
-  const validation = validateLogsAgainstVariants(history, options, budget);
+  const validation = await validateLogsAgainstVariants(history, options, budget);
   const run = { seconds: (Date.now() - startMs) / 1000 };
   out(
     options.format === "json"

@@ -19,25 +19,25 @@ import type { Budget } from "../../explore/budget.ts";
  * variants that may have written them. The report also lists the other variants that match at least
  * as well.
  */
-export function validateLogsAgainstVariants(
+export async function validateLogsAgainstVariants(
   history: LogHistory,
   { variant, electionTick }: { readonly variant: string; readonly electionTick?: number },
   budget: Budget,
-): LogValidationReport {
+): Promise<LogValidationReport> {
   const ticks = electionTick ?? inferElectionTick(history);
-  const validateAs = (name: string, allowsAnyGap = false): VariantValidation => {
-    const resolved = assertNotVariantModule(resolveVariant(name), "validate");
-    return validateHistory(
-      history,
-      { variant: resolved, electionTick: ticks, allowsAnyGap },
-      budget,
-    );
+  /** Validates against each variant in turn, and lets Ctrl-C through in between. */
+  const validateEach = async (names: readonly string[], allowsAnyGap = false) => {
+    const results: VariantValidation[] = [];
+    for (const name of names) {
+      await budget.yieldIfDue();
+      const resolved = assertNotVariantModule(resolveVariant(name), "validate");
+      const target = { variant: resolved, electionTick: ticks, allowsAnyGap };
+      results.push(validateHistory(history, target, budget));
+    }
+    return results;
   };
   let likely = variant === "auto" ? rankLikelyVariants(history) : [variant];
-  let found = maxBy(
-    likely.map((name) => validateAs(name)),
-    scoreValidation,
-  )!;
+  let found = maxBy(await validateEach(likely), scoreValidation)!;
   const violations = listViolations(history);
   if (found.lines.raft === 0 && violations.length === 0) {
     throw new UsageError(
@@ -48,7 +48,7 @@ export function validateLogsAgainstVariants(
   if (violations.length > 0)
     return { ...found, verdict: "nonconforming", violations, otherConformingVariants: [] };
 
-  let others = etcdVariants.flatMap(({ name }) => (budget.isSpent() ? [] : validateAs(name)));
+  let others = budget.isSpent() ? [] : await validateEach(etcdVariants.map(({ name }) => name));
   const fitting = maxBy(
     others.filter(({ verdict }) => verdict === "conforming"),
     scoreValidation,
@@ -59,14 +59,13 @@ export function validateLogsAgainstVariants(
     const withoutLease = likely
       .filter((name) => resolveVariant(name).rules.checkQuorum)
       .map((name) => name + noCheckQuorumSuffix);
-    found =
-      fitting ?? maxBy([found, ...withoutLease.map((name) => validateAs(name))], scoreValidation);
+    found = fitting ?? maxBy([found, ...(await validateEach(withoutLease))], scoreValidation);
     likely = [...likely, ...withoutLease];
   }
   if (found.verdict === "nonconforming" && (variant === "auto" || fitting === undefined)) {
     // A filter may have removed every sign of PreVote.
     const names = variant === "auto" ? [...likely, ...rankLikelyVariants(history, true)] : likely;
-    const withGaps = [...new Set(names)].map((name) => validateAs(name, true));
+    const withGaps = await validateEach([...new Set(names)], true);
     found = excuseMismatch(found, maxBy(withGaps, scoreValidation)!, history);
   }
   others = others.filter(

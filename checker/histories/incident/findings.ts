@@ -215,11 +215,12 @@ function coversPeriod(member: string, period: TimeInterval, analysis: LogAnalysi
 const minNotedOffsetMs = 1000;
 
 function listNotes({ history, order, formatNames }: LogAnalysis): string[] {
-  const { absent, otherClusterMembers = [], sources } = history;
+  const { absent, otherClusterMembers = [], sources, unreadable = [] } = history;
   const notes: string[] = [];
   const missing = absent.filter(({ name }) => name === null || !otherClusterMembers.includes(name));
+  const verb = unreadable.length > 0 ? "read" : "given";
   if (missing.length > 0)
-    notes.push(`No log was given for ${formatNames(missing.map(({ id }) => id))}.`);
+    notes.push(`No log was ${verb} for ${formatNames(missing.map(({ id }) => id))}.`);
   if (otherClusterMembers.length > 0)
     notes.push(
       `The logs of ${formatList(otherClusterMembers)} belong to another cluster and were ignored.`,
@@ -238,5 +239,8 @@ function listNotes({ history, order, formatNames }: LogAnalysis): string[] {
         `${file}: ${formatCountWithNoun(unknownCount, "Raft line")} in an unknown format, starting with line ${unknown[0].line}.`,
       );
   }
-  return notes;
+  return [
+    ...notes,
+    ...unreadable.map(({ file, reason }) => `${file}: cannot be read (${reason}).`),
+  ];
 }

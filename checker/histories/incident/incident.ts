@@ -102,7 +102,7 @@ export async function checkIncident(
   const timers = resolveTimers(history, options);
   const finder = new OutageTraceFinder(logs, timers);
   const periods = listReportedOutages(logs);
-  const reproduction = finder.find(
+  const reproduction = await finder.find(
     periods[analyzed]!,
     budget.within(timeShares.analyzed * totalMs),
   );
@@ -112,7 +112,8 @@ export async function checkIncident(
     (a, b) => findings.outages[b]!.durationMs - findings.outages[a]!.durationMs,
   );
   for (const i of longestFirst.slice(0, maxReproducedOutages))
-    if (i !== analyzed && !others.isSpent()) reproductions.set(i, finder.find(periods[i]!, others));
+    if (i !== analyzed && !others.isSpent())
+      reproductions.set(i, await finder.find(periods[i]!, others));
   const { trace } = reproduction;
   if (trace === null) return result;
 

@@ -55,7 +55,7 @@ export class OutageTraceFinder {
   }
 
   /** Reproduces the episode in which an outage ends or, if it is ongoing, its longest episode. */
-  find(outage: LeaderOutage, budget: Budget): OutageReproduction {
+  async find(outage: LeaderOutage, budget: Budget): Promise<OutageReproduction> {
     const { next } = outage;
     const missing = (reason: string) => ({ message: `Not reproduced: ${reason}.`, trace: null });
     const linesByEpisode = new Map<LogEpisode, number>();
@@ -84,10 +84,12 @@ export class OutageTraceFinder {
       );
 
     const part = this.#dropAftermath(episode, outage);
-    const early = part === null ? null : this.#reproduce(part, budget.share(1 / 2));
+    const early = part === null ? null : await this.#reproduce(part, budget.share(1 / 2));
     const matched = early?.trace == null ? episode : part!;
     const { match, trace } =
-      matched === part ? early! : (this.#results.get(episode) ?? this.#reproduce(episode, budget));
+      matched === part
+        ? early!
+        : (this.#results.get(episode) ?? (await this.#reproduce(episode, budget)));
     if (trace === null) return missing(describeFailure(match));
     const sentences = [
       `Reproduced: a trace of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
@@ -130,21 +132,24 @@ export class OutageTraceFinder {
     return later === undefined ? null : truncateEpisode(episode, later.position);
   }
 
-  #reproduce(episode: LogEpisode, budget: Budget): EpisodeReproduction {
-    const variant = resolveVariant((this.#variant ??= this.#selectVariant(budget)));
-    const limits = budget.with({ maxStates: defaultMaxStatesPerEpisode });
-    const result = reproduceEpisode(episode, variant, this.#timers, limits);
+  async #reproduce(episode: LogEpisode, budget: Budget): Promise<EpisodeReproduction> {
+    const variant = resolveVariant((this.#variant ??= await this.#selectVariant(budget)));
+    const limits = budget.with({
+      maxStates: defaultMaxStatesPerEpisode,
+      label: "Reproducing the logs",
+    });
+    const result = await reproduceEpisode(episode, variant, this.#timers, limits);
     this.#results.set(episode, result);
     return result;
   }
 
   /** Returns the variant of the logged version or, without one, the variant that matches best. */
-  #selectVariant(budget: Budget): string {
+  async #selectVariant(budget: Budget): Promise<string> {
     const { history } = this.#analysis;
     const likely = rankLikelyVariants(history);
     if (likely.length === 1) return likely[0]!;
     const options = { variant: "auto", electionTick: this.#timers.electionTick };
-    return validateLogsAgainstVariants(history, options, budget).variant;
+    return (await validateLogsAgainstVariants(history, options, budget)).variant;
   }
 }
 

@@ -8,6 +8,10 @@ import type { IncidentAnalysis } from "./incident.ts";
 
 export const scenarioFileName = "outage.scenario.json";
 
+/** Matches the name of every file that a report may have. */
+export const reportFilePattern =
+  /^((index|logs)\.html|outage\.scenario\.json|(incident|prevote|livelock|outage-\d+)\.(html|trace\.json))$/;
+
 /** Returns the base name of the files of an outage's trace. */
 const nameTrace = (outage: number, { analyzed }: IncidentAnalysis): string =>
   outage === analyzed ? "incident" : `outage-${outage + 1}`;

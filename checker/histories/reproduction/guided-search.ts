@@ -75,12 +75,12 @@ const strategies: readonly Strategy[] = [
 ];
 
 /** Searches for an execution of `variant` from `scenario` that prints the lines of an episode. */
-export function searchForExecution(
+export async function searchForExecution(
   episode: LogEpisode,
   variant: RaftVariant,
   scenario: Scenario,
   budget: Budget,
-): GuidedSearchResult {
+): Promise<GuidedSearchResult> {
   const searches = strategies.map((strategy) => ({
     states: exploreExecutions(episode, variant, scenario, strategy),
     statesPerTurn: strategy.statesPerTurn,
@@ -100,7 +100,7 @@ export function searchForExecution(
         [search.matchedLines, stalledStates] = [matchedLines, 0];
       if (best === undefined || matchedLines > best.matchedLines) best = execution;
       if (execution.isComplete) return { best, stopReason: null };
-      const stopReason = budget.findStopReason(states);
+      const stopReason = await budget.poll(states);
       if (stopReason !== null) return { best, stopReason };
     }
     if (stalledStates === statesPerTurn) searches.push(search);
@@ -218,9 +218,9 @@ const allowAllFaults = (scenario: Scenario): Scenario => ({
 });
 
 /** Runs each step anew. That is faster than the model's cache, because few states recur here. */
-export const createUncachedSteps = (rules: RaftRules, stepNode = stepNodeUnfrozen): StepCache => ({
+export const createUncachedSteps = (rules: RaftRules): StepCache => ({
   outcomes: (node, input) => {
-    const step = stepNode(node, withTimeoutDraws(input, "open"), rules);
+    const step = stepNodeUnfrozen(node, withTimeoutDraws(input, "open"), rules);
     return [{ draws: "open", step, result: extractRaftStepEffects(node, step), probability: 1 }];
   },
   expiryProbability: () => null,

@@ -59,14 +59,14 @@ export interface EpisodeReproduction {
 }
 
 /** Searches for an execution of `variant` that prints an episode's lines at their timestamps. */
-export function reproduceEpisode(
+export async function reproduceEpisode(
   episode: LogEpisode,
   variant: RaftVariant,
   timers: TimerSettings,
   budget: Budget,
-): EpisodeReproduction {
+): Promise<EpisodeReproduction> {
   const scenario = deriveScenario(episode, timers);
-  const { best, stopReason } = searchForExecution(episode, variant, scenario, budget);
+  const { best, stopReason } = await searchForExecution(episode, variant, scenario, budget);
   const { matchedLines } = best;
   const lines = listEpisodeLines(episode);
   const pending = episode.members.map((member, i) => member.lines?.[best.time.cursors[i]!]);
@@ -91,7 +91,7 @@ export function reproduceEpisode(
     clockStartMs,
     lines: locateMatchedLines(episode, steps),
   };
-  const { setup, path } = findStrictestSetup(variant, best.scenario, actions);
+  const { setup, path } = await findStrictestSetup(variant, best.scenario, actions, budget);
   const electionRounds = path.filter(({ events }) =>
     events.some(({ kind }) => kind === "becameCandidate"),
   ).length;
@@ -142,13 +142,15 @@ function locateMatchedLines({ members }: LogEpisode, steps: readonly GuidedStep[
 
 /**
  * Returns the setup with the smallest fault budgets and the strictest network that allows
- * `actions`, together with the steps that the actions produce in that setup.
+ * `actions`, together with the steps that the actions produce in that setup. After Ctrl-C, it
+ * settles for the strictest network so far.
  */
-function findStrictestSetup(
+async function findStrictestSetup(
   variant: RaftVariant,
   searchScenario: Scenario,
   actions: readonly ClusterAction[],
-): { setup: ModelSetup; path: ClusterStepWithOutputs[] } {
+  budget: Budget,
+): Promise<{ setup: ModelSetup; path: ClusterStepWithOutputs[] }> {
   const count = (kind: ClusterAction["kind"]): number =>
     actions.filter((action) => action.kind === kind).length;
   const faulty = actions
@@ -176,6 +178,8 @@ function findStrictestSetup(
   if (path === null) throw new Error("the execution that matches the logs cannot be replayed");
   for (const choices of stricterNetworks) {
     for (const overrides of choices) {
+      await budget.yieldIfDue();
+      if (budget.options.isInterrupted()) break;
       if (overrides.delay === "sync" && scenario.queuesWhileDown === true) continue;
       const stricter = overrideSearchConfig(searchConfig, overrides);
       const stricterPath = takeActions({ variant, scenario, searchConfig: stricter }, actions);
@@ -202,7 +206,7 @@ function takeActions(
   setup: ModelSetup,
   actions: readonly ClusterAction[],
 ): ClusterStepWithOutputs[] | null {
-  const steps = createUncachedSteps(resolveSetupRules(setup), stepNode);
+  const steps = createUncachedSteps(resolveSetupRules(setup));
   const cluster = createUnreducedCluster(setup, { steps });
   const path: ClusterStepWithOutputs[] = [];
   for (const action of actions) {

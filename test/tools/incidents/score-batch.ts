@@ -117,7 +117,11 @@ for (const directory of command.args) {
   }
   for (const subset of [logs, ...logs.map((log) => [log])]) {
     const history = await readLogHistoryOrThrow(...subset);
-    const { verdict } = validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
+    const { verdict } = await validateLogsAgainstVariants(
+      history,
+      { variant: "auto" },
+      new Budget(),
+    );
     if (verdict === "nonconforming") counts.falseAlarms += 1;
     if (verdict !== "conforming")
       console.log(`${name}, ${subset.map((log) => log.name).join(" ")}: validate says ${verdict}`);

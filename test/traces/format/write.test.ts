@@ -12,7 +12,7 @@ import {
   serializeQuorateDocument,
   sanitizeFileName,
   formatTraceFileName,
-  writeQuorateDocument,
+  writeFileAtomic,
 } from "../../../traces/format/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
@@ -30,7 +30,7 @@ test("writes and overwrites a document without leaving temporary files", () => {
   withTempDirectory((directory) => {
     const out = join(directory, "new", "out");
     for (const name of [formatTraceFileName(toyLassoTrace), formatTraceFileName(toyLassoTrace)]) {
-      const written = writeQuorateDocument(out, name, toyLassoTrace);
+      const written = writeFileAtomic(out, name, serializeQuorateDocument(toyLassoTrace, out));
       assert.ok(written.ok, JSON.stringify(written));
       assert.equal(
         readFileSync(written.value, "utf8"),
@@ -44,12 +44,12 @@ test("writes and overwrites a document without leaving temporary files", () => {
 test("a failed write returns an error and leaves existing files intact", () => {
   withTempDirectory((directory) => {
     mkdirSync(join(directory, "taken", "inner"), { recursive: true });
-    const failed = writeQuorateDocument(directory, "taken", toyLassoTrace);
+    const failed = writeFileAtomic(directory, "taken", "{}");
     assert.ok(!failed.ok);
     assert.match(failed.error, /taken: cannot be written \(.+\)\. Choose a writable directory/);
     assert.deepEqual(readdirSync(directory), ["taken"]);
     writeFileSync(join(directory, "file"), "kept");
-    const belowFile = writeQuorateDocument(join(directory, "file"), "x.json", toyLassoTrace);
+    const belowFile = writeFileAtomic(join(directory, "file"), "x.json", "{}");
     assert.ok(!belowFile.ok);
     assert.equal(readFileSync(join(directory, "file"), "utf8"), "kept");
   });

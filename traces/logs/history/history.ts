@@ -19,6 +19,8 @@ export interface LogHistory {
   /** The number of voters, or null if the logs do not show it. */
   readonly clusterSize: number | null;
   readonly sources: readonly FileParseReport[];
+  /** The files and directories that failed before they gave a line of etcd. */
+  readonly unreadable?: readonly { readonly file: string; readonly reason: string }[];
 }
 
 export interface MemberHistory {

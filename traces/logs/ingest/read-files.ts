@@ -46,28 +46,27 @@ export async function readHistoryFromFiles(
 /**
  * Lists the files under a path, sorted by name. Symlinks to files, which are common in Kubernetes
  * log directories, are followed and deduplicated. Symlinks to directories are skipped, because they
- * can form cycles.
+ * can form cycles. An entry that cannot be inspected is listed, so that its reader reports why.
  */
-export function listFilesRecursively(path: string): readonly string[] {
-  if (!statSync(path).isDirectory()) return [path];
+export function listFilesRecursively(root: string): readonly string[] {
+  if (!statSync(root).isDirectory()) return [root];
   const filesByRealPath = new Map<string, string>();
-  for (const entry of readdirSync(path, { recursive: true, withFileTypes: true })) {
-    if (!entry.isFile() && !entry.isSymbolicLink()) continue;
-    // Fall back to `entry.path`, because `parentPath` was only added in Node 20.12.
-    const file = join(entry.parentPath ?? entry.path, entry.name);
-    const real = entry.isFile() ? realpathSync(file) : resolveFileLink(file);
-    if (real !== null && !filesByRealPath.has(real)) filesByRealPath.set(real, file);
+  function addEntries(directory: string): void {
+    for (const entry of readdirSync(directory, { withFileTypes: true })) {
+      const path = join(directory, entry.name);
+      try {
+        if (entry.isDirectory()) addEntries(path);
+        else if (statSync(path, { throwIfNoEntry: false })?.isFile() === true) {
+          const real = realpathSync(path);
+          if (!filesByRealPath.has(real)) filesByRealPath.set(real, path);
+        }
+      } catch {
+        filesByRealPath.set(path, path);
+      }
+    }
   }
+  addEntries(root);
   return [...filesByRealPath.values()].toSorted();
-}
-
-/** Resolves a symlink. Returns null if it does not point to a file. */
-function resolveFileLink(link: string): string | null {
-  try {
-    return statSync(link).isFile() ? realpathSync(link) : null;
-  } catch {
-    return null;
-  }
 }
 
 /** Streams a file. It is opened lazily, because a directory can contain thousands of files. */

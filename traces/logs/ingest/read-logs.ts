@@ -5,6 +5,7 @@ import { sumBy } from "es-toolkit";
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import { formatValueForError } from "../../format/read.ts";
+import { describeSystemError } from "../../format/write.ts";
 import type {
   FileParseReport,
   LogHistory,
@@ -62,7 +63,7 @@ export async function readHistoryFromStreams(
     try {
       await readLines(chunks, parser);
     } catch (error) {
-      readErrors.set(name, error instanceof Error ? error.message : String(error));
+      readErrors.set(name, describeSystemError(error));
     }
   }
   const logs = parsers.map((parser) => parser.getResult());
@@ -104,11 +105,10 @@ function describeUnsupportedInput(
   readErrors: ReadonlyMap<string, string>,
 ): string {
   const expected = "Expected a log of etcd.";
-  const [readError] = readErrors;
-  if (logs.length === 0 && readError === undefined) return `no files found. ${expected}`;
+  if (readErrors.size > 0)
+    return [...readErrors].map(([file, why]) => `${file}: cannot be read (${why}).`).join(" ");
+  if (logs.length === 0) return `no files found. ${expected}`;
   const location = logs.length === 1 ? logs[0]!.report.file : `${logs.length} files`;
-
-  if (readError !== undefined) return `${readError[0]}: cannot be read (${readError[1]}).`;
   if (logs.every(({ report }) => report.lines === 0)) {
     const [problem = "the input is empty"] = logs.flatMap(({ report }) => report.warnings);
     return `${location}: ${problem}. ${expected}`;
@@ -160,6 +160,9 @@ function buildHistory(
       .map(({ name, id }) => (sorted.some((member) => member.name === name) ? id : name)),
     absent: listMembersWithoutLog(sorted, names, options.members ?? []),
     clusterSize: inferClusterSize(sorted),
+    unreadable: [...readErrors]
+      .filter(([file]) => !logs.some(({ report }) => report.file === file))
+      .map(([file, reason]) => ({ file, reason })),
     sources: logs.map(({ report }): FileParseReport => {
       const reason = readErrors.get(report.file);
       const fileWarnings = [

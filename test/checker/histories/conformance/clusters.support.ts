@@ -55,7 +55,7 @@ export function testClusterLogs({
       for (const [transformName, transform] of usesEveryTransform
         ? allTransforms
         : allTransforms.slice(seed % allTransforms.length).slice(0, 1)) {
-        const result = validateLogsAgainstVariants(
+        const result = await validateLogsAgainstVariants(
           transformLogs(history, transform, seed + 1),
           { variant: "auto" },
           new Budget(),

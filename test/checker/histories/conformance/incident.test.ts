@@ -27,8 +27,8 @@ const transformLogs = (
   members: incident.members.map((member) => ({ ...member, raft: transform(member) })),
 });
 
-test("the logs of etcd#9464 conform to etcd 3.1.4 but not to later versions", () => {
-  const result = validateLogsAgainstVariants(incident, { variant: "auto" }, new Budget());
+test("the logs of etcd#9464 conform to etcd 3.1.4 but not to later versions", async () => {
+  const result = await validateLogsAgainstVariants(incident, { variant: "auto" }, new Budget());
   assert.equal(result.variant, "etcd-3.1.4");
   assert.equal(result.verdict, "conforming");
   assert.deepEqual(result.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });

@@ -19,8 +19,8 @@ const recorded = await readLogHistoryOrThrow(
   join(dirname(fileURLToPath(import.meta.url)), "members"),
 );
 
-test("matches every line of a history with membership changes and snapshots", () => {
-  const { variant, verdict, lines } = validateLogsAgainstVariants(
+test("matches every line of a history with membership changes and snapshots", async () => {
+  const { variant, verdict, lines } = await validateLogsAgainstVariants(
     recorded,
     { variant: "auto" },
     new Budget(),

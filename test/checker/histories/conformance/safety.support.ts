@@ -48,7 +48,7 @@ export function testMissingLines(maxPeriod: number): void {
           ...member,
           raft: member.raft.filter(({ location }) => location.line % period !== phase),
         }));
-        const report = validateLogsAgainstVariants(
+        const report = await validateLogsAgainstVariants(
           { ...history, members },
           { variant: "auto" },
           new Budget(),

@@ -19,7 +19,7 @@ import { legal, readLog, testMissingLines } from "./safety.support.ts";
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 
 test("accepts the unaltered log", async () => {
-  const report = validateLogsAgainstVariants(
+  const report = await validateLogsAgainstVariants(
     await readLog(legal),
     { variant: "auto" },
     new Budget(),
@@ -88,7 +88,7 @@ testMissingLines(2);
 
 test("notes a counted vote for which the voter has no line", async () => {
   const history = await readLog(legal.replace(/^b2 .*cast MsgVote.*\n/m, ""));
-  const report = validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
+  const report = await validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
   assert.match(
     report.notes?.join() ?? "",
     /no line shows that 1 received vote was sent.*raft\.log:8/,
@@ -100,7 +100,7 @@ test("accepts a user of the library that has PreVote but not CheckQuorum", async
 b2 became pre-candidate at term 3
 a1 became leader at term 3
 a1 [logterm: 3, index: 6, vote: a1] cast MsgPreVote for b2 [logterm: 3, index: 6] at term 3`);
-  const report = validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
+  const report = await validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
   assert.equal(report.verdict, "conforming");
   assert.match(report.variant, /\+no-check-quorum$/);
 });
@@ -109,7 +109,7 @@ test("calls a mismatch unsupported if the logs use joint consensus", async () =>
   const joint = `${legal}
 b2 switched to configuration voters=(161 178)&&(161 178 195)
 b2 became candidate at term 3`;
-  const report = validateLogsAgainstVariants(
+  const report = await validateLogsAgainstVariants(
     await readLog(joint),
     { variant: "auto" },
     new Budget(),

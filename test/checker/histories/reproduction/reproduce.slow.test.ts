@@ -14,7 +14,9 @@ for (const [name, variant, expected] of [
   ["etcd-3.1.16", "etcd-3.1.4+late-tick-advance", { delay: "sync", order: "any", partitions: 0 }],
 ] as const) {
   test(`infers the network and faults of the recording ${name}`, async () => {
-    const { match, trace } = reproduce(await readLogHistoryOrThrow(recording(name)), { variant });
+    const { match, trace } = await reproduce(await readLogHistoryOrThrow(recording(name)), {
+      variant,
+    });
     assert.equal(match.stopReason, null);
     const { delay, order } = trace!.network;
     assert.deepEqual(
@@ -42,7 +44,7 @@ for (const [seed, episode, description, faults] of [
     const history = await readLogHistoryOrThrow(...logs);
     const variant = rankLikelyVariants(history)[0]!;
     const timers = { tickMs: truth.schedule.electionMs / 10, electionTick: 10 };
-    const { match, trace } = reproduce(history, { episode, variant, ...timers });
+    const { match, trace } = await reproduce(history, { episode, variant, ...timers });
     assert.equal(match.stopReason, null);
     const kinds = trace!.steps.map(({ action }) => action.kind);
     const assumed = kinds.filter((kind) => /^(crash|restart|isolate|pause|resume)$/.test(kind));

@@ -13,12 +13,12 @@ import { assertTraceMatchesLogs } from "./matching.ts";
 export const recording = (name: string): string =>
   fileURLToPath(new URL(`rejoins/${name}`, import.meta.url));
 
-export function reproduce(
+export async function reproduce(
   history: LogHistory,
   { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
-): EpisodeReproduction {
+): Promise<EpisodeReproduction> {
   const limits = new Budget({ maxStates });
-  const result = reproduceEpisode(
+  const result = await reproduceEpisode(
     splitIntoEpisodes(history)[episode]!,
     getVariantByName(variant),
     { tickMs, electionTick },

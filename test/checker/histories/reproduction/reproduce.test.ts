@@ -30,7 +30,7 @@ const shiftTimestamps = (
 test("reproduces a 13-second recovery after a member rejoins, without assuming any faults", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   assert.equal(splitIntoEpisodes(history).length, 4);
-  const { match, trace } = reproduce(history, { episode: 3 });
+  const { match, trace } = await reproduce(history, { episode: 3 });
   assert.deepEqual([match.matchedLines, match.stopReason], [148, null]);
   const { steps, network, scenarioSettings } = trace!;
   const electedAt = steps.findLastIndex(({ log }) => log.join().includes("became leader"));
@@ -40,7 +40,7 @@ test("reproduces a 13-second recovery after a member rejoins, without assuming a
 
 test("infers a constant clock offset", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
-  const { match, trace } = reproduce(
+  const { match, trace } = await reproduce(
     shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
   );
   assert.equal(match.stopReason, null);
@@ -51,9 +51,9 @@ test("infers a constant clock offset", async () => {
 test("finds no match if the heartbeat interval contradicts the timestamps", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const maxStates = 1000;
-  assert.equal(reproduce(history, { maxStates }).match.stopReason, null);
-  assert.notEqual(reproduce(history, { maxStates, tickMs: 100 }).match.stopReason, null);
-  assert.notEqual(reproduce(history, { maxStates, tickMs: 600 }).match.stopReason, null);
+  assert.equal((await reproduce(history, { maxStates })).match.stopReason, null);
+  assert.notEqual((await reproduce(history, { maxStates, tickMs: 100 })).match.stopReason, null);
+  assert.notEqual((await reproduce(history, { maxStates, tickMs: 600 })).match.stopReason, null);
 });
 
 test("reproduces an election when one member's log is missing", async () => {
@@ -62,7 +62,7 @@ test("reproduces an election when one member's log is missing", async () => {
     .filter(({ name }) => name === "mn-1")
     .map(({ name, id }) => ({ name, id }));
   const members = history.members.filter(({ name }) => name !== "mn-1");
-  const { match } = reproduce({ ...history, members, absent });
+  const { match } = await reproduce({ ...history, members, absent });
   assert.equal(match.stopReason, null);
 });
 
@@ -77,14 +77,14 @@ test("reproduces a step-down without the log of the member that caused it", asyn
   const history = await readIncidentExcerpt(60, (text) =>
     text.replaceAll(/^.* mn-1 etcd.*\n/gm, ""),
   );
-  const { trace } = reproduce(history, { maxStates: 200 });
+  const { trace } = await reproduce(history, { maxStates: 200 });
   assert.deepEqual([trace?.scenarioSettings.targets, trace?.network.loss], [[], 0]);
 });
 
 test("stops at a vote for a request that the candidate did not send", async () => {
   const forge = (text: string) => text.replace(/(cast MsgVote.*index: )\d+/, "$12699999");
   const history = await readIncidentExcerpt(118, forge);
-  const { match, trace } = reproduce(history, { maxStates: 700 });
+  const { match, trace } = await reproduce(history, { maxStates: 700 });
   const forged = history.members
     .flatMap(({ raft }) => raft)
     .find(({ text }) => text.includes("2699999"));
@@ -107,7 +107,7 @@ test("validate leaves the search for a trace to incident", async () => {
 
 test("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
   const history = await readLogHistoryOrThrow(recording("prevote-leader-partitioned"));
-  const { match } = reproduce(history, {
+  const { match } = await reproduce(history, {
     variant: "etcd-3.4+prevote",
     tickMs: 100,
     electionTick: 10,

@@ -1,0 +1,82 @@
+/** Tests how `quorate incident` treats its input files, its output directory and signals. */
+
+import assert from "node:assert/strict";
+import { chmodSync, cpSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+import { brotliDecompressSync } from "node:zlib";
+
+import { repositoryRoot } from "../../support/repository.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+import type { RecordedLogFile } from "../../tools/incidents/recording.ts";
+import { runQuorate } from "./in-process.ts";
+import { spawnQuorate } from "./sweep/processes.ts";
+
+const twoKilled = join(repositoryRoot, "test/traces/logs/samples/two-killed");
+const withoutSearch = ["--quiet", "--max-seconds", "0.001"];
+
+for (const signal of ["SIGINT", "SIGTERM"] as const) {
+  test(`${signal} stops the search for a trace, and the report is still written`, async (context) => {
+    const [logs, directory] = [createTempDirectory(context), createTempDirectory(context)];
+    const path = join(repositoryRoot, "test/checker/histories/incident/samples/current.json.br");
+    const samples = JSON.parse(String(brotliDecompressSync(readFileSync(path)))) as Record<
+      string,
+      RecordedLogFile[]
+    >;
+    for (const { name, text } of samples["all-partitioned-3.5.30"]!)
+      writeFileSync(join(logs, name), text);
+    const { child, ended, out } = spawnQuorate(["incident", logs, "--out", directory]);
+    child.stdout!.once("data", () => child.kill(signal));
+    assert.equal(await ended, 3);
+    assert.match(out(), /Cause: .*Not reproduced: the search was interrupted/s);
+    assert.deepEqual(readdirSync(directory), ["index.html", "logs.html"]);
+  });
+}
+
+test("a report replaces the files of an earlier one, and no others", async (context) => {
+  const directory = createTempDirectory(context);
+  const run = () => runQuorate("incident", twoKilled, "--out", directory, ...withoutSearch);
+  const write = (name: string) => writeFileSync(join(directory, name), "mine");
+  await run();
+  const trace = join(repositoryRoot, "traces/examples/prevote.trace.json");
+  for (const name of ["incident.trace.json", "outage-12.trace.json", "kept.trace.json"])
+    cpSync(trace, join(directory, name));
+  cpSync(join(directory, "logs.html"), join(directory, "livelock.html"));
+  write("prevote.html");
+  await run();
+  const names = ["index.html", "kept.trace.json", "logs.html", "prevote.html"];
+  assert.deepEqual(readdirSync(directory), names);
+
+  write("index.html");
+  const { code, err } = await run();
+  assert.equal(code, 2);
+  assert.match(err, /index\.html: was not written by quorate/);
+  assert.deepEqual(readdirSync(directory), names);
+  assert.equal(readFileSync(join(directory, "index.html"), "utf8"), "mine");
+});
+
+test("names each unreadable file and subdirectory", async (context) => {
+  const directory = createTempDirectory(context);
+  cpSync(twoKilled, directory, { recursive: true });
+  mkdirSync(join(directory, "old"));
+  chmodSync(directory, 0o755);
+  const runBoth = async () => ({
+    incident: await runQuorate("incident", directory, "--no-out", "--json", ...withoutSearch),
+    validate: await runQuorate("validate", directory, "--max-seconds", "0.001"),
+  });
+  // This loads the commands' modules, which another user may be unable to read.
+  await runBoth();
+  for (const name of ["b.log.gz", "old"]) chmodSync(join(directory, name), 0);
+  const isRoot = process.geteuid!() === 0;
+  if (isRoot) process.seteuid!(65_534);
+  const { incident, validate } = await runBoth().finally(() => {
+    if (isRoot) process.seteuid!(0);
+    chmodSync(join(directory, "old"), 0o755);
+  });
+  const describe = (name: string) =>
+    `${join(directory, name)}: cannot be read (EACCES: permission denied).`;
+  const { notes } = JSON.parse(incident.out) as { notes: string[] };
+  assert.deepEqual(notes, ["No log was read for b.", describe("b.log.gz"), describe("old")]);
+  assert.equal(validate.code, 2);
+  assert.ok(validate.err.includes(describe("b.log.gz")), validate.err);
+});
