@@ -6,6 +6,8 @@
  * is a feature under its own name, so a new fault is covered only where somebody has added it.
  */
 
+import { omitBy, pickBy } from "es-toolkit";
+
 import { budgetDefinitions } from "./budgets.ts";
 import type { BudgetName } from "./budgets.ts";
 import type { NetworkModel } from "./config.ts";
@@ -71,16 +73,21 @@ export function listUncoveredFeatures(
   const derived: Record<keyof typeof derivedFeatures, boolean> = {
     module: variant.rules.module !== undefined,
     delay: typeof delay === "number",
-    unboundedDelay: delay === "async",
-    unboundedSkew: skew === "async",
-    reordering: order === "any",
+    unboundedDelay: delay !== "sync" && typeof delay !== "number",
+    unboundedSkew: typeof skew !== "number",
+    reordering: order !== "fifo",
     unfairTimeouts: typeof delay === "number" && fairTimeouts === false,
     membership: scenarioHasMembershipChanges(scenario) || scenario.voters !== undefined,
     staleProgress: scenario.cluster?.some(({ progress }) => progress !== undefined) === true,
   };
   const known: readonly string[] = [...neutralFields, ...covered];
-  return Object.entries({ ...derived, ...network, ...scenario, ...scenario.budgets })
-    .filter(([name, value]) => Boolean(value) && !known.includes(name))
+  const present = {
+    ...pickBy(derived, (isPresent) => isPresent),
+    ...omitBy({ ...network, ...scenario.budgets }, (count) => count === 0),
+    ...scenario,
+  };
+  return Object.entries(present)
+    .filter(([name, value]) => value !== undefined && !known.includes(name))
     .map(([name]) => name as Feature);
 }
 

@@ -77,7 +77,7 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
     )
     .option(
       "--jobs <n>",
-      "number of threads, which does not change the report; default: one per core",
+      "number of threads, which share the limits on time and memory; default: one per core",
       createIntegerParser(1),
     );
   addQuietOption(addCheckOptions(command).optionsGroup("Output:"))

@@ -110,30 +110,38 @@ function tabulateVerdicts(
       row[0]!.property,
       row[0]!.scope,
       ...cells.map((result) => (result === undefined ? "not checked" : formatVerdictCell(result))),
-      describeMethods(cells.filter((result) => result?.basis !== undefined) as Checked[]),
+      describeMethods(cells),
     ];
   });
   return formatTerminalTable({ head: ["Property", "Scope", ...variants, "Method"], rows });
 }
 
-type Checked = PropertyResult & Required<Pick<PropertyResult, "basis">>;
-
-/** Says how the verdicts of a row were reached, such as "exhaustive search, 1,204 and 96 states". */
-function describeMethods(results: readonly Checked[]): string {
-  const methods = Object.entries(groupBy(results, nameMethod)).map(([name, group]) => {
-    const { kind, executions } = group[0]!.basis;
-    if (kind === "proof") return name;
-    const counts = group.map(({ basis }) => basis.executions ?? basis.states);
-    const unit = `${executions === undefined ? "state" : "execution"}${counts.at(-1) === 1 ? "" : "s"}`;
-    return `${name}, ${counts.map(formatWithThousandsSeparators).join(" and ")} ${unit}`;
-  });
-  return methods.join("; ");
+/**
+ * Says how the verdicts of a row were reached, in the order of its columns: for example,
+ * "exhaustive search, 1,204 and 96 states" or "proof | exhaustive search, 96 states".
+ */
+function describeMethods(cells: readonly (PropertyResult | undefined)[]): string {
+  const names = cells.map(nameMethod);
+  if (uniq(names).length > 1) return cells.map((cell) => describeMethods([cell])).join(" | ");
+  const bases = cells.flatMap((cell) => cell?.basis ?? []);
+  if (bases[0] === undefined || bases[0].kind === "proof") return names[0]!;
+  const counts = bases.map(({ executions, states }) => executions ?? states);
+  const unit = bases[0].executions === undefined ? "state" : "execution";
+  const sizes = counts.map(formatWithThousandsSeparators).join(" and ");
+  return `${names[0]} ${sizes} ${unit}${counts.at(-1) === 1 ? "" : "s"}`;
 }
 
-function nameMethod({ verdict, basis: { kind } }: Checked): string {
-  if (kind === "sample") return "sample";
-  if (kind === "proof") return verdict === "holds" ? "proof" : "proof attempt";
-  return verdict === "unknown" ? "incomplete search" : "exhaustive search";
+function nameMethod(result: PropertyResult | undefined): string {
+  switch (result?.basis?.kind) {
+    case undefined:
+      return "-";
+    case "sample":
+      return "sample,";
+    case "proof":
+      return result.verdict === "unknown" ? "proof attempt" : "proof";
+    case "exhaustive":
+      return result.basis.isPartial ? "exhaustive search, stopped at" : "exhaustive search,";
+  }
 }
 
 /** Formats a verdict with its worst case, such as "holds, at most 1". */

@@ -72,7 +72,8 @@ export function checkAlwaysEventually(
  * {@link checkAlwaysEventually}.
  *
  * The result is `violated` if a reachable cycle advances time, contains no fault, and contains a
- * state that is not good or an edge with one of the label bits in `changes`.
+ * state that is not good or an edge with one of the label bits in `changes`. For
+ * `EventuallyStableLeader`, a good state has a leader, and such a cycle is a livelock.
  */
 export function checkEventuallyAlways(
   graph: StateGraph,

@@ -41,7 +41,7 @@ test("prints one row per property and scope, and one column per variant", async 
   assert.deepEqual(out.split("\n").slice(0, 4), [
     "Property                Scope         etcd-3.4             etcd-3.5          Method",
     "Safety (10 invariants)  rejoin, sync  holds                holds             exhaustive search, 2,822 and 4,552 states",
-    "EventuallyStableLeader  rejoin, sync  violated             holds             exhaustive search, 3,215 states; proof",
+    "EventuallyStableLeader  rejoin, sync  violated             holds             exhaustive search, 3,215 states | proof",
     "ElectionRounds          rejoin, sync  violated, unbounded  holds, at most 1  exhaustive search, 3,215 and 4,620 states",
   ]);
   assert.match(out, /^In etcd-3\.4:\nCounterexample/m);

@@ -19,7 +19,7 @@ const addFault: Readonly<Record<string, (setup: ModelSetup) => ModelSetup>> = {
     return { ...setup, scenario: { ...scenario, budgets } };
   },
   "scenario field": (setup) => {
-    const scenario = { ...setup.scenario, diskLosses: [2] };
+    const scenario = { ...setup.scenario, diskLosses: false };
     return { ...setup, scenario };
   },
   "network field": ({ searchConfig, ...setup }) => {
