@@ -13,6 +13,7 @@ import type * as Esbuild from "esbuild";
 
 import { UsageError } from "../usage-error.ts";
 import { addCoverage, recordCoverage } from "./coverage.ts";
+import * as helpers from "./helpers.ts";
 import { instrumentStatements, probeName } from "./instrument.ts";
 import type { ModuleStatement } from "./instrument.ts";
 import { runWithoutClocksOrRandomness } from "./purity.ts";
@@ -97,6 +98,18 @@ export function formatThrownValue(thrown: unknown): string {
   return thrown instanceof Error ? String(thrown) : inspect(thrown, { breakLength: Infinity });
 }
 
+const importableHelpers = new Proxy<Record<string, unknown>>(
+  { ...helpers },
+  {
+    get(target, name: string) {
+      if (name in target) return target[name];
+      throw new Error(
+        `a module can import only types and ${Object.keys(target).join(", ")} from "quorate", not ${name}`,
+      );
+    },
+  },
+);
+
 /** The file name of a compiled module in stack traces. */
 const scriptName = "user-module";
 
@@ -125,10 +138,9 @@ export function evaluateModule(file: string, script: string, isVariant = false):
     );
     return "originalSource" in entry ? ` at ${entry.originalSource}:${entry.originalLine + 1}` : "";
   }
-  function requireExternal(name: string): unknown {
-    if (name === "quorate") throw new Error('a module can import only types from "quorate"');
-    return createRequire(resolve(file))(name);
-  }
+  // The running checker supplies the helpers, so the module needs no installation beside it.
+  const requireExternal = (name: string): unknown =>
+    name === "quorate" ? importableHelpers : createRequire(resolve(file))(name);
 
   const module = { exports: {} };
   // In strict mode a write to a frozen argument throws instead of being ignored.

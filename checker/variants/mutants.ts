@@ -24,6 +24,7 @@ import type { NodeState } from "../../model/raft/node.ts";
 import { quorumMatchIndex } from "../../model/raft/peer-progress.ts";
 import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
 import { hashSourceTexts } from "./compile.ts";
+import { isMessage, update } from "./helpers.ts";
 import type { ConcreteTimeoutStepFunction, InputWithChosenTimeouts } from "./step-call.ts";
 import type { VariantModule } from "./types.ts";
 
@@ -42,11 +43,6 @@ interface Mutant extends RaftVariant {
   readonly scenario: ScenarioName;
 }
 
-const withNode = (result: RaftStepResult, fields: Partial<NodeState>): RaftStepResult => ({
-  ...result,
-  node: { ...result.node, ...fields },
-});
-
 const forgetOnRestart =
   (lost: Partial<NodeState>): MutantStep =>
   (node, input, rules, base) =>
@@ -59,8 +55,7 @@ const misread =
     edit: (node: NodeState, message: Message) => Partial<Message>,
   ): MutantStep =>
   (node, input, rules, base) => {
-    if (input.kind !== "deliver" || !types.includes(input.message.type))
-      return base(node, input, rules);
+    if (!isMessage(input, ...types)) return base(node, input, rules);
     const message = { ...input.message, ...edit(node, input.message) };
     return base(node, { ...input, message }, rules);
   };
@@ -74,7 +69,7 @@ const afterAccepting =
     const { type, index } = input.message;
     const isHandled = type === "MsgHeartbeat" || (type === "MsgApp" && index >= node.commit);
     const isAccepted = isHandled && result.sent[0]?.reject === false;
-    return isAccepted ? withNode(result, edit(result.node, input.message)) : result;
+    return isAccepted ? update(result, edit(result.node, input.message)) : result;
   };
 
 /** Returns the highest index that `count` voters have, as far as a leader knows. */
@@ -90,7 +85,7 @@ const useMinorityQuorum: MutantStep = (before, input, rules, base) => {
   if (node.role === "leader") {
     const commit = findReplicatedIndex(node, rules, quorum);
     const isCommitted = commit > node.commit && logs.termAt(node.log, commit) === node.term;
-    return isCommitted ? withNode(result, { commit }) : result;
+    return isCommitted ? update(result, { commit }) : result;
   }
   const from = votersOf(node, rules).find((id) => node.votes.every((vote) => vote.from !== id));
   if (from === undefined || node.votes.filter(({ granted }) => granted).length < quorum)
@@ -141,7 +136,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
       scenario: "bootstrap",
       step(node, input, rules, base) {
         const result = base(node, input, rules);
-        if (input.kind !== "deliver" || input.message.type !== "MsgVote") return result;
+        if (!isMessage(input, "MsgVote")) return result;
         const repeated = base({ ...node, vote: input.message.from }, input, rules);
         return repeated.sent[0]?.reject === false ? repeated : result;
       },
@@ -174,7 +169,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
         const { node } = result;
         if (node.role !== "leader") return result;
         const commit = findReplicatedIndex(node, rules, voterQuorumSize(node, rules));
-        return commit > node.commit ? withNode(result, { commit }) : result;
+        return commit > node.commit ? update(result, { commit }) : result;
       },
     },
     {
@@ -247,9 +242,10 @@ export function findMutantModule(hash: string): VariantModule<unknown> | undefin
     const result = mutant.step(node, input, rules, base);
     // No module may advance its commit index beyond its log, which some bugs would do.
     const commit = maxIndex(node.commit, logs.lastIndex(result.node.log));
-    return result.node.commit > commit ? withNode(result, { commit }) : result;
+    return result.node.commit > commit ? update(result, { commit }) : result;
   };
-  return { extends: mutant.name, step: step as unknown as VariantModule<unknown>["step"] };
+  // Its rules are in `mutantVariants`, so this name only stands for the built-in step.
+  return { extends: "etcd-3.4", step: step as unknown as VariantModule<unknown>["step"] };
 }
 
 /** Tests whether the rules refer to a module that is not a mutant, of which nothing is known. */

@@ -41,13 +41,12 @@ export type VariantStepResult<Own = VariantModuleState> = {
  * export const variant: VariantModule = {
  *   extends: "etcd-3.4",
  *   step(node, input, rules, base) {
- *     const isIgnored = input.kind === "deliver" && input.message.type === "MsgTimeoutNow";
- *     return isIgnored ? { node, sent: [], events: [] } : base(node, input, rules);
+ *     return isMessage(input, "MsgTimeoutNow") ? ignore(node) : base(node, input, rules);
  *   },
  * };
  */
 export interface VariantModule<Own = VariantModuleState> {
-  /** The built-in variant that supplies `rules`, such as "etcd-3.4". */
+  /** The built-in variant or mutant that supplies `rules` and `base`, such as "etcd-3.4". */
   readonly extends: string;
   /** The variant's name in reports. It defaults to the name of the file. */
   readonly name?: string;
@@ -59,6 +58,8 @@ export interface VariantModule<Own = VariantModuleState> {
    * `node.own` takes finitely many values, so counters must be capped.
    */
   readonly own?: Own;
+  /** The fields of `own` that are on disk, and that `base` therefore keeps across a restart. */
+  readonly durable?: readonly string[];
   /**
    * Applies one input to one member. It must be a pure function. `base` is the step function of the
    * built-in variant.

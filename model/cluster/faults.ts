@@ -70,14 +70,19 @@ function crashBeforeRestart(member: Member, { rulesOf, steps }: TransitionContex
   const rules = rulesOf(member);
   if (rules.module === undefined) return crashed;
   const input = { kind: "restart", advance: countImmediateRestartTicks(rules) } as const;
-  const describeRestart = ({ node }: Member): string =>
+  const describeRestart = (node: Member["node"]): string =>
     JSON.stringify(
       steps
         .outcomes(node, input)
         .map(({ step }) => [nodeStateKey(step.node), step.sent, step.panic]),
     );
-  const isUnread = describeRestart(member) === describeRestart(crashed);
-  return isUnread ? crashed : { ...crashed, node: member.node };
+  const { own } = member.node;
+  const nodes = own === undefined ? [crashed.node] : [crashed.node, { ...crashed.node, own }];
+  const expected = describeRestart(member.node);
+  return {
+    ...crashed,
+    node: nodes.find((node) => describeRestart(node) === expected) ?? member.node,
+  };
 }
 
 /** Lists the transitions of a member that is down. */

@@ -1,13 +1,13 @@
 // Based on hashicorp/raft#609: granting a pre-vote resets the election timer. A member that
 // requests pre-votes often enough keeps all others from campaigning.
 
-import type { VariantModule } from "quorate";
+import { update, type VariantModule } from "quorate";
 
 export const variant: VariantModule = {
   extends: "raft-basic",
   step(node, input, rules, base) {
     const result = base(node, input, rules);
     const granted = result.sent.some(({ type, reject }) => type === "MsgPreVoteResp" && !reject);
-    return granted ? { ...result, node: { ...result.node, electionElapsed: 0 } } : result;
+    return granted ? update(result, { electionElapsed: 0 }) : result;
   },
 };

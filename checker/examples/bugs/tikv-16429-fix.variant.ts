@@ -1,6 +1,6 @@
 // Based on the fix of tikv/tikv#16429: a vote or pre-vote request wakes a hibernating follower.
 
-import type { VariantModule } from "quorate";
+import { isMessage, update, type VariantModule } from "quorate";
 
 import { variant as hibernating } from "./tikv-16429.variant.ts";
 
@@ -8,9 +8,8 @@ export const variant: VariantModule = {
   extends: "etcd-3.4+prevote",
   step(node, input, rules, base) {
     const result = hibernating.step(node, input, rules, base);
-    const isRequest =
-      input.kind === "deliver" && ["MsgVote", "MsgPreVote"].includes(input.message.type);
-    if (!isRequest || result.node.electionElapsed > 0) return result;
-    return { ...result, node: { ...result.node, electionElapsed: 1 } };
+    if (!isMessage(input, "MsgVote", "MsgPreVote") || result.node.electionElapsed > 0)
+      return result;
+    return update(result, { electionElapsed: 1 });
   },
 };

@@ -2,7 +2,7 @@
 // the wait by one election timeout, up to two extra timeouts. etcd does not count lost campaigns,
 // so the module keeps the count in `node.own`.
 
-import type { VariantModule } from "quorate";
+import { update, type VariantModule } from "quorate";
 
 export const variant: VariantModule<{ losses: number }> = {
   extends: "etcd-3.4",
@@ -10,12 +10,10 @@ export const variant: VariantModule<{ losses: number }> = {
   step(node, input, rules, base) {
     const result = base(node, input, rules);
     const { role, timeout } = result.node;
-    if (role === "leader" || result.sent.some(({ type }) => type === "MsgHeartbeatResp")) {
-      return { ...result, node: { ...result.node, own: { losses: 0 } } };
-    }
+    if (role === "leader" || result.sent.some(({ type }) => type === "MsgHeartbeatResp"))
+      return update(result, { own: { losses: 0 } });
     if (role !== "follower" || !result.events.some(({ kind }) => kind === "tally")) return result;
     const losses = Math.min(node.own.losses + 1, 2);
-    const longer = timeout + losses * rules.electionTick;
-    return { ...result, node: { ...result.node, own: { losses }, timeout: longer } };
+    return update(result, { own: { losses }, timeout: timeout + losses * rules.electionTick });
   },
 };

@@ -1,6 +1,6 @@
 // Based on etcd-io/raft#167: rejecting a vote request does not reset the election timer.
 
-import type { VariantModule } from "quorate";
+import { update, type VariantModule } from "quorate";
 
 export const variant: VariantModule = {
   extends: "etcd-3.4",
@@ -8,6 +8,6 @@ export const variant: VariantModule = {
     const result = base(node, input, rules);
     const rejected = result.sent.some(({ type, reject }) => type === "MsgVoteResp" && reject);
     if (!rejected || node.role === "leader") return result;
-    return { ...result, node: { ...result.node, electionElapsed: node.electionElapsed } };
+    return update(result, { electionElapsed: node.electionElapsed });
   },
 };

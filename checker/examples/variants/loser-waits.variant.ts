@@ -1,6 +1,6 @@
 // Based on etcd-io/raft#169: a member that loses a campaign waits one election timeout longer.
 
-import type { VariantModule } from "quorate";
+import { update, type VariantModule } from "quorate";
 
 export const variant: VariantModule = {
   extends: "etcd-3.4",
@@ -8,7 +8,6 @@ export const variant: VariantModule = {
     const result = base(node, input, rules);
     const countedVotes = result.events.some(({ kind }) => kind === "tally");
     if (!countedVotes || result.node.role !== "follower") return result;
-    const timeout = result.node.timeout + rules.electionTick;
-    return { ...result, node: { ...result.node, timeout } };
+    return update(result, { timeout: result.node.timeout + rules.electionTick });
   },
 };

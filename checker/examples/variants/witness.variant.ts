@@ -1,7 +1,7 @@
 // Based on lni/dragonboat#92: member 1 is a witness, which votes and acknowledges entries but never
 // campaigns.
 
-import type { VariantModule } from "quorate";
+import { ignore, type VariantModule } from "quorate";
 
 export const variant: VariantModule = {
   extends: "etcd-3.4+prevote",
@@ -10,6 +10,6 @@ export const variant: VariantModule = {
     // The timer still advances, so that the witness's leader lease expires. The cap keeps the
     // number of states finite.
     const electionElapsed = Math.min(node.electionElapsed + 1, rules.electionTick);
-    return { node: { ...node, electionElapsed }, sent: [], events: [] };
+    return ignore({ ...node, electionElapsed });
   },
 };

@@ -100,10 +100,12 @@ test("a restart may lose the commit index, but no other step, and no committed e
 
 test("the scenario reads checks a module, and finds a stale read that depends on a timer", async () => {
   const config = { scenario: "reads", electionTick: 2, reads: 1, readRetries: 0 };
-  assert.equal((await check({ variant: unchanged, ...config })).results[0]?.verdict, "holds");
+  const options = { properties: ["LinearizableReads"] };
+  const { results } = await check({ variant: unchanged, ...config }, options);
+  assert.equal(results[0]?.verdict, "holds");
   const variant =
     writeModule(`if (input.kind === "readIndex" && node.role === "leader" && node.electionElapsed === 1)
     return { node, sent: [], events: [], readStates: [{ context: input.context, index: node.log.runs.at(-1).last }] }`);
-  const { traces } = await check({ variant, ...config });
+  const { traces } = await check({ variant, ...config }, options);
   assert.ok(replay(traces["LinearizableReads"]!).ok);
 });

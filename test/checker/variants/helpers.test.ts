@@ -1,0 +1,113 @@
+/** Tests the functions that modules import from "quorate", and the `base` that modules are given. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import {
+  campaign,
+  createMembers,
+  ignore,
+  isMessage,
+  lastEntry,
+  send,
+  step,
+  stepDown,
+} from "../../../checker/api.ts";
+import type { VariantNode } from "../../../checker/api.ts";
+import { resolveVariant } from "../../../checker/check/options/setup.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
+import { check } from "../../support/api.ts";
+import { buildModelSetup } from "../../support/model.ts";
+import { writeFile, writeModule } from "./modules.support.ts";
+
+const tick = { kind: "tick", fires: false, draws: [7, 7, 7, 7] } as const;
+
+function findMember(variant: string, role: string) {
+  const members = createMembers({ variant, scenario: "leader-crash", electionTick: 5 });
+  const { node, rules } = members.find((member) => member.node.role === role)!;
+  return { node: { ...node, own: {} } satisfies VariantNode, rules };
+}
+
+for (const variant of ["etcd-3.1.4", "etcd-3.4", "etcd-3.6"]) {
+  test(`campaign does what an election timeout does in ${variant}`, () => {
+    const { node, rules } = findMember(variant, "follower");
+    const expected = step({ ...node, electionElapsed: 9 }, tick, rules);
+    const actual = campaign(ignore({ ...node, electionElapsed: 2 }), tick, rules);
+    assert.deepEqual([actual.node, actual.sent], [expected.node, expected.sent]);
+    const leader = findMember(variant, "leader").node;
+    assert.deepEqual(campaign(ignore(leader), tick, rules).node, leader);
+  });
+
+  test(`stepDown does what a failed quorum check does in ${variant}, and keeps earlier messages`, () => {
+    const { node, rules } = findMember(variant, "leader");
+    const progress = node.progress.map((peer) => ({ ...peer, recentActive: false }));
+    const expected = step({ ...node, progress, electionElapsed: 4 }, tick, rules);
+    const earlier = send(ignore(node), 2, "MsgTimeoutNow");
+    const actual = stepDown(earlier, tick, rules);
+    assert.deepEqual([actual.node, actual.sent], [expected.node, earlier.sent]);
+    assert.deepEqual(actual.events, expected.events.slice(1));
+  });
+}
+
+test("send and lastEntry build etcd's vote request", () => {
+  const { node, rules } = findMember("etcd-3.4", "follower");
+  const { node: candidate, sent } = campaign(ignore(node), tick, rules);
+  const { term: logTerm, index } = lastEntry(candidate);
+  const message = sent[0]!;
+  assert.deepEqual(send(ignore(candidate), message.to, "MsgVote", { logTerm, index }).sent, [
+    message,
+  ]);
+  const input = { kind: "deliver", message, draws: [] } as const;
+  assert.deepEqual(
+    [isMessage(input, "MsgApp", "MsgVote"), isMessage(input, "MsgApp"), isMessage(tick, "MsgVote")],
+    [true, false, false],
+  );
+});
+
+test("a module imports the helpers without an installation, and nothing else", async () => {
+  const config = {
+    scenario: "leader-crash",
+    electionTick: 2,
+    crashes: 0,
+    restarts: 0,
+    proposals: 0,
+  };
+  const options = { properties: ["StepDowns:0"] };
+  const body = 'if (node.role === "leader") return stepDown(r, input, rules)';
+  const variant = writeModule(body, 'import { stepDown } from "quorate";');
+  assert.equal((await check({ variant, ...config }, options)).results[0]?.verdict, "violated");
+  await assert.rejects(
+    check(
+      { variant: writeModule("check()", 'import { check } from "quorate";'), ...config },
+      options,
+    ),
+    /can import only types and campaign, .* from "quorate", not check/,
+  );
+});
+
+test("the durable fields of own survive a crash, and the others do not", () => {
+  const write = (durable: string) =>
+    writeFile(`export const variant = { extends: "etcd-3.4", own: { kept: 0, lost: 0 }, durable: ${durable},
+      step: (node, input, rules, base) => base(node, input, rules) };`);
+  const cluster = createCluster(buildModelSetup(write('["kept"]'), { scenario: "leader-crash" }));
+  let member = cluster.initial[0].localStates.find(({ node }) => node.role === "leader")!;
+  member = { ...member, node: { ...member.node, own: { kept: 1, lost: 1 } } };
+  for (const kind of ["crash", "restart"]) {
+    const { transitions } = cluster.transitions(member.node.id - 1, member);
+    member = transitions.find((transition) => transition.kind === kind)!.localState;
+    assert.deepEqual(member.node.progress, []);
+  }
+  assert.deepEqual(member.node.own, { kept: 1, lost: 0 });
+  assert.throws(
+    () => resolveVariant(write('["keep"]')),
+    /variant\.durable: .* which has kept, lost/,
+  );
+});
+
+test("the base of a module that extends a mutant has the mutant's bug", async () => {
+  const variant = writeFile(`export const variant = { extends: "mutant:term-not-kept-over-restart",
+    step: (node, input, rules, base) => base(node, input, rules) };`);
+  const config = { variant, scenario: "leader-crash", electionTick: 2 };
+  const { results } = await check(config, { properties: ["TermMonotonic"] });
+  assert.equal(results[0]?.verdict, "violated");
+});
