@@ -8,6 +8,7 @@ import { join } from "node:path";
 import test, { after, before } from "node:test";
 
 import { buildPackage } from "../../.ci/build.ts";
+import { parseTranscript, readDocument } from "../documents/markdown.ts";
 import { repositoryRoot } from "../support/repository.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
@@ -68,6 +69,26 @@ test("the installed CLI finds its bundled assets and reports missing optional pa
     quorate("sweep", "--worker", "--queue", "redis://127.0.0.1"),
     /^exit 2\nquorate: .*"npm install bullmq ioredis" to install it\.\n$/,
   );
+});
+
+test("the guide's workflow checks a module that imports helpers", () => {
+  const { files } = parseTranscript(readDocument("checker/GUIDE.md"));
+  for (const [name, text] of files) writeFileSync(join(directory, name), text);
+  const args = /npx quorate (.*)/.exec(files.get("quorate.yml")!)![1]!.split(" ");
+  const module = `import { ignore, isMessage } from "quorate";
+    export const variant = { extends: "etcd-3.6", step: (node, input, rules, base) =>
+      isMessage(input, "MsgHeartbeatResp") ? ignore(node) : base(node, input, rules) };`;
+  writeFileSync(join(directory, "deaf.variant.mjs"), module);
+  const small = [
+    "--scenario",
+    "stale-survivor.json",
+    "--property",
+    "ElectionRounds",
+    "--jobs",
+    "2",
+  ];
+  assert.match(quorate(...args, ...small), /^exit 0\n/);
+  assert.match(quorate(...args, "deaf.variant.mjs", ...small), /^exit 1\n/);
 });
 
 test("a saved trace names the installed schema", () => {

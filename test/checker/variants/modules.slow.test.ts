@@ -101,7 +101,10 @@ test("a restart may lose the commit index, but no other step, and no committed e
 test("the scenario reads checks a module, and finds a stale read that depends on a timer", async () => {
   const config = { scenario: "reads", electionTick: 2, reads: 1, readRetries: 0 };
   const options = { properties: ["LinearizableReads"] };
-  const { results } = await check({ variant: unchanged, ...config }, options);
+  const cautious = writeModule(
+    'if (input.kind === "readIndex" && node.electionElapsed > 0) return { node, sent: [], events: [] }',
+  );
+  const { results } = await check({ variant: cautious, ...config }, options);
   assert.equal(results[0]?.verdict, "holds");
   const variant =
     writeModule(`if (input.kind === "readIndex" && node.role === "leader" && node.electionElapsed === 1)
