@@ -33,11 +33,12 @@ const cause = strictObject({
     "transfer",
     "higherTerm",
     "leaderDown",
+    "leaderStalled",
     "leaderLostQuorum",
     "leaderSilent",
     "unknown",
   ),
-  /** The members that went down, fell silent, gave up leadership, or had the higher term. */
+  /** The members that went down or never started, fell silent, gave up leadership, or had the higher term. */
   members: Type.Array(text),
   /** The cause as a clause that can follow "after", or null if it is unknown. */
   clause: textOrNull,

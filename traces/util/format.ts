@@ -27,9 +27,9 @@ export const formatCountWithNoun = (count: number, noun: string): string =>
 export function formatDuration(ms: number): string {
   if (ms < 100) return `${Math.max(1, Math.round(ms))} ms`;
   if (ms < 120_000) return `${(ms / 1000).toFixed(ms < 20_000 ? 1 : 0)} s`;
-  const minutes = ms / 60_000;
-  if (minutes < 600) return `${Math.round(minutes)} min`;
-  return minutes < 2880 ? `${Math.round(minutes / 60)} h` : `${Math.round(minutes / 1440)} days`;
+  const minutes = Math.floor(ms / 60_000);
+  if (minutes < 600) return `${minutes} min`;
+  return minutes < 2880 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1440)} days`;
 }
 
 const defaultLineWidth = 80;

@@ -2,12 +2,7 @@
 
 import type { ConfChange, Membership, NodeState } from "../../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../../model/raft/ids.ts";
-import type {
-  MemberWithoutLog,
-  LogHistory,
-  MemberHistory,
-  RaftLogLine,
-} from "../../../traces/logs/history/history.ts";
+import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
 
 /** A line of a real log, which the model must reproduce for validation to succeed. */
 export interface LogLineToReproduce {
@@ -78,26 +73,18 @@ export function listMembersSeenInLogs(
   history: Pick<LogHistory, "members" | "absent"> & Partial<Pick<LogHistory, "clusterSize">>,
 ): readonly MemberSeenInLogs[] {
   // Skip members whose ID is unknown, because they have no Raft lines to validate.
-  const named = [...history.members, ...history.absent].filter(({ id }) =>
+  const known = [...history.members, ...history.absent].filter(({ id }) =>
     /^[0-9a-f]{1,16}$/.test(id),
   );
-  const configured = history.members.flatMap(({ raft }) => raft.flatMap(listConfiguredIds));
-  const configuredOnly = [...new Set(configured)].filter((id) =>
-    named.every((member) => member.id !== id),
-  );
-  const known: readonly (Pick<MemberHistory, "name" | "id" | "raft"> | MemberWithoutLog)[] = [
-    ...named,
-    ...configuredOnly.map((id) => ({ id, name: null })),
-  ];
   const byId = known.toSorted((a, b) => (a.id.padStart(16, "0") < b.id.padStart(16, "0") ? -1 : 1));
-  const size = history.clusterSize ?? (history.members.some(isSoleVoter) ? 1 : 3);
+  const size = history.clusterSize ?? 3;
   const unnamedCount = Math.max(0, size - known.length);
   const unnamed = Array.from({ length: unnamedCount }, () => ({
     name: "an unknown member",
     id: "",
   }));
   return [...byId, ...unnamed].map((member, i) => {
-    const raft = "raft" in member ? (member as MemberHistory).raft : null;
+    const raft = history.members.find(({ id }) => id === member.id)?.raft ?? null;
     const lines =
       raft?.filter(({ parsed }) => validatedLineKinds.has(parsed.kind)).filter(isOwnLine) ?? null;
     return {
@@ -119,24 +106,6 @@ const isOwnLine = ({ parsed }: RaftLogLine, i: number, all: readonly RaftLogLine
   all
     .slice(i + 1, i + 4)
     .some((later) => ["restoredSnapshot", "tookSnapshot"].includes(later.parsed.kind));
-
-const listConfiguredIds = ({ parsed }: RaftLogLine): readonly string[] =>
-  parsed.kind === "switchedConfiguration"
-    ? [...parsed.fields.voters, ...parsed.fields.learners]
-    : [];
-
-/**
- * Tests whether the member wins an election or a pre-vote with only its own vote, which reveals a
- * single-member cluster. Without such evidence, a cluster of unknown size is assumed to have at
- * least three members.
- */
-const isSoleVoter = ({ raft }: MemberHistory): boolean =>
-  raft.some(
-    ({ parsed }, i) =>
-      parsed.kind === "receivedVote" &&
-      parsed.fields.from === parsed.fields.node &&
-      ["becameLeader", "becameCandidate"].includes(raft[i + 1]?.parsed.kind ?? ""),
-  );
 
 const toExpectedLine = (
   line: RaftLogLine,

@@ -1,13 +1,14 @@
 /**
  * States why an outage began and what prolonged it, in Raft's terms. Every statement is derived from
- * the lines that it cites. Logs do not show whether a silent member was paused or partitioned, so no
- * statement claims either.
+ * the lines that it cites. Unless a silent member reports a stall, logs do not show whether it was
+ * paused or partitioned, so no statement claims either.
  */
 
 import { maxBy, sortBy, uniq } from "es-toolkit";
 
 import type { OutageCause, OutageEvent } from "../../../traces/format/incident.ts";
-import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
+import { formatCountWithNoun, formatDuration } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import { citeLine, describeDowntime, exitPhrases, listDowntimeLines } from "./citations.ts";
 import { findLogEventAtOrAfter, formatLogTimeOfDay } from "./analysis.ts";
@@ -20,10 +21,13 @@ import {
 } from "../../../traces/logs/history/intervals.ts";
 import { leavesNoQuorum } from "./leadership.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { findClosedConnection } from "./lifecycle.ts";
+import { findClosedConnection, findStall } from "./lifecycle.ts";
 import type { MemberDowntime } from "./lifecycle.ts";
 import type { LoggedElectionEvent } from "../../../traces/logs/history/member-summary.ts";
-import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
+import {
+  filterElectionEventsByKind,
+  isTransferEvent,
+} from "../../../traces/logs/history/observations.ts";
 
 /** An outage with the events that belong to it. Members are identified by ID. */
 interface OutageContext {
@@ -92,11 +96,12 @@ export function listOutageEvents(
   return sliceByTime(electionEvents, transfer?.timeMs ?? startMs, endMs);
 }
 
-const isTransferEvent = (event: LoggedElectionEvent): boolean =>
-  event.kind === "transferRequested" || (event.kind === "campaign" && event.by === "transfer");
-
 const linesOf = (events: readonly LoggedElectionEvent[]): HistoryEvent[] =>
   events.map(({ event }) => event);
+
+/** Returns the terms that members won or lost, each formatted as "MEMBER TERM". */
+const collectTerms = (kind: "elected" | "deposed", events: readonly LoggedElectionEvent[]) =>
+  new Set(filterElectionEventsByKind(kind, events).map(({ member, term }) => `${member} ${term}`));
 
 type Campaign = LoggedElectionEvent & { readonly kind: "campaign" | "preCampaign" };
 
@@ -117,6 +122,7 @@ function findCause(context: OutageContext): Cause {
     (leader === undefined
       ? findFirstLeaderDown(context)
       : (findTransfer(leader, context) ??
+        findLeaderStalled(leader, context) ??
         findHigherTerm(leader, context) ??
         findLeaderDown(leader, context) ??
         findLeaderOutOfContact(leader, context) ??
@@ -147,14 +153,50 @@ function findQuorumDown({ outage, downtimes, analysis }: OutageContext): Cause |
     ({ downtime }) => analysis.formatNames([downtime.member]),
   ]).map(({ downtime }) => downtime);
   const members = uniq(down.map(({ member }) => member));
-  if (members.length < 2 || !leavesNoQuorum(members, analysis, outage.startMs)) return null;
+  const additions = findUnconnectedVoters(onsetEndMs, analysis);
+  const unavailable = [...members, ...additions.keys()];
+  const timeMs = additions.size > 0 ? onsetEndMs : outage.startMs;
+  // The exit of the leader alone has a cause of its own, even in a cluster of two.
+  const isLeaderAlone = unavailable.every((id) => id === (outage.previous?.leader ?? members[0]));
+  if (isLeaderAlone || !leavesNoQuorum(unavailable, analysis, timeMs)) return null;
+  const facts = [...additions.keys()].map(
+    (id) => `${analysis.formatNames([id])} was added as a voter but had not connected`,
+  );
+  if (members.length > 0) {
+    const state = members.length === 1 ? "was down" : "were down at the same time";
+    facts.unshift(`${analysis.formatNames(members)} ${state}`);
+  }
   return {
     kind: "quorumDown",
-    members,
+    members: unavailable,
     clause: "the quorum was lost",
-    message: `${analysis.formatNames(members)} were down at the same time, which left no quorum.`,
-    lines: down.map((downtime) => listDowntimeLines(downtime)[0]!),
+    message: `${facts.join(", and ")}, which left no quorum.`,
+    lines: [...down.map((downtime) => listDowntimeLines(downtime)[0]!), ...additions.values()],
   };
+}
+
+/**
+ * Returns the voters that were added to a running cluster and of which no log shows a sign until
+ * `timeMs`, each with the line that adds it. Before it has a leader, a member only replays additions.
+ */
+function findUnconnectedVoters(timeMs: number, analysis: LogAnalysis): Map<string, HistoryEvent> {
+  const { summaries, serverEvents, leaderless, listVoters } = analysis;
+  const additions = new Map<string, HistoryEvent>();
+  for (const id of listVoters(timeMs) ?? []) {
+    const added = serverEvents("memberMap").find(({ line }) =>
+      line.event.names.some((alias) => alias.id === id && alias.name.includes("://")),
+    );
+    if (added === undefined || added.timeMs > timeMs) continue;
+    const isReplayed = leaderless.some(
+      (loss) => loss.member === added.member.id && containsTime(loss, added.timeMs),
+    );
+    const signs = [...summaries].map(([member, { events, contacts }]) =>
+      member === id ? events[0] : contacts.get(id)?.[0],
+    );
+    if (!isReplayed && signs.every((sign) => sign === undefined || sign.timeMs > timeMs))
+      additions.set(id, added);
+  }
+  return additions;
 }
 
 /** Tests whether the outage is only known to be one of a member that went down and restarted. */
@@ -227,8 +269,21 @@ function findTransfer(leader: string, context: OutageContext): Cause | null {
   };
 }
 
-/** The types of the messages that only a leader sends. */
-const leaderMessageTypes: ReadonlySet<string> = new Set(["MsgApp", "MsgHeartbeat", "MsgSnap"]);
+function findLeaderStalled(
+  leader: string,
+  { outage, analysis, nameOf }: OutageContext,
+): Cause | null {
+  const stall = findStall(leader, outage.startMs, analysis);
+  if (stall === undefined) return null;
+  const duration = formatDuration(stall.line.event.durationMs);
+  return {
+    kind: "leaderStalled",
+    members: [leader],
+    clause: `${outage.isClusterWide || outage.witnesses.join() !== leader ? nameOf(leader) : "it"} stalled`,
+    message: `The leader, ${nameOf(leader)}, stalled for ${duration}, as its own warning shows: "${citeLine(stall, analysis).message}".`,
+    lines: [stall],
+  };
+}
 
 /** Tests whether the outage began when a message with a higher term deposed a working leader. */
 function findHigherTerm(leader: string, context: OutageContext): Cause | null {
@@ -249,7 +304,7 @@ function findHigherTerm(leader: string, context: OutageContext): Cause | null {
   const isSuccessorKnownAtOnce =
     next?.term === deposed.newTerm && next.startMs < deposed.timeMs + analysis.electionMs / 10;
   if (
-    leaderMessageTypes.has(deposed.by.type) ||
+    isLeaderMessageType(deposed.by.type) ||
     (isSuccessorKnownAtOnce && ownCampaign === undefined && deposed.by.type !== "MsgVote")
   ) {
     return {
@@ -267,11 +322,7 @@ function findHigherTerm(leader: string, context: OutageContext): Cause | null {
     ({ candidate, hasStaleLog }) => candidate === sender && hasStaleLog,
   );
   const terms = `a higher term (${deposed.newTerm} > ${deposed.term})`;
-  // Unless a third member took part, the leader may be the one that was away.
-  const hasThirdMember = events.some(
-    ({ event: { member } }) => member.id !== leader && member.id !== sender,
-  );
-  const hasRejoined = hasRestarted || (ownCampaign !== undefined && hasThirdMember);
+  const hasRejoined = hasRestarted || wasCutOff(sender, deposed.timeMs, analysis);
   const name = nameOf(sender);
   return {
     kind: "higherTerm",
@@ -282,6 +333,27 @@ function findHigherTerm(leader: string, context: OutageContext): Cause | null {
       : `${name} sent the leader a message with ${terms}.`,
     lines: linesOf([ownCampaign, deposed, staleRejection].filter((event) => event !== undefined)),
   };
+}
+
+/**
+ * Tests whether a member was cut off before a time: it had lost its leader and campaigned, and for
+ * half an election timeout it neither heard a peer nor was heard, although it was not stalled.
+ */
+function wasCutOff(member: string, timeMs: number, analysis: LogAnalysis): boolean {
+  const { summaries, electionMs } = analysis;
+  const own = summaries.get(member);
+  const contacts = [...summaries].flatMap(([id, { contacts }]) =>
+    [...contacts].flatMap(([peer, lines]) => ((id === member) === (peer === member) ? [] : lines)),
+  );
+  const loss = own?.leaderless.findLast(({ startMs }) => startMs <= timeMs);
+  return (loss?.campaigns ?? []).some(({ timeMs: startMs }) => {
+    const silence = { startMs, endMs: startMs + electionMs / 2 };
+    return (
+      silence.endMs < timeMs &&
+      !contacts.some((contact) => containsTime(silence, contact.timeMs)) &&
+      findStall(member, startMs - electionMs / 4, analysis) === undefined
+    );
+  });
 }
 
 function findLeaderDown(leader: string, context: OutageContext): Cause | null {
@@ -482,25 +554,39 @@ function describeIgnoredVotes({ events, analysis, nameOf }: OutageContext): Stat
 }
 
 function describeRejectedVotes({ events, analysis, nameOf }: OutageContext): Statement[] {
-  const won = new Set(
-    filterElectionEventsByKind("elected", events).map(({ member, term }) => `${member} ${term}`),
-  );
+  const won = collectTerms("elected", events);
   // A rejection in a term that the candidate won decided nothing, and may come long afterwards.
   const rejected = filterElectionEventsByKind("rejected", events).filter(
     ({ candidate, event }) => !won.has(`${candidate} ${findRejection(event)?.term}`),
   );
+  // A campaign lasts an election timeout, so it was over if the next is logged at about that time.
+  const campaigns = [
+    ...filterElectionEventsByKind("campaign", analysis.electionEvents),
+    ...rejected,
+  ];
+  const isLate = ({ candidate, term, timeMs }: (typeof rejected)[number]): boolean =>
+    campaigns.some(
+      (next) =>
+        (next.term ?? 0) > (term ?? Infinity) &&
+        next.timeMs < timeMs + analysis.electionMs / 10 &&
+        ("candidate" in next ? next.candidate : next.member) === candidate,
+    );
   const groups = groupToMap(
     rejected,
-    ({ candidate, hasStaleLog, isPreVote }) => `${candidate} ${hasStaleLog} ${isPreVote}`,
+    (vote) => `${vote.candidate} ${isLate(vote) || `${vote.hasStaleLog} ${vote.isPreVote}`}`,
   );
   return [...groups.values()].map((votes) => {
-    const { candidate, hasStaleLog, isPreVote } = votes[0]!;
+    const { candidate, hasStaleLog, isPreVote, timeMs } = votes[0]!;
     const voters = uniq(votes.map(({ member }) => member));
     const terms = uniq(votes.map(({ term }) => term));
     const lines = linesOf(votes);
-    const isLost = analysis.hasAllLogs || leavesNoQuorum(voters, analysis);
+    const elections = terms.length === 1 ? "an election" : `${terms.length} elections`;
+    if (isLate(votes[0]!)) {
+      const message = `${nameOf(candidate)} had already lost ${elections} when its requests reached ${analysis.formatNames(voters)}.`;
+      return { message, lines };
+    }
+    const isLost = analysis.hasAllLogs(timeMs) || leavesNoQuorum(voters, analysis, timeMs);
     if (hasStaleLog && !isPreVote && isLost) {
-      const elections = terms.length === 1 ? "an election" : `${terms.length} elections`;
       let message = `${nameOf(candidate)} lost ${elections} because of its stale log`;
       if (lines.every((line) => followsNewTerm(line, analysis)))
         message += `, ${terms.length === 1 ? "" : "each of "}which reset the voters' timers`;
@@ -538,9 +624,7 @@ function describeUnansweredCampaigns(context: OutageContext): Statement[] {
       "candidate" in event && event.kind !== "granted" ? event.candidate : [],
     ),
   );
-  const won = new Set(
-    filterElectionEventsByKind("elected", events).map(({ member, term }) => `${member} ${term}`),
-  );
+  const won = collectTerms("elected", events);
   const attempts = listCampaigns(events).filter(({ by }) => by !== "wonPreVotes");
   return [...groupToMap(attempts, ({ member }) => member)].flatMap(([member, campaigns]) => {
     // With PreVote, several attempts have the same term, and only the last can have won it.
@@ -554,7 +638,9 @@ function describeUnansweredCampaigns(context: OutageContext): Statement[] {
     );
     // The logs may end before the result of the last campaign.
     if (isAnswered && outage.next === null && failed.length === 1) return [];
-    const times = failed.length === 1 ? "once" : `${failed.length} times`;
+    const hasGap = analysis.summaries.get(member)!.member.raft.some(({ followsGap }) => followsGap);
+    const times =
+      (hasGap ? "at least " : "") + (failed.length === 1 ? "once" : `${failed.length} times`);
     const result = isAnswered ? "without getting a quorum of votes" : "and logged no answer";
     const message = `${nameOf(member)} campaigned ${times} ${result}.`;
     return [{ message, lines: linesOf(failed) }];
@@ -563,11 +649,9 @@ function describeUnansweredCampaigns(context: OutageContext): Statement[] {
 
 /** Describes the elections that were won, except those whose winner a message deposed again. */
 function describeElections({ events, outage, analysis, nameOf }: OutageContext): Statement[] {
-  const deposed = new Set(
-    filterElectionEventsByKind("deposed", events).map(({ member, term }) => `${member} ${term}`),
-  );
+  const deposed = collectTerms("deposed", events);
   const campaigns = filterElectionEventsByKind("campaign", events);
-  const { hasAllLogs } = analysis;
+  const hasAllLogs = analysis.hasAllLogs(outage.startMs);
   return filterElectionEventsByKind("elected", events)
     .filter(({ member, term }) => !deposed.has(`${member} ${term}`))
     .map(({ member, term, event, timeMs }) => {

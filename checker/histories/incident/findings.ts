@@ -15,7 +15,6 @@ import {
   serverLogInvariantDescriptions,
 } from "../conformance/log-invariants.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { listEventsLoggedBy } from "../../../traces/logs/history/observations.ts";
 import { quoteWarnings } from "./warnings.ts";
 
 /** States the results of an analysis. Its `outages` correspond to {@link listReportedOutages}. */
@@ -204,7 +203,7 @@ function listWitnesses(outage: LeaderOutage, analysis: LogAnalysis): string[] {
 const coverageSlackTimeouts = 10;
 
 function coversPeriod(member: string, period: TimeInterval, analysis: LogAnalysis): boolean {
-  const events = listEventsLoggedBy(analysis, member);
+  const { events } = analysis.summaries.get(member)!;
   const slackMs = coverageSlackTimeouts * analysis.electionMs;
   return (
     events[0]!.timeMs <= period.startMs + slackMs && events.at(-1)!.timeMs >= period.endMs - slackMs
@@ -214,10 +213,16 @@ function coversPeriod(member: string, period: TimeInterval, analysis: LogAnalysi
 /** Smaller clock offsets can be an effect of timestamps with a resolution of one second. */
 const minNotedOffsetMs = 1000;
 
-function listNotes({ history, order, formatNames }: LogAnalysis): string[] {
+function listNotes(analysis: LogAnalysis): string[] {
+  const { history, order, listVoters, formatNames } = analysis;
   const { absent, otherClusterMembers = [], sources, unreadable = [] } = history;
   const notes: string[] = [];
-  const missing = absent.filter(({ name }) => name === null || !otherClusterMembers.includes(name));
+  const times = [...listReportedOutages(analysis).map(({ startMs }) => startMs), Infinity];
+  const missing = absent.filter(
+    ({ id, name }) =>
+      (name === null || !otherClusterMembers.includes(name)) &&
+      times.some((timeMs) => listVoters(timeMs)?.includes(id) ?? true),
+  );
   const verb = unreadable.length > 0 ? "read" : "given";
   if (missing.length > 0)
     notes.push(`No log was ${verb} for ${formatNames(missing.map(({ id }) => id))}.`);

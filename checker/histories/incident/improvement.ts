@@ -404,6 +404,7 @@ function createPreventionOptions({ cluster, tickMs, electionTick }: ScenarioFile
     heartbeatInterval: tickMs!,
     electionTick: electionTick!,
   };
+  if (cluster!.length === 2) return { ...options, members: 2 };
   return cluster!.length >= 5 ? { ...options, members: 5 } : { ...options, proposals: 1, delay: 1 };
 }
 

@@ -15,7 +15,6 @@ import {
 import { analyzeLogHistory } from "./analysis.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
-import { findFirstAfterTime } from "../../../traces/logs/history/intervals.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
@@ -76,11 +75,7 @@ export function describeIncident(history: LogHistory, options: IncidentOptions):
     title += describeSubject(period, logs);
     if (length !== null) title += ` for ${length}`;
     if (cause.clause !== null) title += ` after ${cause.clause}`;
-    // A leader that was blocked reports why only when it runs again, and is then deposed.
-    const ownEvents = logs.summaries.get(period.previous?.leader ?? "")?.electionEvents ?? [];
-    const awake = findFirstAfterTime(ownEvents, period.startMs);
-    const endMs = Math.max(period.endMs, awake?.kind === "deposed" ? awake.timeMs : 0);
-    findings = { ...findings, warnings: quoteWarnings({ ...period, endMs }, logs) };
+    findings = { ...findings, warnings: quoteWarnings(period, logs) };
   }
   return { title, logs, findings, analyzed, reproductions: new Map(), model: null };
 }
@@ -124,7 +119,9 @@ export async function checkIncident(
     outage,
     rounds: countRounds(periods[analyzed]!, logs),
     isStateKnown:
-      logs.hasAllLogs && reproduction.isPartial !== true && outage.cause.kind !== "unknown",
+      logs.hasAllLogs(periods[analyzed]!.startMs) &&
+      reproduction.isPartial !== true &&
+      outage.cause.kind !== "unknown",
     scenario,
     variant: trace.variant,
     release: release ?? trace.variant,

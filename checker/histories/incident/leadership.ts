@@ -5,7 +5,7 @@
 
 import { causalOrderTimeIncrementMs } from "../../../traces/logs/history/causal-order.ts";
 import type { HistoryEvent } from "../../../traces/logs/history/causal-order.ts";
-import { findClosedConnection } from "./lifecycle.ts";
+import { findClosedConnection, findStall } from "./lifecycle.ts";
 import type { MemberDowntime } from "./lifecycle.ts";
 import {
   compareByStartTime,
@@ -24,7 +24,7 @@ import type {
 import {
   filterElectionEventsByKind,
   beginsWithFirstStart,
-  listEventsLoggedBy,
+  isTransferEvent,
 } from "../../../traces/logs/history/observations.ts";
 import type { LogObservations } from "../../../traces/logs/history/observations.ts";
 import { toComparableVersion } from "../../../traces/logs/history/versions.ts";
@@ -171,14 +171,14 @@ function findTenureEnd(
 
   // Use the exit time, because a leader that is shutting down keeps serving while it tries to
   // transfer leadership.
-  for (const { member, startMs, exitMs } of downtimes)
-    if (member === leader && startMs >= tenure.startMs) endMs = Math.min(endMs, exitMs);
-  // A leader that a message deposed before its successor was elected was still reachable, so its
-  // tenure lasts until it stepped down, unless it had no quorum of followers left.
-  if (stepDown !== undefined && !stepDown.isStart && !lostQuorum) {
-    const followers = losses.filter(({ member }) => member !== leader);
-    return findQuorumDesertion(followers, endMs, observations, downtimes) ?? endMs;
-  }
+  const exitMs =
+    downtimes.find(({ member, startMs }) => member === leader && startMs >= tenure.startMs)
+      ?.exitMs ?? Infinity;
+  const noticed = { ...tenure, endMs: stepDown?.startMs ?? tenure.endMs };
+  const silenceMs = findSilence(noticed, losses, observations, downtimes) ?? Infinity;
+  endMs = Math.min(endMs, silenceMs < exitMs - electionMs / 2 ? silenceMs : exitMs);
+  // A leader that a message deposed was still reachable, so one follower's timeout proves nothing.
+  if (stepDown !== undefined && !stepDown.isStart && !lostQuorum) return endMs;
 
   // If no line shows when the leader failed, infer the time from a follower's election timeout.
   const lastSignMs =
@@ -195,26 +195,43 @@ function findTenureEnd(
   return findDisconnectionTime(tenure, endMs, observations);
 }
 
-/** Returns when followers that timed out before `endMs` left their leader without a quorum. */
-function findQuorumDesertion(
+/**
+ * Returns when a leader fell silent before its tenure ended, if its own warning shows that, or the
+ * loss of so many followers that it had no quorum. Outside a transfer, a follower neither campaigns
+ * nor votes until it has missed its leader for an election timeout.
+ */
+function findSilence(
+  { leader, endMs }: LeaderTenure,
   losses: readonly MemberLeaderlessInterval[],
-  endMs: number,
   observations: LogObservations,
   downtimes: readonly MemberDowntime[],
 ): number | undefined {
-  const { electionMs } = observations;
-  const deserters = losses.filter(
-    (loss) =>
-      loss.campaigns[0] === loss.first &&
-      loss.startMs < endMs - electionMs / 2 &&
-      loss.endMs >= endMs,
+  const { electionMs, electionEvents } = observations;
+  const lasting = losses.filter(
+    ({ startMs, isStart, lostLeader, ...loss }) =>
+      !isStart &&
+      startMs <= endMs &&
+      (lostLeader ?? leader) === leader &&
+      (loss.endMs >= endMs || (loss.next !== null && loss.next.leader !== leader)) &&
+      !sliceByTime(electionEvents, startMs - electionMs, startMs + electionMs / 10).some(
+        isTransferEvent,
+      ),
   );
+  for (const { startMs } of lasting) {
+    const stall = findStall(leader, startMs - electionMs, observations);
+    const isRecent = stall !== undefined && stall.timeMs > endMs - maxFailoverTimeouts * electionMs;
+    if (isRecent) return stall.timeMs - stall.line.event.durationMs;
+  }
+  const deserters = lasting.filter(({ member }) => member !== leader);
   const decisive = deserters.find(({ startMs }, i) => {
     const down = downtimes.filter((downtime) => containsTime(downtime, startMs));
     const unavailable = [...down, ...deserters.slice(0, i + 1)].map(({ member }) => member);
     return leavesNoQuorum(unavailable, observations, startMs);
   });
-  return decisive && decisive.startMs - electionMs;
+  const hasTimedOut = deserters.some(
+    ({ campaigns, first }) => campaigns[0] === first && first.ms !== null,
+  );
+  return hasTimedOut && decisive !== undefined ? decisive.startMs - electionMs : undefined;
 }
 
 /** Returns the first of a follower's `losses` that only a failure of the leader explains. */
@@ -364,7 +381,7 @@ function addMemberOutages(
   let outages = [...gaps];
   for (const period of periods) {
     const { member, startMs, endMs, earliestStartMs, next } = period;
-    if (hasAllLogs && period.isStart) continue;
+    if (hasAllLogs(startMs) && period.isStart) continue;
     const overlapping = outages.filter((outage) => intervalsOverlap(outage, period));
     if (overlapping.some((outage) => outage.isClusterWide || covers(outage, period))) continue;
     const onsetMs = Math.min(endMs, startMs + electionMs / 2);
@@ -372,7 +389,8 @@ function addMemberOutages(
       .filter((other) => covers(other, period) && containsTime(other, onsetMs))
       .map((other) => other.member);
     const isClusterWide = !period.isStart && leavesNoQuorum(unavailable, observations, startMs);
-    const isUnknown = !hasAllLogs && [...summaries.keys()].every((id) => unavailable.includes(id));
+    const isUnknown =
+      !hasAllLogs(startMs) && [...summaries.keys()].every((id) => unavailable.includes(id));
     if (!isClusterWide && !isUnknown) continue;
     outages = outages.filter((outage) => !overlapping.includes(outage) || !covers(period, outage));
     outages.push({
@@ -401,7 +419,7 @@ function describeOutage(
       .filter((interval) => !interval.endedSilently && intervalsOverlap(interval, period))
       .map(({ member }) => member);
   const isElectionLogged =
-    observations.hasAllLogs && next !== null && next.first.member.id === next.leader;
+    observations.hasAllLogs(gap.endMs) && next !== null && next.first.member.id === next.leader;
   // Count only members that had no leader near the start of the outage. If members had no leader at
   // different times, a quorum may still have existed throughout.
   const onset = { startMs, endMs: Math.min(gap.endMs, startMs + staleLogTimeouts * electionMs) };
@@ -462,21 +480,13 @@ function findEarliestStart(
  */
 export function leavesNoQuorum(
   unavailable: readonly string[],
-  { history, summaries, serverEvents }: LogObservations,
+  { history, listVoters }: LogObservations,
   timeMs = Infinity,
 ): boolean {
-  if (history.clusterSize === null) return false;
-  const removals = serverEvents("removed");
-  const removed = new Set(
-    sliceByTime(removals, -Infinity, timeMs).map(
-      ({ member, line }) => line.event.member ?? member.id,
-    ),
-  );
-  const isVoter = (id: string): boolean => !removed.has(id) && summaries.get(id)?.isVoter !== false;
-  const known = [...history.members, ...history.absent].filter(({ id }) => isVoter(id)).length;
-  const size =
-    removals.length > 0 ? Math.max(known, history.clusterSize - removed.size) : history.clusterSize;
-  return size - new Set(unavailable.filter(isVoter)).size < quorumSize(size);
+  const voters = listVoters(timeMs);
+  const size = voters?.length ?? history.clusterSize;
+  const lost = new Set(unavailable.filter((id) => voters?.includes(id) ?? true));
+  return size !== null && size - lost.size < quorumSize(size);
 }
 
 /**
@@ -500,7 +510,7 @@ export function findFinalLeader(
     leavesNoQuorum(unavailable, observations) &&
     down.some(({ startMs }) => startMs > lastMs - 2 * electionMs);
   for (const { member } of leaderless.filter(isIntervalOngoing)) {
-    const lastLineMs = listEventsLoggedBy(observations, member).at(-1)!.timeMs;
+    const lastLineMs = summaries.get(member)!.events.at(-1)!.timeMs;
     if (lastLineMs > lastMs - staleLogTimeouts * electionMs) unavailable.push(member);
   }
   const last = tenures.at(-1);

@@ -1,4 +1,6 @@
-/** Finds the periods in which a member's process was not running. */
+/** Finds the periods in which a member's process was not running, or was stalled. */
+
+import { maxBy } from "es-toolkit";
 
 import { groupToMap } from "../../../traces/util/group.ts";
 import { isRaftHistoryEvent } from "../../../traces/logs/history/causal-order.ts";
@@ -14,6 +16,7 @@ import {
 } from "../../../traces/logs/history/intervals.ts";
 import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
 import type { MemberLogSummary } from "../../../traces/logs/history/member-summary.ts";
+import { findRemovedMember } from "../../../traces/logs/history/membership.ts";
 import { beginsWithFirstStart } from "../../../traces/logs/history/observations.ts";
 import type { LogObservations } from "../../../traces/logs/history/observations.ts";
 
@@ -118,6 +121,25 @@ function showsExistingData({ line }: HistoryEvent): boolean {
   return line.event.kind === "started" && line.event.mode === "restart";
 }
 
+/**
+ * Returns the longest stall that a member reports for the election timeout from `startMs`. A stall
+ * may miss a quarter of it at either end, since the last heartbeat precedes the stall.
+ */
+export function findStall(
+  member: string,
+  startMs: number,
+  { serverEvents, electionMs }: LogObservations,
+): ServerHistoryEvent<"stalled"> | undefined {
+  const covering = serverEvents("stalled").filter(
+    ({ member: { id }, timeMs, line: { event } }) =>
+      id === member &&
+      event.durationMs >= 0.75 * electionMs &&
+      timeMs - event.durationMs <= startMs + 0.25 * electionMs &&
+      timeMs >= startMs + 0.75 * electionMs,
+  );
+  return maxBy(covering, ({ line }) => line.event.durationMs);
+}
+
 /** etcd's prober reports its latest result, which can be this old and predate a reconnection. */
 const maxProbeAgeMs = 6000;
 
@@ -131,9 +153,7 @@ export function findClosedConnection(
   { order, summaries, serverEvents }: LogObservations,
 ): HistoryEvent | undefined {
   // Running members close their connections to a member that they remove.
-  const removed = new Set(
-    serverEvents("removed").map((event) => event.line.event.member ?? event.member.id),
-  );
+  const removed = new Set(serverEvents("removed").map(findRemovedMember));
   return sliceByTime(order.all, silence.startMs, silence.endMs).find((report) => {
     if (!isClosedConnection(report) || report.line.event.peer !== member) return false;
     if (removed.has(report.member.id)) return false;

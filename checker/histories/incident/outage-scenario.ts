@@ -118,7 +118,7 @@ function listMembersDown(
   ];
   const down = new Set(ids.map((id) => formatNames([id])));
   // If the logs explain why there was no quorum, the trace's partitions and pauses are not needed.
-  const isExplained = leavesNoQuorum(ids, analysis, startMs);
+  const isExplained = cause.kind === "quorumDown" || leavesNoQuorum(ids, analysis, startMs);
   for (const [name, { up, isolated, paused }] of states)
     if (!up || (!isExplained && (isolated || paused != null))) down.add(name);
   for (const name of cause.members) {

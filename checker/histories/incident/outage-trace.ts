@@ -39,6 +39,13 @@ export interface OutageReproduction {
   readonly isPartial?: boolean;
 }
 
+/** The search reaches its state limit long before it has matched this many lines. */
+const maxEpisodeLines = 3000;
+const firstCampaigns = 10;
+
+const isTooLong = (episode: LogEpisode): boolean =>
+  listEpisodeLines(episode).some(({ line }, i) => i === maxEpisodeLines || line.followsGap);
+
 /** Searches for the traces of the outages in one history. */
 export class OutageTraceFinder {
   readonly #analysis: LogAnalysis;
@@ -72,7 +79,7 @@ export class OutageTraceFinder {
     const campaigns = filterElectionEventsByKind("campaign", events);
     if (episode === undefined) {
       return missing(
-        outage.isBootstrap && campaigns.length > 0
+        events.some(({ kind }) => kind === "campaign" || kind === "preCampaign")
           ? "the search does not cover the first election of a new cluster"
           : "the logs show no election in this outage",
       );
@@ -80,10 +87,10 @@ export class OutageTraceFinder {
     const size = episode.members.length;
     if (size < minTraceMembers || size > maxClusterSize)
       return missing(
-        `the search needs ${minTraceMembers} to ${maxClusterSize} members, but the logs mention ${size}`,
+        `the search needs ${minTraceMembers} to ${maxClusterSize} members, but the cluster had ${size}`,
       );
 
-    const part = this.#dropAftermath(episode, outage);
+    const part = this.#shorten(episode, outage);
     const early = part === null ? null : await this.#reproduce(part, budget.share(1 / 2));
     const matched = early?.trace == null ? episode : part!;
     const { match, trace } =
@@ -103,7 +110,8 @@ export class OutageTraceFinder {
       );
     if (matched === part) {
       const { location } = listEpisodeLines(part).at(-1)!.line;
-      sentences.push(`It ends at ${formatLocation(location)}, after the outage.`);
+      const when = isTooLong(episode) ? "after the first campaigns" : "after the outage";
+      sentences.push(`It ends at ${formatLocation(location)}, ${when}.`);
     }
     const assumptions = listAssumedFaults(trace);
     if (assumptions.length > 0)
@@ -121,10 +129,14 @@ export class OutageTraceFinder {
   /**
    * Ends an episode at the first silence after the outage, or returns null if it has no later lines.
    * A member that was cut off returns much later, when TCP delivers all that was sent meanwhile.
+   * Of an episode that is too long for the search, only the first campaigns are kept.
    */
-  #dropAftermath(episode: LogEpisode, { endMs }: LeaderOutage): LogEpisode | null {
+  #shorten(episode: LogEpisode, { endMs }: LeaderOutage): LogEpisode | null {
     const { order, electionMs } = this.#analysis;
-    const events = listEpisodeLines(episode).map(({ position }) => order.all[position]!);
+    const lines = listEpisodeLines(episode);
+    const cut = lines.filter(({ kind }) => kind === "startingElection")[firstCampaigns];
+    if (cut !== undefined && isTooLong(episode)) return truncateEpisode(episode, cut.position);
+    const events = lines.map(({ position }) => order.all[position]!);
     const later = events.find(
       ({ timeMs }, i) =>
         i > 0 && timeMs > endMs + 2 * electionMs && timeMs > events[i - 1]!.timeMs + electionMs / 4,

@@ -23,6 +23,8 @@ interface PlacedWarning extends ServerWarning {
   readonly timeMs: number | null;
 }
 
+const countLines = (group: readonly PlacedWarning[]) => sumBy(group, ({ count }) => count);
+
 /** Takes the member and the clock of each warning from the nearest earlier line of its stream. */
 function placeWarnings({ history, order }: LogAnalysis): PlacedWarning[] {
   const eventsByFile = groupToMap(order.all, ({ line }) => line.location.file);
@@ -53,7 +55,8 @@ function placeWarnings({ history, order }: LogAnalysis): PlacedWarning[] {
 /**
  * Groups the warnings from around a period by message, the most frequent first. An outage makes every
  * member complain, so what only the previous leader logged precedes the rest. Warnings about the
- * connection to a peer, and those of a member that stops or starts, are routine and come last.
+ * connection to a peer, and those of a member that stops, are routine and come last. What members
+ * logged only once per start, before they had a leader, is left out.
  */
 export function quoteWarnings(
   period: TimeInterval & Pick<LeaderOutage, "previous">,
@@ -62,23 +65,29 @@ export function quoteWarnings(
   const { electionMs, downtimes, leaderless, formatNames } = analysis;
   const marginMs = marginTimeouts * electionMs;
   const leader = period.previous && formatNames([period.previous.leader]);
+  const isDuring =
+    (periods: readonly (TimeInterval & { readonly member: string })[]) =>
+    ({ member, timeMs }: PlacedWarning): boolean =>
+      periods.some(
+        (own) =>
+          timeMs !== null &&
+          own.startMs - 1 <= timeMs &&
+          timeMs <= own.endMs + electionMs &&
+          formatNames([own.member]) === member,
+      );
   const startups = leaderless
-    .filter(({ isStart }) => isStart)
-    .map(({ member, startMs, endMs, campaigns }) => ({
+    .filter(
+      ({ isStart, first }) =>
+        isStart && first.member.processes[first.line.process]!.end !== "panic",
+    )
+    .map(({ member, startMs, endMs, next, campaigns }) => ({
       member,
       startMs: startMs - electionMs,
-      endMs: campaigns[0]?.timeMs ?? endMs,
+      endMs: next === null ? (campaigns[0]?.timeMs ?? startMs) : endMs,
     }));
-  const transitions = [...downtimes, ...startups];
-  const isRoutine = ({ isAboutPeer, member, timeMs }: PlacedWarning): boolean =>
-    isAboutPeer ||
-    transitions.some(
-      (down) =>
-        timeMs !== null &&
-        down.startMs - 1 <= timeMs &&
-        timeMs <= down.endMs + electionMs &&
-        formatNames([down.member]) === member,
-    );
+  const isHarmless = (group: readonly PlacedWarning[]): boolean =>
+    countLines(group) <= startups.length && group.every(isDuring(startups));
+  const isRoutine = (warning: PlacedWarning) => warning.isAboutPeer || isDuring(downtimes)(warning);
   const rank = (group: readonly PlacedWarning[]): number => {
     if (group.every(isRoutine)) return 2;
     return group.every(({ member }) => member === leader) ? 0 : 1;
@@ -87,9 +96,10 @@ export function quoteWarnings(
     ({ timeMs }) =>
       timeMs === null || (period.startMs - marginMs <= timeMs && timeMs <= period.endMs + marginMs),
   );
-  const countLines = (group: readonly PlacedWarning[]) => sumBy(group, ({ count }) => count);
   const groups = sortBy(
-    [...groupToMap(around, ({ message }) => message).values()],
+    [...groupToMap(around, ({ message }) => message).values()].filter(
+      (group) => !isHarmless(group),
+    ),
     [rank, (group) => -countLines(group)],
   );
   return groups.map((group) => {

@@ -8,6 +8,9 @@ import { asNodeId } from "../../../model/raft/ids.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { computeCausalOrder } from "../../../traces/logs/history/causal-order.ts";
 import type { CausallyOrderedEvents } from "../../../traces/logs/history/causal-order.ts";
+import { createVoterLookup } from "../../../traces/logs/history/membership.ts";
+import type { VoterLookup } from "../../../traces/logs/history/membership.ts";
+import { namesResponder } from "../../../traces/logs/history/versions.ts";
 import {
   electionLineKinds,
   getNumericLogField,
@@ -40,6 +43,7 @@ export interface EpisodeLine extends LogLineToReproduce {
 export interface EpisodeMember extends MemberSeenInLogs {
   /** The election lines of this episode, or null if the member's log is missing or begins later. */
   readonly lines: readonly EpisodeLine[] | null;
+  readonly isVoter: boolean;
   /** The state shown by the member's earlier lines. */
   readonly stateBefore: LoggedMemberState;
   /**
@@ -62,8 +66,6 @@ export interface EpisodeMember extends MemberSeenInLogs {
 export interface LogEpisode {
   /** All members of the cluster, sorted by name and numbered from 1. */
   readonly members: readonly EpisodeMember[];
-  /** Whether a quorum follows a running leader at the end. */
-  readonly endsWithLeader: boolean;
 }
 
 /**
@@ -86,26 +88,11 @@ const quietMs = 5000;
 /** How many of a member's next lines are searched for the arrival of an earlier vote request. */
 const maxLinesAhead = 6;
 
-/**
- * Returns, in chronological order, the episodes in which a member restarts, or a leader is elected
- * or lost. If there are none, returns the episodes that contain only failed
- * campaigns. The bootstrap of a new cluster is not an episode.
- */
-export function splitIntoEpisodes(history: LogHistory): LogEpisode[] {
-  const episodes = new EpisodeSplitter(history).split();
-  const candidates = episodes.filter(
-    (episode) => listEpisodeLines(episode).length > 0 && !isBootstrap(episode),
-  );
-  const significant = candidates.filter(
-    (episode) =>
-      !episode.endsWithLeader ||
-      findMemberRestartedInEpisode(episode) !== undefined ||
-      listEpisodeLines(episode).some(({ kind }) =>
-        ["electedLeader", "changedLeader", "quorumNotActive"].includes(kind),
-      ),
-  );
-  return significant.length > 0 ? significant : candidates;
-}
+/** Returns the episodes in chronological order. The bootstrap of a new cluster is not one. */
+export const splitIntoEpisodes = (history: LogHistory): LogEpisode[] =>
+  new EpisodeSplitter(history)
+    .split()
+    .filter((episode) => listEpisodeLines(episode).length > 0 && !isBootstrap(episode));
 
 /** A position in one member's election and restart lines, and what the lines before it show. */
 interface Cursor {
@@ -128,17 +115,22 @@ class EpisodeSplitter {
   readonly #episodes: LogEpisode[] = [];
   readonly #order: CausallyOrderedEvents;
   readonly #cursors: readonly Cursor[];
+  readonly #listVoters: VoterLookup;
   #latestLeader = { id: "", term: 0 };
   #previousPrecededRequest = false;
 
   constructor(readonly history: LogHistory) {
     this.#order = computeCausalOrder(history);
+    this.#listVoters = createVoterLookup(history.members, this.#order);
     this.#cursors = listMembersSeenInLogs(history)
       .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
       .map((member) => ({
         member,
-        lines: (member.lines ?? []).filter(
-          ({ kind }) => electionLineKinds.has(kind) || kind === "newRaft",
+        // Since etcd 3.6, a member acknowledges its own writes late. The model does so at once.
+        lines: (member.lines ?? []).filter(({ kind, fields }) =>
+          kind === "lowerTerm"
+            ? fields["from"] !== member.id
+            : electionLineKinds.has(kind) || kind === "newRaft",
         ),
         next: 0,
         state: {},
@@ -162,7 +154,7 @@ class EpisodeSplitter {
       }
       previousMs = ms;
     }
-    this.#finishEpisode(this.#hasLeader());
+    this.#finishEpisode();
     return this.#episodes;
   }
 
@@ -175,7 +167,7 @@ class EpisodeSplitter {
     if (hasBothLines && !isFirstStart && this.#isOutageOngoing()) {
       cursor.current.lines.push({ ...first, position, restart: newRaft });
     } else {
-      this.#finishEpisode(this.#hasLeader());
+      this.#finishEpisode();
       cursor.current = beginEpisode(state, hasBothLines ? [first, newRaft] : [first]);
     }
     cursor.state = state;
@@ -191,18 +183,17 @@ class EpisodeSplitter {
     const hasBegun =
       this.#previousPrecededRequest ||
       cursor.current.lines.at(-1)?.kind === "startedElectionForTransfer";
-    if (isTrigger && !hasBegun && this.#membersAgreeOnLeader()) this.#finishEpisode(true);
+    if (isTrigger && !hasBegun && this.#membersAgreeOnLeader()) this.#finishEpisode();
     this.#previousPrecededRequest = precedesRequest;
   }
 
   #readElectionLine(cursor: Cursor, line: EpisodeLine): void {
     cursor.current.lines.push(line);
     cursor.state = applyLine(cursor.state, line);
-    if ("lead" in line.fields)
-      cursor.state = {
-        ...cursor.state,
-        isLeadMistaken: isMistakenLeader(cursor.lines, cursor.next),
-      };
+    if ("lead" in line.fields) {
+      const cause = cursor.lines[cursor.next - 2]?.line.parsed;
+      cursor.state = { ...cursor.state, isLeadMistaken: namesResponder(line.line.parsed, cause) };
+    }
     cursor.next += 1;
     const [id, term] = [getStringLogField(line, "lead"), getNumericLogField(line, "term")];
     const isLoss = line.kind === "lostLeader";
@@ -211,9 +202,10 @@ class EpisodeSplitter {
       this.#latestLeader = { id, term: isLoss ? 0 : term };
   }
 
-  #finishEpisode(endsWithLeader: boolean): void {
+  #finishEpisode(): void {
     const cursors = this.#cursors;
     const last = Math.max(...cursors.map(({ current }) => current.lines.at(-1)?.position ?? -1));
+    const voters = this.#listVoters(this.#order.all[last]?.timeMs ?? 0);
     const members = cursors.map((cursor, i): EpisodeMember => {
       const { member, current, next } = cursor;
       const beginsLater =
@@ -224,12 +216,13 @@ class EpisodeSplitter {
         // The trace needs an ID and a name even for a member that never appears in the logs.
         ...(member.id === "" && { id: String(i + 1), name: `unknown-${i + 1}` }),
         node: asNodeId(i + 1),
+        isVoter: voters?.includes(member.id) ?? true,
         lines: member.lines === null || beginsLater ? null : hoistOwnVotes(current.lines),
         followedBy: this.#classifyNextLine(cursor),
         clockOffset: this.#estimateClockOffset(member),
       };
     });
-    this.#episodes.push({ members: dropNonMembers(members), endsWithLeader });
+    this.#episodes.push({ members: dropNonMembers(members) });
     for (const cursor of cursors) cursor.current = beginEpisode(cursor.state);
   }
 
@@ -311,31 +304,12 @@ class EpisodeSplitter {
   }
 }
 
-/**
- * Returns the IDs of the voters, as the vote requests show them, or null if no member logs a whole
- * campaign.
- */
-export function findVoterIds(members: readonly EpisodeMember[]): ReadonlySet<string> | null {
-  const requests = members
-    .flatMap(({ lines }) => lines ?? [])
-    .filter(({ kind }) => kind === "sentVoteRequest");
-  const ids = new Set(
-    requests.flatMap((line) => [getStringLogField(line, "node"), getStringLogField(line, "to")]),
-  );
-  const isWhole = members.some(({ lines }) =>
-    lines?.some(({ kind }, i) => kind !== "sentVoteRequest" && requests.includes(lines[i - 1]!)),
-  );
-  return isWhole ? ids : null;
-}
-
 /** Leaves out the members that were removed before an episode, or added after it. */
 function dropNonMembers(members: readonly EpisodeMember[]): readonly EpisodeMember[] {
-  const voters = findVoterIds(members);
-  if (voters === null) return members;
   const mentioned = new Set(
     members.flatMap(({ lines }) => lines ?? []).flatMap(({ fields }) => Object.values(fields)),
   );
-  const kept = members.filter(({ id }) => voters.has(id) || mentioned.has(id));
+  const kept = members.filter(({ id, isVoter }) => isVoter || mentioned.has(id));
   if (kept.length < minTraceMembers) return members;
   return kept.map((member, i) => ({ ...member, node: asNodeId(i + 1) }));
 }
@@ -348,11 +322,11 @@ export function truncateEpisode(episode: LogEpisode, end: number): LogEpisode {
     const lines = member.lines!.slice(0, member.lines!.indexOf(next));
     return { ...member, lines, followedBy: next.restart === undefined ? "lines" : "restart" };
   });
-  return { ...episode, members };
+  return { members };
 }
 
 /** The smallest cluster that a trace can describe. */
-export const minTraceMembers = 3;
+export const minTraceMembers = 2;
 
 /** Returns the lines of all members in causal order. */
 export const listEpisodeLines = ({ members }: LogEpisode): EpisodeLine[] =>
@@ -380,17 +354,6 @@ function isRestartLine(
   if (lines[i + 1]?.kind === "newRaft") return true;
   const member = history.members.find(({ id }) => id === getStringLogField(expected, "node"));
   return expected.beginsProcess && member?.processes[expected.line.process]?.begins === true;
-}
-
-/** Tests whether `lines[i]` names as the leader a member that only sent a response. */
-function isMistakenLeader(lines: readonly LogLineToReproduce[], i: number): boolean {
-  const cause = lines[i - 2];
-  return (
-    lines[i]!.kind !== "lostLeader" &&
-    cause?.kind === "higherTerm" &&
-    cause.fields["from"] === lines[i]!.fields["lead"] &&
-    getStringLogField(cause, "type").endsWith("Resp")
-  );
 }
 
 /** Returns a member's state after it has printed a line. */

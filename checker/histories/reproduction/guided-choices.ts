@@ -175,6 +175,15 @@ function listRecoveries(execution: GuidedExecution, member: Member, i: number): 
       next.time = resumed;
       return next.take(i, "resume");
     });
+    // A member that waits for its disk handles messages, but does not tick.
+    if (demand!.ticks <= 0 && lookAhead.getNextLine(time, i)?.kind === "leaseNotExpired") {
+      takes.push((next) => {
+        next.time = resumed;
+        next.take(i, "resume");
+        next.settle();
+        return next.time.cursors[i]! > time.cursors[i]! && next.take(i, "pause");
+      });
+    }
   }
   if (isRunning(member) && member.pendingAdvanceTicks > 0 && !member.isolated) {
     takes.push((next) => advanceTimer(next, i, true));

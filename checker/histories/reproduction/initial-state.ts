@@ -11,7 +11,7 @@ import { quorumSize } from "../../../model/raft/node.ts";
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
 import { getNumericLogField, getStringLogField } from "../conformance/expected-lines.ts";
 import type { LogLineToReproduce } from "../conformance/expected-lines.ts";
-import { findMemberRestartedInEpisode, findVoterIds, listEpisodeLines } from "./episodes.ts";
+import { findMemberRestartedInEpisode, listEpisodeLines } from "./episodes.ts";
 import type { EpisodeLine, EpisodeMember, LogEpisode, LoggedMemberState } from "./episodes.ts";
 
 /** The term and index of the last entry of a Raft log. */
@@ -68,7 +68,6 @@ export function deriveEpisodeInitialState(
   const committed = replicated.toSorted((a, b) => b - a)[quorumSize(members.length) - 1]!;
   const numberOf = (id: string): number => members.findIndex((member) => member.id === id) + 1;
 
-  const voters = findVoterIds(members);
   const isSilent = ({ lines, followedBy }: EpisodeMember): boolean =>
     lines !== null &&
     (lines.length === 0 ? followedBy !== "lines" : lines[0]!.restart !== undefined);
@@ -78,7 +77,7 @@ export function deriveEpisodeInitialState(
   );
   const findCondition = (member: EpisodeMember, i: number): InitialMemberSpec["condition"] => {
     if (member.restartLines.length > 0) return "restarted";
-    const wasRemoved = voters?.has(member.id) === false && (member.lines ?? []).length === 0;
+    const wasRemoved = !member.isVoter && (member.lines ?? []).length === 0;
     const isBehind = terms[i]! < leaderTerm || states[i]!.lead === "0";
     const hasStopped = isSilent(member) && (isLeaderless || isBehind);
     return wasRemoved || hasStopped ? "down" : "up";

@@ -28,7 +28,7 @@ import { createCluster } from "../../../model/reductions/compose.ts";
 import { applyTransition } from "../../explore/successors.ts";
 import { findInvariant } from "../../properties/properties.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
-import { findVoterIds, listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
+import { listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { createUncachedSteps, guidedSearchConfig, searchForExecution } from "./guided-search.ts";
 import type { GuidedStep } from "./guided-execution.ts";
@@ -110,10 +110,7 @@ export async function reproduceEpisode(
 
 function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSettings): Scenario {
   const cluster = deriveEpisodeInitialState(episode, tickMs * electionTick);
-  const voterIds = findVoterIds(episode.members);
-  const voters = episode.members
-    .filter(({ id }) => voterIds?.has(id) ?? true)
-    .map(({ node }) => node);
+  const voters = episode.members.filter(({ isVoter }) => isVoter).map(({ node }) => node);
   const restarted = findMemberRestartedInEpisode(episode);
   const when = restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
   return {

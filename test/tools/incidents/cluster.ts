@@ -39,6 +39,8 @@ export interface RealServerCluster {
   readonly dataDirectoryOf: (member: string) => string;
   readonly spawn: (member: string, args: readonly string[]) => void;
   readonly signal: (member: string, signal: NodeJS.Signals) => void;
+  /** Delays each fdatasync of a member with strace, until the returned function is called. */
+  readonly slowDownDisk: (member: string, delayMs: number) => () => void;
   readonly waitForExit: (member: string) => Promise<void>;
   readonly terminate: (member: string, signal: NodeJS.Signals) => Promise<void>;
   readonly listRunning: () => string[];
@@ -157,6 +159,22 @@ export async function createRealServerCluster(
     signal(member, signal) {
       cluster.note(`${signal} ${member}`);
       running.get(member)?.process.kill(signal);
+    },
+    slowDownDisk(member, delayMs) {
+      cluster.note(`each fdatasync of ${member} takes ${delayMs} ms`);
+      const inject = `inject=fdatasync:delay_enter=${1000 * delayMs}`;
+      const pid = String(running.get(member)!.process.pid);
+      const options = ["-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync", "-e", inject];
+      const tracer = spawnServerWithWatchdog(
+        ["strace", ...options, "-p", pid],
+        directory,
+        () => undefined,
+      );
+      return () => {
+        cluster.note(`the disk of ${member} is fast again`);
+        if (tracer.exitStatus() !== null) throw new Error(`strace failed: ${tracer.exitStatus()}`);
+        tracer.process.kill();
+      };
     },
     async waitForExit(member) {
       await pollUntilReady(`${member} exits`, () => running.get(member)?.exitStatus() !== null);

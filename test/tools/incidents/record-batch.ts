@@ -7,7 +7,7 @@ import { Command, InvalidArgumentError } from "commander";
 import { UnreliableRecordingError } from "./cluster.ts";
 import { recordIncident } from "./record.ts";
 import { formatIncidentName, writeIncidentRecording } from "./recording.ts";
-import { generateFaultInjectionSchedule } from "./schedule.ts";
+import { generateFaultInjectionSchedule, generateSlowDiskSchedule } from "./schedule.ts";
 
 function parsePositiveInteger(text: string): number {
   if (!/^[1-9]\d{0,8}$/.test(text))
@@ -21,13 +21,21 @@ const command = new Command("incidents:record")
   .option("--count <n>", "number of incidents to record", parsePositiveInteger, 60)
   .option("--jobs <n>", "number of clusters to run concurrently", parsePositiveInteger, 4)
   .option("--versions <versions...>", "the releases to cycle through, such as 3.6.17 3.7.4")
+  .option("--slow-disks", "slow down the disks of the leader and of followers, under load")
   .parse();
 const {
   seed = randomInt(1, 1e8),
   count,
   jobs,
   versions,
-} = command.opts<{ seed?: number; count: number; jobs: number; versions?: string[] }>();
+  slowDisks,
+} = command.opts<{
+  seed?: number;
+  count: number;
+  jobs: number;
+  versions?: string[];
+  slowDisks?: true;
+}>();
 
 let nextSeed = seed;
 
@@ -41,7 +49,7 @@ let discarded = 0;
 async function work(): Promise<void> {
   while (attempts - discarded < count && attempts < 2 * count) {
     attempts++;
-    const schedule = generateFaultInjectionSchedule(
+    const schedule = (slowDisks ? generateSlowDiskSchedule : generateFaultInjectionSchedule)(
       nextSeed++,
       versions?.[nextSeed % versions.length],
     );

@@ -18,6 +18,9 @@ import type { ScheduledFault, FaultInjectionSchedule } from "./schedule.ts";
 /** A cluster has settled when one leader has served for this many election timeouts. */
 const stableTimeouts = 6;
 
+/** The time between two writes of the load that accompanies slow disks. */
+const loadIntervalMs = 40;
+
 /**
  * Runs a schedule on a new cluster and returns the recording.
  *
@@ -105,6 +108,11 @@ class IncidentRun {
   private resolveTarget(fault: ScheduledFault, leader: string): string[] {
     if (fault.kind === "addMember") return this.cluster.spares.splice(0, 1);
     const members = this.listConnected();
+    if (fault.kind === "slowDisks")
+      return [leader, ...members.filter((member) => member !== leader)].slice(
+        0,
+        fault.syncMs.length,
+      );
     switch (fault.target) {
       case "leader":
         return [leader];
@@ -171,6 +179,8 @@ class IncidentRun {
         cluster.signal(member, "SIGSTOP");
         await sleep(fault.holdMs);
         return cluster.signal(member, "SIGCONT");
+      case "slowDisks":
+        return this.slowDownDisks(members, fault.syncMs, fault.holdMs);
       case "partition":
         await this.setPartitioned(member, fault.mode, true);
         await sleep(fault.holdMs ?? 10_000);
@@ -194,6 +204,24 @@ class IncidentRun {
         this.voterCount--;
         return driver.remove(leader, toVoter(member));
     }
+  }
+
+  /** Slows down the followers and then the leader, while clients write to all members. */
+  private async slowDownDisks(
+    members: readonly string[],
+    syncMs: readonly number[],
+    holdMs: number,
+  ): Promise<void> {
+    const load = setInterval(() => {
+      this.driver.write(this.pick(this.listConnected())).catch(() => undefined);
+    }, loadIntervalMs);
+    const slowDown = (i: number) => this.cluster.slowDownDisk(members[i]!, syncMs[i]!);
+    const restorers = [...members.keys()].slice(1).map(slowDown);
+    await sleep(this.cluster.schedule.electionMs);
+    restorers.push(slowDown(0));
+    await sleep(holdMs);
+    clearInterval(load);
+    for (const restore of restorers) restore();
   }
 
   /** Waits until every connected member is a voter and can write. */

@@ -16,6 +16,8 @@ export type ScheduledFault = { readonly target: FaultTargetRole } & (
   | { readonly kind: "kill" | "stop" | "transfer" | "addMember" | "removeMember" }
   | { readonly kind: "restart"; readonly signal: "SIGKILL" | "SIGTERM"; readonly holdMs: number }
   | { readonly kind: "rollingRestart" | "pause"; readonly holdMs: number }
+  /** Under write load, each fdatasync is delayed. `syncMs` lists the leader's delay first. */
+  | { readonly kind: "slowDisks"; readonly syncMs: readonly number[]; readonly holdMs: number }
   | {
       readonly kind: "partition";
       readonly mode: "drop" | "interfaceDown";
@@ -83,7 +85,7 @@ export function generateFaultInjectionSchedule(
   const pick = createSeededPicker(seed);
   const isCurrent = hasCurrentDefaults(version);
   const electionMs = isCurrent ? 1000 : pick([1000, 1000, 1000, 1500]);
-  const kinds: ScheduledFault["kind"][] = [
+  const kinds: Exclude<ScheduledFault["kind"], "slowDisks">[] = [
     "kill",
     "kill",
     "stop",
@@ -143,5 +145,26 @@ export function generateFaultInjectionSchedule(
       { length: pick([0, 1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 3, 3, 3]) },
       generateFault,
     ),
+  };
+}
+
+/**
+ * Generates a schedule in which the leader's disk stalls for longer than most election timeouts,
+ * while some or all followers have slow disks too. Even seeds have three members, odd ones five.
+ */
+export function generateSlowDiskSchedule(seed: number, version = "3.4.16"): FaultInjectionSchedule {
+  const pick = createSeededPicker(seed);
+  const size = seed % 2 === 0 ? 3 : 5;
+  const followers = Array.from({ length: pick([size - 2, size - 1]) }, () =>
+    pick([100, 300, 300, 600]),
+  );
+  const syncMs = [pick([1600, 2000, 2600]), ...followers];
+  return {
+    ...generateFaultInjectionSchedule(seed, version),
+    size,
+    electionMs: 1000,
+    preVote:
+      hasCurrentDefaults(version) || (version.startsWith("3.4.") && pick([false, true, true])),
+    faults: [{ kind: "slowDisks", target: "leader", syncMs, holdMs: 6000 }],
   };
 }

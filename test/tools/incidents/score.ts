@@ -10,14 +10,14 @@ import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import type { LogFindings, LoggedDowntime, LoggedOutage } from "../../../traces/format/incident.ts";
 import { listMeasuredOutages } from "./recording.ts";
-import type { IncidentGroundTruth, RecordedLogFile } from "./recording.ts";
+import type { IncidentGroundTruth, InjectedFault, RecordedLogFile } from "./recording.ts";
 import type { ScheduledFault } from "./schedule.ts";
 
 /** `unknown` means that an answer is incomplete or inconclusive, but not wrong. */
 export type Grade = "right" | "unknown" | "false";
 
 /** `statements` covers the exits of members, the causes of outages and the invariant checks. */
-export type ExplanationScore = Record<"leader" | "duration" | "statements", Grade>;
+export type ExplanationScore = Record<"leader" | "duration" | "statements" | "stall", Grade>;
 
 export async function explainLogs(logs: readonly RecordedLogFile[]): Promise<LogFindings> {
   const read = await readHistoryFromFiles(logs);
@@ -33,7 +33,24 @@ export const scoreExplanation = (
   leader: gradeLeader(explanation, truth),
   duration: gradeDuration(explanation, truth),
   statements: findFalseStatements(explanation, truth).length > 0 ? "false" : "right",
+  stall: gradeStall(explanation, truth),
 });
+
+/** A leader that was replaced while its disk was slow must be named as the cause of an outage. */
+function gradeStall({ outages }: LogFindings, truth: IncidentGroundTruth): Grade {
+  const isMissed = ({ fault, leaderBefore, startMs, endMs }: InjectedFault): boolean =>
+    fault.kind === "slowDisks" &&
+    truth.service.some(
+      (period) =>
+        period.member !== leaderBefore && startMs < period.startMs && period.startMs < endMs,
+    ) &&
+    !outages.some(
+      ({ cause }) =>
+        cause.kind === "leaderStalled" &&
+        resolveMemberName(cause.members[0]!, truth) === leaderBefore,
+    );
+  return truth.faults.some(isMissed) ? "unknown" : "right";
+}
 
 export function pickWorstGrade(score: ExplanationScore): Grade {
   const grades = Object.values(score);
@@ -113,11 +130,13 @@ function isPossibleCause(
         cause.clause?.endsWith("rejoined") !== true ||
         hadFault(members[0]!, [...absences, "addMember"])
       );
+    case "leaderStalled":
+      return hadFault(members[0]!, ["pause", "slowDisks"]);
     // These two state only that members did not hear each other, which a fault of either end explains.
     case "leaderLostQuorum":
     case "leaderSilent":
       return clusterWide && cause.kind === "leaderSilent"
-        ? hadFault(members[0]!, absences)
+        ? hadFault(members[0]!, [...absences, "slowDisks"])
         : truth.faults.length > 0;
     case "unknown":
       return true;

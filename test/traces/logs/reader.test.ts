@@ -207,7 +207,7 @@ test("keeps the newest lines and the startup information when the record limit i
     terms,
     Array.from({ length: terms.length }, (_, i) => 501 - terms.length + i),
   );
-  assert.match(sources[0]?.warnings.join() ?? "", /dropped \d+ older lines/);
+  assert.match(sources[0]?.warnings.join() ?? "", /dropped \d+ lines/);
 });
 
 test("shares the record limit between files when the first file alone would reach it", async () => {

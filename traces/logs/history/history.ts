@@ -99,6 +99,8 @@ export interface CommonLogLineFields {
 export interface RaftLogLine extends CommonLogLineFields {
   readonly source: "raft";
   readonly parsed: ParsedRaftLine;
+  /** Whether the Raft lines just before this one were dropped to bound memory use. */
+  readonly followsGap?: boolean | undefined;
 }
 
 export interface ServerLogLine extends CommonLogLineFields {
@@ -154,6 +156,8 @@ export type ServerLogEvent =
   | { readonly kind: "memberMap"; readonly names: readonly MemberAlias[] }
   /** A member was removed from the cluster. `member` is null for the member that logged the line. */
   | { readonly kind: "removed"; readonly member: string | null }
+  /** For the `durationMs` before this line, the member waited for its disk or sent no heartbeat. */
+  | { readonly kind: "stalled"; readonly durationMs: number }
   | { readonly kind: "stopping" }
   /** The journal marks a reboot of the host. */
   | { readonly kind: "rebooted" }

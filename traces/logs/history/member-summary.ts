@@ -61,19 +61,6 @@ export interface LoggedLeaderClaim {
   readonly kind: "elected" | "followed" | "initial";
 }
 
-/** The information extracted from one member's log. */
-export interface MemberLogSummary {
-  readonly member: MemberHistory;
-  /** The member's lines. Each proves that the member was running. */
-  readonly events: readonly HistoryEvent[];
-  readonly electionEvents: readonly LoggedElectionEvent[];
-  readonly leaderless: readonly MemberLeaderlessInterval[];
-  readonly claims: readonly LoggedLeaderClaim[];
-  /** For each peer, the lines that show that the member heard from that peer. */
-  readonly contacts: ReadonlyMap<string, readonly HistoryEvent[]>;
-  readonly isVoter: boolean;
-}
-
 export interface ClusterFactsForMemberSummary {
   /** The elections that appear in the winner's own log, each formatted as "TERM ID". */
   readonly wonTerms: ReadonlySet<string>;
@@ -88,18 +75,20 @@ export interface ClusterFactsForMemberSummary {
  */
 const maxSilentTimeouts = 30;
 
-/** Builds a summary by reading one member's events in order. */
-export class MemberLogSummarizer implements MemberLogSummary {
+/** The information in one member's log, which `summarize` extracts by reading its events in order. */
+export class MemberLogSummary {
   readonly member: MemberHistory;
+  /** The member's lines. Each proves that the member was running. */
   readonly events: HistoryEvent[] = [];
   readonly electionEvents: LoggedElectionEvent[] = [];
   readonly leaderless: MemberLeaderlessInterval[] = [];
   readonly claims: LoggedLeaderClaim[] = [];
+  /** For each peer, the lines that show that the member heard from that peer. */
   readonly contacts = new Map<string, HistoryEvent[]>();
-  isVoter = true;
 
   readonly #lines: readonly ParsedRaftLine[];
   readonly #context: ClusterFactsForMemberSummary;
+  #isVoter = true;
   #lineIndex = 0;
   #state: PartialMemberState = {};
   #process = -1;
@@ -147,13 +136,13 @@ export class MemberLogSummarizer implements MemberLogSummary {
   }
 
   #readRaftLine(event: RaftHistoryEvent): void {
-    const { parsed } = event.line;
+    const { parsed, followsGap } = event.line;
     const { id } = this.member;
     if ("from" in parsed.fields && parsed.kind !== "changedLeader")
       this.#hearFrom(String(parsed.fields.from), event);
     if (leaderOnlyLineKinds.has(parsed.kind)) this.#actAsLeader(event);
-    if (parsed.kind === "startingElection") this.isVoter = true;
-    if (parsed.kind === "startingElection") this.#closeIfSilent(event.timeMs);
+    if (parsed.kind === "startingElection") this.#isVoter = true;
+    if (parsed.kind === "startingElection" && !followsGap) this.#closeIfSilent(event.timeMs);
 
     const stateBefore = this.#state;
     const interpretation = interpretRaftLine({
@@ -187,7 +176,7 @@ export class MemberLogSummarizer implements MemberLogSummary {
       this.#openInterval?.campaigns.push(event);
     }
     if (parsed.kind === "newRaft") this.#startTerm = parsed.fields.term;
-    if (parsed.kind === "switchedConfiguration") this.isVoter = parsed.fields.voters.includes(id);
+    if (parsed.kind === "switchedConfiguration") this.#isVoter = parsed.fields.voters.includes(id);
     this.#lastRaftEvent = event;
   }
 
@@ -258,7 +247,7 @@ export class MemberLogSummarizer implements MemberLogSummary {
 
   #closeIfSilent(nowMs: number): void {
     const interval = this.#openInterval;
-    if (interval === null || !this.isVoter) return;
+    if (interval === null || !this.#isVoter) return;
     const lastMs = this.#lastRaftEvent?.timeMs ?? interval.startMs;
     if (nowMs - lastMs <= maxSilentTimeouts * this.#context.electionMs) return;
     interval.endMs = lastMs;

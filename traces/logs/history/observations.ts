@@ -3,27 +3,32 @@
  * inferred from these observations.
  */
 
+import { uniqBy } from "es-toolkit";
+
 import type { ParsedRaftLine } from "../../format/raft-lines.ts";
 import { groupToMap } from "../../util/group.ts";
 import { computeCausalOrder } from "./causal-order.ts";
 import type { CausallyOrderedEvents, HistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
 import type { LogHistory, MemberHistory, RaftLogLine, ServerLogEvent } from "./history.ts";
 import { compareByStartTime } from "./intervals.ts";
-import { MemberLogSummarizer } from "./member-summary.ts";
+import { MemberLogSummary } from "./member-summary.ts";
 import type {
   LoggedLeaderClaim,
   MemberLeaderlessInterval,
   RaftLineInterpretations,
   LoggedElectionEvent,
-  MemberLogSummary,
 } from "./member-summary.ts";
+import { createVoterLookup } from "./membership.ts";
+import type { VoterLookup } from "./membership.ts";
 import type { ElectionEvent } from "../../format/election-events.ts";
 
 export interface LogObservations {
   readonly history: LogHistory;
   /** The election timeout in milliseconds, or etcd's default if no log states it. */
   readonly electionMs: number;
-  readonly hasAllLogs: boolean;
+  readonly listVoters: VoterLookup;
+  /** Tests whether every member that votes at the given time has a log. */
+  readonly hasAllLogs: (timeMs: number) => boolean;
   readonly order: CausallyOrderedEvents;
   /** The time of the last line in any log, in milliseconds. */
   readonly lastMs: number;
@@ -66,9 +71,10 @@ export function collectLogObservations(history: LogHistory): LogObservations {
   const electionMs =
     history.members.map(({ settings }) => settings.electionMs).find((ms) => ms !== null) ??
     defaultElectionMs;
+  const listVoters = createVoterLookup(history.members, order);
   const lastMs = order.all.at(-1)?.timeMs ?? 0;
   const summaries = history.members.map((member) =>
-    new MemberLogSummarizer(member, {
+    new MemberLogSummary(member, {
       wonTerms,
       interpretations,
       electionMs,
@@ -77,7 +83,10 @@ export function collectLogObservations(history: LogHistory): LogObservations {
 
   return {
     history,
-    hasAllLogs: history.absent.length === 0 && summaries.length >= (history.clusterSize ?? 0),
+    listVoters,
+    hasAllLogs: (timeMs) =>
+      listVoters(timeMs)?.every((id) => order.byMember.has(id)) ??
+      (history.absent.length === 0 && summaries.length >= (history.clusterSize ?? 0)),
     order,
     interpretations,
     serverEvents,
@@ -85,27 +94,16 @@ export function collectLogObservations(history: LogHistory): LogObservations {
     electionMs,
     lastMs,
     summaries: new Map(summaries.map((summary) => [summary.member.id, summary])),
-    electionEvents: dropRepeatedElections(
+    // If the winner's log is missing, each follower's log shows the same election.
+    electionEvents: uniqBy(
       summaries.flatMap(({ electionEvents }) => electionEvents).sort((a, b) => a.timeMs - b.timeMs),
+      (event) => (event.kind === "elected" ? `${event.member} ${event.term}` : event),
     ),
     leaderless: summaries.flatMap(({ leaderless }) => leaderless).sort(compareByStartTime),
     claims: summaries
       .flatMap(({ claims }) => claims)
       .sort((a, b) => a.event.timeMs - b.event.timeMs),
   };
-}
-
-/**
- * Keeps only the first event for each election. Duplicates occur if the leader's log is missing,
- * because the same election is then inferred from each follower's log.
- */
-function dropRepeatedElections(events: readonly LoggedElectionEvent[]): LoggedElectionEvent[] {
-  const seen = new Set<string>();
-  return events.filter((event) => {
-    if (event.kind !== "elected") return true;
-    const key = `${event.member} ${event.term}`;
-    return !seen.has(key) && seen.add(key);
-  });
 }
 
 export const filterElectionEventsByKind = <Kind extends ElectionEvent["kind"]>(
@@ -116,11 +114,8 @@ export const filterElectionEventsByKind = <Kind extends ElectionEvent["kind"]>(
     (event): event is LoggedElectionEvent & { readonly kind: Kind } => event.kind === kind,
   );
 
-/** Returns the lines that a member wrote. The list is empty if its log is missing. */
-export const listEventsLoggedBy = (
-  { summaries }: LogObservations,
-  member: string,
-): readonly HistoryEvent[] => summaries.get(member)?.events ?? [];
+export const isTransferEvent = (event: LoggedElectionEvent): boolean =>
+  event.kind === "transferRequested" || (event.kind === "campaign" && event.by === "transfer");
 
 /** Tests whether the member's log begins with its first startup, when it had no Raft state yet. */
 export function beginsWithFirstStart({ raft, server }: MemberHistory): boolean {

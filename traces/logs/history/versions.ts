@@ -1,5 +1,6 @@
 /** Interprets the etcd version and settings of a member, and maps them to a model variant. */
 
+import type { ParsedRaftLine } from "../../format/raft-lines.ts";
 import type { LoggedServerSettings, MemberHistory } from "./history.ts";
 
 /** The longest election timeout that etcd accepts (embed/config.go, `maxElectionMs`). */
@@ -20,6 +21,16 @@ export const listLoggedRemainingLeaseTicks = (
       ),
     )
     .filter((ticks) => ticks <= maxElectionMs);
+
+/**
+ * Tests for a bug of etcd before 3.3: a line names as the leader a member that only sent a response
+ * with a higher term, which `cause` reports.
+ */
+export const namesResponder = (line: ParsedRaftLine, cause: ParsedRaftLine | undefined): boolean =>
+  (line.kind === "electedLeader" || line.kind === "changedLeader") &&
+  cause?.kind === "higherTerm" &&
+  cause.fields.type.endsWith("Resp") &&
+  cause.fields.from === line.fields.lead;
 
 /**
  * Converts a version to major * 100 + minor, such as 310 for 3.10.2. Returns null if it is unknown.

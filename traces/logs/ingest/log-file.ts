@@ -19,10 +19,7 @@ import { ServerWarningCounter } from "./server-warnings.ts";
 /** The number of log records that may still be stored. All files share one budget. */
 export interface LogRecordBudget {
   remaining: number;
-  /**
-   * The files that use the budget. When the budget is exhausted, the oldest records of the largest
-   * file are evicted.
-   */
+  /** The files that use the budget. When it is exhausted, the largest one loses records. */
   readonly files: ParserState[];
 }
 
@@ -32,7 +29,7 @@ const maxUnknownExamples = 20;
 /** The parser's state for one file. */
 interface ParserState {
   readonly file: string;
-  readonly records: LogRecord[];
+  records: LogRecord[];
   readonly unknown: UnparsedLine[];
   readonly serverWarnings: ServerWarningCounter;
   readonly count: Record<"lines" | "raft" | "server" | "noise" | "unknown" | "dropped", number>;
@@ -59,27 +56,12 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
     count: { lines: 0, raft: 0, server: 0, noise: 0, unknown: 0, dropped: 0 },
   };
   budget.files.push(state);
-  const sampler = createSampler((record) => {
-    if (budget.remaining === 0)
-      dropOldestRecords(
-        maxBy(budget.files, ({ records }) => records.length)!,
-        budget,
-      );
-    if (budget.remaining === 0) {
-      state.count.dropped += 1;
-      return;
-    }
-
-    budget.remaining -= 1;
-    state.records.push(record);
-  });
   return {
     writeLine: (line, number) => {
       state.count.lines = number;
-      processLine(state, sampler, line, { file, line: number });
+      processLine(state, budget, line, { file, line: number });
     },
     end: (warnings) => {
-      sampler.end();
       decodingWarnings = warnings;
     },
     getResult: () => {
@@ -89,7 +71,7 @@ export function createLogFileParser(file: string, budget: LogRecordBudget): LogF
       const dropped = count.dropped + state.serverWarnings.dropped;
       if (dropped > 0)
         warnings.push(
-          `dropped ${formatCountWithNoun(dropped, "older line")} to stay within the memory limit; pass a shorter section of the log`,
+          `dropped ${formatCountWithNoun(dropped, "line")} to stay within the memory limit, so counts may be too low`,
         );
       const serverWarnings = [...state.serverWarnings.entries.values()];
       const counts = { lines, raft, server, noise, unknownCount };
@@ -108,22 +90,56 @@ const persistentEventKinds: ReadonlySet<string> = new Set([
 const maxPersistentRecords = 1000;
 
 /**
- * Drops the older half of a file's records, except for persistent events, to bound memory use.
+ * Makes room for new records. Repetitions are dropped first, so that a long outage keeps its
+ * beginning. If that frees too little, the older half of the file is dropped.
  */
-function dropOldestRecords({ records, count }: ParserState, budget: LogRecordBudget): void {
-  const oldest = records.splice(0, Math.ceil(records.length / 2));
-  const kept = oldest
-    .filter(({ event }) => event !== null && persistentEventKinds.has(event.kind))
-    .slice(0, maxPersistentRecords);
-  // Clear the startup stage, so that the retained lines are not mistaken for a recent restart.
-  records.unshift(...kept.map((record) => ({ ...record, stage: null })));
-  budget.remaining += oldest.length - kept.length;
-  count.dropped += oldest.length - kept.length;
+function dropRecords(state: ParserState, budget: LogRecordBudget): void {
+  const { length } = state.records;
+  let kept = dropRepetitions(state.records);
+  if (kept.length > 0.75 * length) {
+    const startup = kept
+      .splice(0, Math.ceil(kept.length / 2))
+      .filter(({ event }) => event !== null && persistentEventKinds.has(event.kind))
+      .slice(0, Math.min(maxPersistentRecords, length / 4));
+    // Clear the startup stage, so that the retained lines are not mistaken for a recent restart.
+    kept = [...startup.map((record) => ({ ...record, stage: null })), ...kept];
+  }
+  state.records = kept;
+  budget.remaining += length - kept.length;
+  state.count.dropped += length - kept.length;
+}
+
+/** The number of records that are kept on each side of a change of leader, process or membership. */
+const recordsAroundChange = 300;
+
+/** Keeps the records near a change, and the first report of each kind about each peer after it. */
+function dropRepetitions(records: readonly LogRecord[]): LogRecord[] {
+  const isChange = ({ parsed, event }: LogRecord): boolean =>
+    parsed === null
+      ? !("peer" in event!) && event!.kind !== "stalled"
+      : parsed.source === "node" || parsed.kind === "becameLeader" || "voters" in parsed.fields;
+  const isNear = records.map((_, i) => i < recordsAroundChange);
+  for (const [i, record] of records.entries()) {
+    if (isChange(record) || i === records.length - 1)
+      isNear.fill(true, Math.max(0, i - recordsAroundChange), i + recordsAroundChange);
+  }
+  const reports = new Set<string>();
+  let followsGap = false;
+  return records.flatMap((record, i) => {
+    if (isChange(record)) reports.clear();
+    const report = JSON.stringify(record.event !== null && "peer" in record.event && record.event);
+    const isKept = isNear[i]! || !reports.has(report);
+    reports.add(report);
+    if (record.parsed === null) return isKept ? record : [];
+    const marked = followsGap ? { ...record, followsGap } : record;
+    followsGap = !isKept;
+    return isKept ? marked : [];
+  });
 }
 
 function processLine(
   state: ParserState,
-  sampler: Sampler,
+  budget: LogRecordBudget,
   text: string,
   location: SourceLocation,
 ): void {
@@ -131,17 +147,28 @@ function processLine(
   for (const { warning, wrappers } of warnings) {
     const { name, timestamp } = parseLogLineMetadata(wrappers);
     const origin = name ?? state.heading ?? inferMemberNameFromPath(state.file);
-    const isAboutPeer = messages.some((message) => samplingKeyOf(message) !== null);
+    const isAboutPeer = messages.some(({ events }) => events.some((event) => "peer" in event));
     state.serverWarnings.add({ ...warning!, location, timestamp, origin, isAboutPeer });
   }
   const { count, unknown } = state;
-  state.isEtcdLog ||= messages.some(isEtcdMessage);
-  if (messages.length === 0) processIrrelevantLine(state, text);
+  state.isEtcdLog ||= warnings.length > 0 || messages.some(isEtcdMessage) || etcdSource.test(text);
+  if (messages.length === 0) {
+    count.noise += 1;
+    state.heading = parseHeading(text) ?? state.heading;
+  }
   for (const message of messages) {
     if (isRecognizedLogMessage(message)) {
       const isFromLibrary = message.parsed !== null;
       count[isFromLibrary ? "raft" : "server"] += 1;
-      sampler.add(message, () => createRecords(message, location, state.heading));
+      for (const record of createRecords(message, location, state.heading)) {
+        if (budget.remaining <= 0)
+          dropRecords(
+            maxBy(budget.files, ({ records }) => records.length)!,
+            budget,
+          );
+        budget.remaining -= 1;
+        state.records.push(record);
+      }
       continue;
     }
     count.unknown += 1;
@@ -160,17 +187,13 @@ const genericEventKinds: ReadonlySet<string> = new Set([
   "panic",
 ]);
 
+/** Matches a package of etcd's server where zap or capnslog names the source of a line, but not Raft. */
+const etcdSource =
+  /(?:caller\W{1,6}|\t|[IN] \\?\| )(?:etcdserver|etcdmain|embed|mvcc|wal|rafthttp|v3rpc|(?:v3)?compactor|traceutil|(?:pkg\/)?fileutil)(?:: |\/(?!zap_raft)\w+\.go:)/;
+
 /** Tests whether a message can only come from etcd. */
 const isEtcdMessage = ({ parsed, events }: ExtractedLogMessage): boolean =>
   parsed !== null || events.some(({ kind }) => !genericEventKinds.has(kind));
-
-function processIrrelevantLine(state: ParserState, text: string): void {
-  state.count.noise += 1;
-  if (text.length > maxIrrelevantLineLength) return;
-  state.heading = parseHeading(text) ?? state.heading;
-}
-
-const maxIrrelevantLineLength = 4000;
 
 /**
  * Parses a section heading, such as those that `tail` prints between files. Returns the member that
@@ -185,8 +208,8 @@ function parseHeading(text: string): string | null {
 
 const headingPatterns: readonly RegExp[] = [
   /^==> (.{1,200}) <==$/,
-  /^(?:\/\/|#+|=+|-{2,}) ?([\w.:/-]{2,100})[ =:-]*$/,
-  /^([\w./-]+\.(?:log|txt|journal)):?$/,
+  /^(?:\/\/|#{1,200}|={1,200}|-{2,200}) ?([\w.:/-]{2,100})[ =:-]{0,200}$/,
+  /^([\w./-]{1,200}\.(?:log|txt|journal)):?$/,
 ];
 
 /**
@@ -231,61 +254,4 @@ function createRecords(
   };
   if (parsed !== null) return [record];
   return events.map((event, i) => ({ ...record, event, stage: i === 0 ? record.stage : null }));
-}
-
-/** The number of lines kept at each end of a run of repeated lines. */
-const linesPerRunEnd = 40;
-/**
- * The maximum number of runs that the sampler buffers. Each combination of line kind and peer has
- * its own run.
- */
-const maxRuns = 200;
-
-interface BufferedLine {
-  readonly order: number;
-  readonly toRecords: () => readonly LogRecord[];
-}
-
-interface Sampler {
-  /** Adds a line. Its records are created only if the line is kept, which may be decided later. */
-  readonly add: (message: ExtractedLogMessage, toRecords: () => readonly LogRecord[]) => void;
-  readonly end: () => void;
-}
-
-/**
- * Creates a sampler that bounds memory use. Of a run of repeated lines about connections to a
- * peer, it keeps only those at both ends.
- */
-function createSampler(keep: (record: LogRecord) => void): Sampler {
-  const runs = new Map<string, BufferedLine[]>();
-  let order = 0;
-  const pending = (): LogRecord[] =>
-    [...runs.values()]
-      .flat()
-      .sort((a, b) => a.order - b.order)
-      .flatMap(({ toRecords }) => toRecords());
-  const end = (): void => {
-    for (const record of pending()) keep(record);
-    runs.clear();
-  };
-  const add: Sampler["add"] = (message, toRecords) => {
-    const kind = samplingKeyOf(message);
-    if (kind === null) {
-      if (runs.size > 0) end();
-      for (const record of toRecords()) keep(record);
-    } else {
-      if (runs.size >= maxRuns) end();
-      const run = runs.get(kind) ?? [];
-      if (run.length === 0) runs.set(kind, run);
-      run.push({ order, toRecords });
-      order += 1;
-      if (run.length === 3 * linesPerRunEnd) run.splice(linesPerRunEnd, linesPerRunEnd);
-    }
-  };
-  return { add, end };
-}
-
-/** Returns the key by which the sampler groups a line, or null if the line must always be kept. */
-function samplingKeyOf({ events: [event] }: ExtractedLogMessage): string | null {
-  return event !== undefined && "peer" in event ? `${event.kind} ${event.peer}` : null;
 }

@@ -8,7 +8,6 @@ import type {
   ProcessLifetime,
   RaftLogLine,
   ServerLogLine,
-  SourceLocation,
   LogTimestamp,
   TimestampCompleteness,
 } from "../history/history.ts";
@@ -219,21 +218,13 @@ function compareStartTimes(a: MemberLogRecords, b: MemberLogRecords): number {
   return endA!.ms - endB!.ms;
 }
 
-interface OpenProcess {
-  readonly number: number;
-  readonly pid: number | null;
-  readonly first: SourceLocation;
-  readonly begins: boolean;
-  end: ProcessLifetime["end"];
-}
-
 function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "warnings"> {
-  const processes: OpenProcess[] = [];
+  const processes: (ProcessLifetime & { end: ProcessLifetime["end"] })[] = [];
   const raft: RaftLogLine[] = [];
   const server: ServerLogLine[] = [];
   const starts = findProcessStarts(records);
   for (const [order, record] of records.entries()) {
-    const { location, timestamp, text, parsed, event, pid } = record;
+    const { location, timestamp, text, parsed, event, pid, followsGap } = record;
     const current = processes.at(-1);
     const begins = starts.has(order);
     const hasOtherPid = pid !== null && current?.pid != null && pid !== current.pid;
@@ -259,6 +250,7 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
         order,
         text,
         parsed,
+        followsGap,
       });
     else if (event !== null)
       server.push({

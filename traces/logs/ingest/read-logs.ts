@@ -13,6 +13,7 @@ import type {
   MemberHistory,
   MemberWithoutLog,
 } from "../history/history.ts";
+import { listLoggedVoters } from "../history/membership.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
 import { readLines } from "./lines.ts";
 import type { FileChunks } from "./lines.ts";
@@ -34,9 +35,7 @@ export interface StreamedLogFile {
 export interface LogReadOptions {
   /** Member names given by the user. They take precedence over names in the logs. */
   readonly members?: readonly MemberAlias[];
-  /**
-   * The maximum number of records to keep from all files. Older records are counted and dropped.
-   */
+  /** The maximum number of records to keep from all files. The others are counted and dropped. */
   readonly maxRecords?: number;
 }
 
@@ -67,12 +66,10 @@ export async function readHistoryFromStreams(
     }
   }
   const logs = parsers.map((parser) => parser.getResult());
-  const etcdLogs = logs.filter(
-    ({ report }) => report.raft + report.server + report.serverWarnings.length > 0,
-  );
+  const etcdLogs = logs.filter(({ report, isEtcdLog }) => isEtcdLog || report.server > 0);
   const history = buildHistory(selectRaftGroup(rollOverNewYear(etcdLogs)), readErrors, options);
-  const hasWarnings = history.sources.some(({ serverWarnings }) => serverWarnings.length > 0);
-  if (history.members.length > 0 || hasWarnings) return { ok: true, value: history };
+  if (etcdLogs.some(({ isEtcdLog }) => isEtcdLog) || history.members.length > 0)
+    return { ok: true, value: history };
   return err(describeUnsupportedInput(logs, readErrors));
 }
 
@@ -181,18 +178,15 @@ function buildHistory(
  */
 const maxMembers = 200;
 
-/** Returns the IDs of the members with the most lines, in the order of their first lines. */
+/** Returns the IDs of the members with the most lines. */
 function selectLargestMembers(memberLogs: readonly MemberLogRecords[]): ReadonlySet<string> {
   const counts = new Map<string, number>();
   for (const { id, records } of memberLogs) counts.set(id, (counts.get(id) ?? 0) + records.length);
-  const ids = [...counts.keys()];
-  if (ids.length <= maxMembers) return new Set(ids);
-  const largest = new Set(
+  return new Set(
     sortByCount(counts)
       .slice(0, maxMembers)
       .map(([id]) => id),
   );
-  return new Set(ids.filter((id) => largest.has(id)));
 }
 
 const listLoggedAliases = (records: readonly LogRecord[]): readonly MemberAlias[] =>
@@ -291,66 +285,24 @@ function listMembersWithoutLog(
 ): readonly MemberWithoutLog[] {
   const present = new Set(members.map(({ id }) => id));
   const loggedIds = members.flatMap((member) => [...listMentionedIds(member)]);
-  const mentioned = new Set([...userAliases.map(({ id }) => id), ...loggedIds]);
+  const configuredIds = members
+    .flatMap(({ raft }) => raft)
+    .flatMap(({ parsed: { kind, fields } }) =>
+      kind === "switchedConfiguration" ? [...fields.voters, ...fields.learners] : [],
+    );
+  const mentioned = new Set([...userAliases.map(({ id }) => id), ...loggedIds, ...configuredIds]);
   return [...mentioned]
     .filter((id) => !present.has(id))
     .toSorted()
     .map((id) => ({ id, name: names.get(id) ?? null }));
 }
 
-/**
- * Infers the cluster size from the last logged configuration. Falls back to the recipients of vote
- * requests, and then to the logged quorum size. Returns null if none of these was logged.
- */
+/** Returns the number of voters that was last logged, or else the odd one that fits the quorum. */
 function inferClusterSize(members: readonly MemberHistory[]): number | null {
-  let configured = 0;
-  let pending = 0;
-  let quorum = 0;
-  for (const { parsed } of members.flatMap(({ raft }) => raft)) {
-    // During startup, members are added one at a time, and the log may end before the last is
-    // added. A configuration therefore counts as complete only once another kind of line follows
-    // it.
-    if (parsed.kind === "switchedConfiguration" || parsed.kind === "otherConfiguration") {
-      pending = parsed.fields.voters.filter((id) => id !== "0").length;
-    } else if (pending > 0 && parsed.kind !== "becameFollower") {
-      configured = pending;
-      pending = 0;
-    }
-    if (parsed.kind === "newRaft") {
-      const peers = parsed.fields.peers.filter((id) => id !== "");
-      if (peers.length > 0) configured = peers.length;
-    }
-    if (parsed.kind === "tally" && "quorum" in parsed.fields)
-      quorum = Math.max(quorum, parsed.fields.quorum);
-  }
-  // A restarted member replays its membership changes, so a configuration at the end of the log may
-  // supersede the last complete one. Use it unless it has only one voter.
-  if (configured > 0) return pending > 1 ? pending : configured;
-  const campaignVoters = Math.max(0, ...members.map(countCampaignVoters));
-  if (campaignVoters > 0) return campaignVoters;
-  return quorum > 0 ? quorum * 2 - 1 : null;
-}
-
-/** Counts the voters in the last fully logged campaign, or returns 0 if there is none. */
-function countCampaignVoters({ raft }: MemberHistory): number {
-  let size = 0;
-  let voters = new Set<string>();
-  let hasOwnVote = false;
-  for (const { parsed } of raft) {
-    if (parsed.kind === "sentVoteRequest") {
-      if (voters.size > 0) voters.add(parsed.fields.to);
-    } else if (parsed.kind === "receivedVote" && parsed.fields.from === parsed.fields.node) {
-      hasOwnVote = true;
-      voters.add(parsed.fields.node);
-    } else {
-      // A candidate that wins without requesting any votes is the only voter.
-      const isAlone = hasOwnVote && voters.size === 1 && parsed.kind === "becameLeader";
-      if (voters.size > 1 || isAlone) size = voters.size;
-      const startsCampaign =
-        parsed.kind === "becameCandidate" || parsed.kind === "becamePreCandidate";
-      voters = new Set(startsCampaign ? [parsed.fields.node] : []);
-      hasOwnVote = false;
-    }
-  }
-  return size;
+  const voters = members.flatMap((member) => [...listLoggedVoters(member).values()]).at(-1);
+  const quorum = members
+    .flatMap(({ raft }) => raft)
+    .flatMap(({ parsed: { fields } }) => ("quorum" in fields ? fields.quorum : []))
+    .at(-1);
+  return voters?.length ?? (quorum ? quorum * 2 - 1 : null);
 }

@@ -30,6 +30,7 @@ export interface LogRecord {
   readonly stage: number | null;
   /** The etcd release, such as "3.5", or null if the line's format does not identify it. */
   readonly family: string | null;
+  readonly followsGap?: boolean;
 }
 
 export interface ParsedLogFile {

@@ -33,7 +33,8 @@ const zapFieldsByValue = {
   error: ["error"],
   urls: ["added-peer-peer-urls", "remote-peer-urls", "recovered-remote-peer-urls"],
   version: ["local-server-version"],
-  duration: [],
+  duration: ["took", "exceeded-duration"],
+  interval: ["heartbeat-interval"],
   name: [],
   list: [],
   why: [],
@@ -84,6 +85,16 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     pattern`^(?:peer|the connection with) ${peerIdGroup} became active`,
   ],
   [
+    // A late heartbeat is reported with the time by which it exceeded two intervals.
+    ({ duration = "", interval = "" }) => ({
+      kind: "stalled",
+      durationMs: (parseGoDurationMs(duration) ?? 0) + (parseGoDurationMs(interval) ?? 0),
+    }),
+    "slow fdatasync",
+    "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk",
+    /^(?:sync duration of|failed to send out heartbeat on time \(exceeded the (?<interval>\S+) timeout for) (?<duration>[^\s,)]+)/,
+  ],
+  [
     peerFailureEvent("peerInactive"),
     "peer became inactive (message send to peer failed)",
     "peer became inactive",
@@ -113,6 +124,7 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
   [
     ({ peer }) => (peer === undefined ? null : { kind: "removed", member: peer }),
     "removed member",
+    "skipped removing already removed member",
     pattern`^removed member ${peerIdGroup} from cluster`,
   ],
   [() => ({ kind: "removed", member: null }), /^the member has been permanently removed/],
@@ -203,7 +215,7 @@ for (const [event, ...matchers] of eventTable) {
 const serverLinePrefilter = new RegExp(
   "became|TCP streaming|health check|is unhealthy|failed to |[vV]ersion|removed|added member|initial cluster|" +
     "heartbeat = |election|name = |published|starting |forcing restart|ETCD_NAME|fast-forwarding|" +
-    "^-- (?:Re)?[Bb]oot|signal|is stopped|panic|fatal|process exited|oom-kill|OOM killer|Kill|" +
+    "^-- (?:Re)?[Bb]oot|signal|is stopped|sync duration|panic|fatal|process exited|oom-kill|OOM killer|Kill|" +
     String.raw`^[A-Za-z][\w.-]*: [0-9a-f]{12,16}$`,
 );
 

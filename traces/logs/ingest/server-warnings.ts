@@ -53,7 +53,7 @@ const maxEntries = 20_000;
 /** Collects the warnings of a file. Those of one message, origin and second share an entry. */
 export class ServerWarningCounter {
   readonly entries = new Map<string, ServerWarning>();
-  /** The number of lines that were dropped, oldest first, to bound memory use. */
+  /** The number of lines that were dropped from the middle to bound memory use. */
   dropped = 0;
 
   add(warning: Omit<ServerWarning, "count">): void {
@@ -63,7 +63,7 @@ export class ServerWarningCounter {
     const first = this.entries.get(key) ?? { ...warning, count: 0 };
     this.entries.set(key, { ...first, count: first.count + 1 });
     if (this.entries.size <= maxEntries) return;
-    for (const [oldKey, { count }] of [...this.entries].slice(0, maxEntries / 2)) {
+    for (const [oldKey, { count }] of [...this.entries].slice(maxEntries / 4, -maxEntries / 4)) {
       this.entries.delete(oldKey);
       this.dropped += count;
     }

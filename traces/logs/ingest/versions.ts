@@ -1,7 +1,7 @@
 /** Detects a member's etcd version and settings from its log. */
 
 import type { LoggedServerSettings } from "../history/history.ts";
-import { maxElectionMs } from "../history/versions.ts";
+import { maxElectionMs, namesResponder } from "../history/versions.ts";
 import type { LogRecord } from "./record.ts";
 
 interface DetectedVersion {
@@ -36,25 +36,11 @@ function inferVersionRange(records: readonly LogRecord[]): string | null {
       (parsed?.kind === "tally" && !parsed.wordings.includes("3.1")),
   );
   if (isAtLeast34) return "3.4-3.7";
-  if (reportsFalseLeader(records)) return "3.1-3.2";
+  const lines = records.flatMap(({ parsed }) => parsed ?? []);
+  if (lines.some((line, i) => namesResponder(line, lines[i - 2]))) return "3.1-3.2";
   if (has(({ parsed }) => parsed?.kind === "tally" && !parsed.wordings.includes("3.4")))
     return "3.1-3.3";
   return null;
-}
-
-/**
- * Tests for a bug that identifies etcd before 3.3. When a response with a higher term deposes a
- * leader, these versions log the sender of the response as the new leader.
- */
-function reportsFalseLeader(records: readonly LogRecord[]): boolean {
-  let responder: string | null = null;
-  for (const { parsed } of records) {
-    if (parsed?.kind === "higherTerm")
-      responder = parsed.fields.type.endsWith("Resp") ? parsed.fields.from : null;
-    if (parsed?.kind !== "changedLeader") continue;
-    if (parsed.fields.from === parsed.fields.node && parsed.fields.lead === responder) return true;
-  }
-  return false;
 }
 
 /** Detects settings from logged options. A pre-vote request implies that PreVote is enabled. */

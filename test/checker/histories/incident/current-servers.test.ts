@@ -106,9 +106,10 @@ test("quotes the warnings from around an outage, with counts and citations", asy
   assert.equal(first?.message, '"request cluster ID mismatch" (first of 276 lines of kv3)');
 });
 
-test("ranks the warnings of a startup last", async () => {
+test("leaves out the warnings of a startup", async () => {
   const { warnings } = (await describeLogs(samples["all-stopped-and-back-3.6.6"]!)).findings;
   assert.match(warnings[0]!.message, /^"(?:lost TCP|setting up|closed TCP)/);
+  assert.doesNotMatch(warnings.map(({ message }) => message).join(), /single port|simple token/);
 });
 
 test("does not blame requests that arrive after their election", async () => {

@@ -8,7 +8,10 @@ import test from "node:test";
 
 import type { LogFindings } from "../../../../traces/format/incident.ts";
 import { formatIncidentName } from "../../../tools/incidents/recording.ts";
-import { generateFaultInjectionSchedule } from "../../../tools/incidents/schedule.ts";
+import {
+  generateFaultInjectionSchedule,
+  generateSlowDiskSchedule,
+} from "../../../tools/incidents/schedule.ts";
 import { explainLogs, scoreExplanation, pickWorstGrade } from "../../../tools/incidents/score.ts";
 import { shiftLogClock } from "../../../tools/incidents/timed-lines.ts";
 import { assertCorrectForAllLogLayouts, corpus, findRecording } from "./incidents.support.ts";
@@ -35,8 +38,11 @@ test("reports clock skew only if one log's timestamps are shifted by 45 s", asyn
 });
 
 test("regenerates each recorded fault schedule from its seed", () => {
-  for (const { schedule } of corpus.map(({ truth }) => truth))
-    assert.deepEqual(generateFaultInjectionSchedule(schedule.seed, schedule.version), schedule);
+  for (const { schedule } of corpus.map(({ truth }) => truth)) {
+    const hasSlowDisks = schedule.faults[0]?.kind === "slowDisks";
+    const generate = hasSlowDisks ? generateSlowDiskSchedule : generateFaultInjectionSchedule;
+    assert.deepEqual(generate(schedule.seed, schedule.version), schedule);
+  }
 });
 
 test("the scorer detects each kind of wrong or incomplete answer", async () => {

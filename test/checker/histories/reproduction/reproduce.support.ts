@@ -2,13 +2,24 @@
 
 import { fileURLToPath } from "node:url";
 
-import { splitIntoEpisodes } from "../../../../checker/histories/reproduction/episodes.ts";
+import {
+  listEpisodeLines,
+  splitIntoEpisodes,
+} from "../../../../checker/histories/reproduction/episodes.ts";
 import { reproduceEpisode } from "../../../../checker/histories/reproduction/reproduce.ts";
 import type { EpisodeReproduction } from "../../../../checker/histories/reproduction/reproduce.ts";
 import type { LogHistory } from "../../../../traces/logs/history/history.ts";
 import { getVariantByName } from "../helpers.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";
+
+/** Lists the episodes in which the leader changes, as opposed to those of one cut-off member. */
+export const listDisruptions = (history: LogHistory) =>
+  splitIntoEpisodes(history).filter((episode) =>
+    listEpisodeLines(episode).some(
+      ({ kind }) => kind === "electedLeader" || kind === "changedLeader",
+    ),
+  );
 
 export const recording = (name: string): string =>
   fileURLToPath(new URL(`rejoins/${name}`, import.meta.url));
@@ -19,7 +30,7 @@ export async function reproduce(
 ): Promise<EpisodeReproduction> {
   const limits = new Budget({ maxStates });
   const result = await reproduceEpisode(
-    splitIntoEpisodes(history)[episode]!,
+    listDisruptions(history)[episode]!,
     getVariantByName(variant),
     { tickMs, electionTick },
     limits,

@@ -7,11 +7,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import test from "node:test";
 
-import { splitIntoEpisodes } from "../../../../checker/histories/reproduction/episodes.ts";
 import type { LogHistory, RaftLogLine } from "../../../../traces/logs/history/history.ts";
 import { runQuorate } from "../../cli/in-process.ts";
 import { readLogHistoryOrThrow } from "../helpers.ts";
-import { recording, reproduce } from "./reproduce.support.ts";
+import { listDisruptions, recording, reproduce } from "./reproduce.support.ts";
 
 const shiftTimestamps = (
   history: LogHistory,
@@ -29,7 +28,7 @@ const shiftTimestamps = (
 
 test("reproduces a 13-second recovery after a member rejoins, without assuming any faults", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
-  assert.equal(splitIntoEpisodes(history).length, 4);
+  assert.equal(listDisruptions(history).length, 4);
   const { match, trace } = await reproduce(history, { episode: 3 });
   assert.deepEqual([match.matchedLines, match.stopReason], [148, null]);
   const { steps, network, scenarioSettings } = trace!;

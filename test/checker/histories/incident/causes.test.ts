@@ -1,0 +1,238 @@
+/**
+ * Tests that a cause has evidence, and that clusters of every size get a trace. The recordings in
+ * samples/causes.json.br are of real servers, keyed by scenario and file name.
+ */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import test from "node:test";
+import { brotliDecompressSync } from "node:zlib";
+
+import { replay } from "../../../../checker/api.ts";
+import { answerQuestion } from "../../../../checker/check/answer.ts";
+import { Budget } from "../../../../checker/explore/budget.ts";
+import { checkImprovement } from "../../../../checker/histories/incident/improvement.ts";
+import {
+  checkIncident,
+  describeIncident,
+} from "../../../../checker/histories/incident/incident.ts";
+import type { LogReadOptions } from "../../../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromTexts, tryReadHistoryFromTexts } from "../../../traces/logs/fixtures.ts";
+
+type LogFiles = Record<string, string>;
+
+const recordings = JSON.parse(
+  brotliDecompressSync(readFileSync(new URL("samples/causes.json.br", import.meta.url))).toString(),
+) as Record<string, LogFiles>;
+
+async function explain(files: LogFiles, options?: LogReadOptions) {
+  const described = describeIncident(await readHistoryFromTexts(files, options), {});
+  const outage = described.findings.outages[described.analyzed!]!;
+  return { ...described, outage, course: outage.events.map(({ message }) => message).join(" ") };
+}
+
+/** Also searches for the trace, which must exist, and compares the cluster with PreVote. */
+async function reproduce(files: LogFiles, options?: LogReadOptions) {
+  const explained = await explain(files, options);
+  const { reproductions, model } = await checkIncident(
+    explained,
+    {},
+    [answerQuestion],
+    new Budget(),
+  );
+  const { trace, message } = reproductions.get(explained.analyzed!)!;
+  assert.ok(trace !== null, message);
+  return { ...explained, trace, model: model! };
+}
+
+/** Writes one file per member from lines of the form "MEMBER SECONDS MESSAGE". */
+function formatLogs(text: string): LogFiles {
+  const files: LogFiles = {};
+  for (const line of text.trim().split("\n")) {
+    const [, member, seconds, msg, took] = /(\w+) (\S+) (.*?)(?: took (\S+))?$/.exec(line)!;
+    const json = JSON.stringify({ level: "info", ts: `2026-02-03T04:05:${seconds}Z`, msg, took });
+    files[`${member}.log`] = `${files[`${member}.log`] ?? ""}${json}\n`;
+  }
+  return files;
+}
+
+// The leader, a, waits for its disk. It still handles messages, but neither ticks nor sends. The
+// disks of the others delay the election, so a is deposed by a response before b has won.
+const slowDisks = `
+  b 11.400 b is starting a new election at term 4
+  b 11.400 b became pre-candidate at term 4
+  b 11.400 b [logterm: 4, index: 20] sent MsgPreVote request to a at term 4
+  b 11.400 b [logterm: 4, index: 20] sent MsgPreVote request to c at term 4
+  b 11.400 raft.node: b lost leader a at term 4
+  b 11.400 b received MsgPreVoteResp from b at term 4
+  b 11.400 b has received 1 MsgPreVoteResp votes and 0 vote rejections
+  a 11.401 a [logterm: 4, index: 22, vote: a] ignored MsgPreVote from b [logterm: 4, index: 20] at term 4: lease is not expired (remaining ticks: 6)
+  c 11.401 c [logterm: 4, index: 20, vote: a] cast MsgPreVote for b [logterm: 4, index: 20] at term 4
+  b 11.402 b received MsgPreVoteResp from c at term 4
+  b 11.402 b has received 2 MsgPreVoteResp votes and 0 vote rejections
+  b 11.402 b became candidate at term 5
+  b 11.402 b [logterm: 4, index: 20] sent MsgVote request to a at term 5
+  b 11.402 b [logterm: 4, index: 20] sent MsgVote request to c at term 5
+  b 11.750 b received MsgVoteResp from b at term 5
+  b 11.750 b has received 1 MsgVoteResp votes and 0 vote rejections
+  a 11.751 a [logterm: 4, index: 22, vote: a] ignored MsgVote from b [logterm: 4, index: 20] at term 4: lease is not expired (remaining ticks: 6)
+  c 11.751 c [term: 4] received a MsgVote message with higher term from b [term: 5]
+  c 11.751 c became follower at term 5
+  c 11.751 c [logterm: 4, index: 20, vote: 0] cast MsgVote for b [logterm: 4, index: 20] at term 5
+  c 11.751 raft.node: c lost leader a at term 5
+  a 12.000 slow fdatasync took 1.9s
+  a 12.002 a [term: 4] received a MsgAppResp message with higher term from b [term: 5]
+  a 12.002 a became follower at term 5
+  a 12.002 raft.node: a lost leader a at term 5
+  a 12.003 a [term: 5] ignored a MsgAppResp message with lower term from a [term: 4]
+  b 12.200 b received MsgVoteResp from c at term 5
+  b 12.200 b has received 2 MsgVoteResp votes and 0 vote rejections
+  b 12.200 b became leader at term 5
+  b 12.200 raft.node: b elected leader b at term 5
+  a 12.201 raft.node: a elected leader b at term 5
+  c 12.201 raft.node: c elected leader b at term 5`;
+
+test("blames a stalled leader, cites its warning, and finds a trace", async () => {
+  const { title, outage, trace } = await reproduce(formatLogs(slowDisks));
+  assert.equal(title, "etcd: no stable leader for 2.1 s after a stalled");
+  assert.deepEqual(
+    outage.cause.evidence.map(({ message }) => message),
+    ["slow fdatasync"],
+  );
+  assert.ok(replay(trace).ok);
+});
+
+test("without a warning that covers the silence, the leader only fell silent", async () => {
+  for (const warning of [
+    "a 12.000 irrelevant",
+    "a 12.000 slow fdatasync took 0.7s",
+    "c 12.000 slow fdatasync took 1.9s",
+  ]) {
+    const { title } = await explain(formatLogs(slowDisks.replace(/a 12.000 .*/, warning)));
+    assert.equal(title, "etcd: no stable leader for at least 1.4 s after a fell silent", warning);
+  }
+});
+
+test("a late heartbeat shows the stall of a paused leader", async () => {
+  const { cause } = (await explain(recordings["leader-paused"]!)).outage;
+  assert.match(cause.message, /^The leader, kv1, stalled for 5\.9 s.*heartbeat on time/);
+});
+
+test("a member whose campaign the others heard at once has not rejoined", async () => {
+  const { outage } = await explain(
+    formatLogs(`
+      b 10.000 b is starting a new election at term 4
+      b 10.000 b became candidate at term 5
+      b 10.000 raft.node: b lost leader a at term 5
+      c 10.001 c [logterm: 4, index: 9, vote: a] ignored MsgVote from b [logterm: 4, index: 9] at term 4: lease is not expired (remaining ticks: 9)
+      a 10.900 a [term: 4] received a MsgAppResp message with higher term from b [term: 5]
+      a 10.900 a became follower at term 5
+      c 12.000 c is starting a new election at term 4`),
+  );
+  assert.equal(outage.cause.message, "b sent the leader a message with a higher term (5 > 4).");
+});
+
+test("does not blame a stale log for elections that were lost behind a partition", async () => {
+  const { title, course } = await explain(recordings["follower-partitioned"]!);
+  assert.match(title, /after kv1 rejoined$/);
+  assert.match(
+    course,
+    /kv1 lost an election because of its stale log.* had already lost 8 elections/,
+  );
+});
+
+test("names a voter that was added and never started", async () => {
+  const { outage, model } = await reproduce(recordings["voter-never-started"]!);
+  assert.match(
+    outage.cause.message,
+    /^\w+ was added as a voter but had not connected, which left no/,
+  );
+  assert.match(model.improvement.conclusion, /while 1 of 2 members/);
+});
+
+test("a cluster of two has a trace and a comparison with PreVote", async () => {
+  assert.equal(
+    (await reproduce(recordings["two-members-follower-paused"]!)).trace.members.length,
+    2,
+  );
+  const { outage, model } = await reproduce(recordings["two-members-leader-restarted"]!);
+  assert.deepEqual([outage.cause.kind, model.improvement.preVote], ["leaderDown", "doesNotHelp"]);
+
+  const cluster = model.scenario.cluster!.map((member) => ({
+    ...member,
+    lead: null,
+    condition: "restarted" as const,
+  }));
+  const { improvement } = await checkImprovement({
+    ...{ outage: { ...outage, durationMs: 100 }, rounds: null, isStateKnown: true },
+    scenario: { ...model.scenario, cluster, electionTick: 3 },
+    ...{
+      variant: "etcd-3.4",
+      release: "etcd 3.4",
+      runners: [answerQuestion],
+      budget: new Budget(),
+    },
+  });
+  assert.notEqual(improvement.preVote, "unknown");
+  assert.notDeepEqual(improvement.rows, []);
+});
+
+test("removed members do not count, even if no log shows a campaign", async () => {
+  const files = recordings["removed-members"]!;
+  const { trace, findings, model, logs } = await reproduce(files);
+  assert.equal(logs.history.absent.length, 5);
+  assert.deepEqual(
+    [trace.members.length, findings.notes, model.improvement.preVote],
+    [3, [], "doesNotHelp"],
+  );
+  for (const [name, text] of Object.entries(files))
+    if (text.includes("lost leader"))
+      assert.equal((await reproduce({ [name]: text })).trace.members.length, 3);
+});
+
+test("a long outage keeps its beginning within the record limit", async () => {
+  const files = recordings["quorum-lost"]!;
+  const lines = files["kv2.log"]!.trim().split("\n");
+  const raft = lines.filter((line) => line.includes('"logger":"raft"'));
+  const [from, to] = [...raft.keys()].filter((i) => raft[i]!.includes("new election")).slice(-2);
+  const readMs = (line: string) => Date.parse((JSON.parse(line) as { ts: string }).ts);
+  const intervalMs = readMs(raft[to!]!) - readMs(raft[from!]!);
+  for (let round = 1; round <= 1000; round++) {
+    const ts = new Date(readMs(raft[to!]!) + round * intervalMs).toISOString();
+    for (const line of raft.slice(from, to))
+      lines.push(JSON.stringify({ ...JSON.parse(line), ts }));
+  }
+  const { outage, course, logs } = await reproduce(
+    { ...files, "kv2.log": lines.join("\n") },
+    { maxRecords: 2000 },
+  );
+  assert.ok(logs.order.all.length <= 2000);
+  assert.ok(outage.durationMs > 1000 * intervalMs);
+  assert.match(outage.cause.message, /^kv1 and kv3 were down/);
+  assert.match(course, /campaigned at least \d+ times/);
+});
+
+test("a healthy log without a Raft line shows no election, unless its Raft lines are cut", async () => {
+  for (const line of [
+    '{"level":"info","ts":"2026-02-03T04:05:06Z","caller":"mvcc/index.go:214","msg":"compact tree index"}',
+    "2026-02-03 04:05:06.000000 I | mvcc: store.index: compact 7",
+  ])
+    assert.equal(
+      describeIncident(await readHistoryFromTexts({ "a.log": line }), {}).title,
+      "etcd: the logs show no election",
+    );
+  for (const line of [
+    '{"caller":"server/main.go:7","msg":"ready"}',
+    '{"caller":"etcdserver/zap_raft.go:77","msg":"a bec',
+  ])
+    assert.equal((await tryReadHistoryFromTexts({ "a.log": line })).ok, false);
+});
+
+test("does not say that the logs show no election beside a member's campaigns", async () => {
+  const described = await explain({
+    "kv1.log": recordings["follower-partitioned"]!["kv1.log"]!.replace(/\n.*at term 9\b[^]*/, ""),
+  });
+  const { reproductions } = await checkIncident(described, {}, [answerQuestion], new Budget());
+  assert.match(described.course, /campaigned \d+ times/);
+  assert.match(reproductions.get(0)!.message, /^Reproduced/);
+});

@@ -1,0 +1,76 @@
+/** Determines who the voters were at each time, from configurations, campaigns and removals. */
+
+import type { CausallyOrderedEvents, HistoryEvent } from "./causal-order.ts";
+import type { MemberHistory, RaftLogLine } from "./history.ts";
+import { findFirstAfterTime } from "./intervals.ts";
+
+const isStartupLine = ({ kind, fields }: RaftLogLine["parsed"]): boolean =>
+  kind === "becameFollower" || kind === "newRaft" || "voters" in fields;
+
+/** Returns the lines of a member that complete a list of the voters, each with the voters' IDs. */
+export function listLoggedVoters({ id, raft }: MemberHistory): Map<RaftLogLine, readonly string[]> {
+  const lists = new Map<RaftLogLine, readonly string[]>();
+  let campaign: string[] = [];
+  let isStarting = true;
+  for (const [i, line] of raft.entries()) {
+    const { kind, fields } = line.parsed;
+    const next = raft[i + 1]?.parsed;
+    let voters: readonly string[] = [];
+    if (kind === "becameCandidate" || kind === "becamePreCandidate") {
+      campaign = [id];
+    } else if (kind === "sentVoteRequest" && campaign.length > 0) {
+      campaign.push(fields.to);
+      if (next !== undefined && next.kind !== kind) [voters, campaign] = [campaign, []];
+    } else if (kind === "receivedVote" && fields.from === id) {
+      // A candidate that wins without requesting any votes is the only voter.
+      if (next?.kind === "becameLeader" || next?.kind === "becameCandidate") voters = campaign;
+    } else if (kind === "newRaft") {
+      voters = fields.peers.filter((peer) => peer !== "");
+    } else if ("voters" in fields) {
+      // A starting member adds the voters one at a time, and its log may end before the last.
+      const isLast =
+        next === undefined ? lists.size > 0 && fields.voters.length > 1 : !isStartupLine(next);
+      if (isLast || !isStarting) voters = fields.voters.filter((voter) => voter !== "0");
+    }
+    if (!("voters" in fields)) isStarting = isStartupLine(line.parsed);
+    if (voters.length > 0) lists.set(line, [...new Set(voters)]);
+  }
+  return lists;
+}
+
+/** Returns the IDs of the voters at a time, or null if no log lists them. */
+export type VoterLookup = (timeMs: number) => readonly string[] | null;
+
+/** A list of voters holds from the change of membership before it to the one after it. */
+export function createVoterLookup(
+  members: readonly MemberHistory[],
+  { all }: CausallyOrderedEvents,
+): VoterLookup {
+  const byLine = new Map<object, readonly string[]>(
+    members.flatMap((m) => [...listLoggedVoters(m)]),
+  );
+  const lists = all.filter(({ line }) => byLine.has(line));
+  const changes = all.filter(({ line }) =>
+    line.source === "raft"
+      ? "voters" in line.parsed.fields
+      : line.event.kind === "memberMap" || line.event.kind === "removed",
+  );
+  const removals = changes.filter((change) => findRemovedMember(change) !== null);
+  return (timeMs) => {
+    const endMs = findFirstAfterTime(changes, timeMs)?.timeMs ?? Infinity;
+    const list = lists.findLast((candidate) => candidate.timeMs < endMs) ?? lists[0];
+    if (list === undefined) return null;
+    const voters = new Set(byLine.get(list.line));
+    for (const removal of removals.toReversed()) {
+      if (removal.timeMs <= timeMs) voters.delete(findRemovedMember(removal)!);
+      else if (removal.timeMs < list.timeMs) voters.add(findRemovedMember(removal)!);
+    }
+    return [...voters];
+  };
+}
+
+/** Returns the ID of the member whose removal a line reports, or null. */
+export const findRemovedMember = ({ member, line }: HistoryEvent): string | null =>
+  line.source === "server" && line.event.kind === "removed"
+    ? (line.event.member ?? member.id)
+    : null;
