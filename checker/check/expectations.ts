@@ -41,14 +41,23 @@ export function parseExpectedVerdicts(
   return expectations;
 }
 
-/** Adds `expected` to each result that has an expectation. */
+/**
+ * Adds `expected` to each result that has an expectation. An optional result gets it only if no
+ * other result about its property can meet it.
+ */
 export function attachExpectedVerdicts<T extends PropertyResult>(
   results: readonly T[],
   expectations: ExpectedVerdicts,
 ): T[] {
   return results.map((result) => {
     const expected = expectations.get(result.property);
-    return expected === undefined || result.optional ? result : { ...result, expected };
+    const isCovered = results.some(
+      ({ variant, property, optional }) =>
+        variant === result.variant && property === result.property && !optional,
+    );
+    return expected === undefined || (result.optional && isCovered)
+      ? result
+      : { ...result, expected };
   });
 }
 

@@ -10,45 +10,65 @@ import type { CheckConfigurationSummary } from "../../traces/format/documents.ts
 import { deriveVerdict } from "../properties/evidence.ts";
 import { listModuleStatements } from "../variants/load.ts";
 import type { Finding, Question } from "../methods/method.ts";
+import type { ModuleCoverage } from "../variants/coverage.ts";
+import { refutesSafety } from "./answer.ts";
 import type { MethodRun } from "./answer.ts";
 
-export const unchangedVacuity = "no checked step of the module differed from the built-in one";
+const unchangedText = "no checked step of the module differed from the built-in one";
 
-/** What the exhaustive searches and the proofs of a check have left out. */
+/** What a check has left out. */
 interface UncheckedCode {
+  /** The statements that never ran. */
   readonly unreached: NonNullable<CheckConfigurationSummary["unreached"]>;
-  /** Whether every step that they took had the result of the built-in step. */
-  readonly isUnchanged: boolean;
-  /** Whether this is a default check, whose verdicts on any network speak for the whole module. */
-  readonly isDefaultCheck: boolean;
+  /** Why the random search of a default check does not speak for the whole module, or null. */
+  readonly gap: string | null;
+  /** Why the verdicts of any other check say nothing about the module, or null. */
+  readonly vacuity: string | null;
+  /** What the exhaustive searches and the proofs have left out, or null. */
+  readonly note: string | null;
 }
 
 /**
- * Combines the coverage of the runs that covered their whole scope for some property. A search for
- * counterexamples never does, nor does a proof that fails or a search that a limit stops.
+ * Combines the coverage of the runs that covered their whole scope for some property, and of the
+ * samples of a default check. A proof that fails does not count, nor a search that a limit stops.
  *
  * @returns null if the variant is not a module, or if there is no such run.
  */
 export function findUncheckedCode(
   questions: readonly Question[],
-  runs: readonly MethodRun[],
+  answers: readonly (readonly MethodRun[])[],
 ): UncheckedCode | null {
-  const counted = runs.flatMap(({ findings, coverage }) =>
-    findings.some(({ violation, gaps }) => violation === null && gaps.length === 0)
-      ? (coverage ?? [])
-      : [],
-  );
-  if (counted.length === 0) return null;
-  const executed = counted.reduce((union, { statements }) => union | statements, 0n);
-  return {
-    unreached: listUnreached(questions[0]!.setup.variant, executed),
-    isDefaultCheck: questions.some(({ scope }) => scope.kind === "sample"),
-    isUnchanged: !counted.some(({ differs }) => differs),
-  };
+  const complete = answers
+    .flat()
+    .filter(({ findings }) =>
+      findings.some(({ violation, gaps }) => !violation && gaps.length === 0),
+    )
+    .flatMap(({ coverage }) => coverage ?? []);
+  const sampled = answers
+    .filter(
+      (runs, i) => questions[i]!.scope.kind === "sample" && !refutesSafety(questions[i]!, runs),
+    )
+    .flatMap((runs) => runs.flatMap(({ coverage }) => coverage ?? []));
+  const all = [...complete, ...sampled];
+  if (all.length === 0) return null;
+  const { variant } = questions[0]!.setup;
+  const [unreached, unsearched] = [listUnreached(variant, all), listUnreached(variant, complete)];
+  const unchanged = all.some(({ differs }) => differs) ? null : unchangedText;
+  let note: string | null = null;
+  if (unsearched.length > 0)
+    note = `no exhaustive search or proof executed the statements at ${formatLocations(unsearched)}`;
+  else if (unchanged === null && !complete.some(({ differs }) => differs))
+    note = "only random executions had steps that differed from the built-in ones";
+  if (sampled.length === 0) return { unreached, gap: null, vacuity: unchanged, note };
+  const missed =
+    `the statements at ${formatLocations(unreached)} never ran; ` +
+    "check them in a scenario, and exempt them with /* c8 ignore next */";
+  return { unreached, gap: unreached.length > 0 ? missed : unchanged, vacuity: null, note };
 }
 
-/** Lists the lines of a module that have a statement whose bit is not in `executed`. */
-export function listUnreached(variant: RaftVariant, executed: bigint): UncheckedCode["unreached"] {
+/** Lists the lines of a module that have a statement which none of the records contains. */
+function listUnreached(variant: RaftVariant, records: readonly ModuleCoverage[]) {
+  const executed = records.reduce((union, { statements }) => union | statements, 0n);
   const statements = listModuleStatements(variant)!.filter(({ bit }) => (executed & bit) === 0n);
   return uniqWith(
     statements.map(({ file, line }) => ({ file, line })),
@@ -56,21 +76,21 @@ export function listUnreached(variant: RaftVariant, executed: bigint): Unchecked
   );
 }
 
-/** Adds to a finding that would hold what the check has left out. */
+/** Adds to the finding of a sample, or to one that would hold, what the check has left out. */
 export function addUncheckedCode(
   finding: Finding,
   { scope }: Question,
   unchecked: UncheckedCode | null,
 ): Finding {
-  if (unchecked === null || deriveVerdict(finding) !== "holds") return finding;
-  const { unreached, isUnchanged, isDefaultCheck } = unchecked;
-  const vacuity = isUnchanged ? unchangedVacuity : null;
-  if (unreached.length === 0) return { ...finding, vacuity };
-  const text = `no exhaustive search or proof executed the statements at ${formatLocations(unreached)}`;
-  if (isUnchanged || !isDefaultCheck || scope.kind !== "anyNetwork")
-    return { ...finding, vacuity, notes: [text, ...(finding.notes ?? [])] };
-  const advice = "check them in a scenario, and exempt them with /* c8 ignore next */";
-  return { ...finding, gaps: [`${text}; ${advice}`], notes: [] };
+  if (unchecked === null || finding.violation !== null) return finding;
+  const { gap, vacuity, note } = unchecked;
+  if (scope.kind === "sample" && gap !== null) return { ...finding, gaps: [gap] };
+  if (deriveVerdict(finding) !== "holds") return finding;
+  return {
+    ...finding,
+    vacuity,
+    notes: [...(note === null ? [] : [note]), ...(finding.notes ?? [])],
+  };
 }
 
 /** The number of locations that a sentence lists. The JSON report has all of them. */

@@ -15,19 +15,15 @@ import { absentMemberProof } from "../methods/proofs/absent-member/method.ts";
 import { termByTermProof } from "../methods/proofs/any-network/method.ts";
 import { anyStateProof } from "../methods/proofs/any-state/method.ts";
 import { untimedProof } from "../methods/proofs/untimed/method.ts";
-import {
-  longRandomSearch,
-  shortRandomSearch,
-  wideRandomSearch,
-} from "../methods/sampling/method.ts";
+import { randomSearch } from "../methods/sampling/method.ts";
 import type { Property } from "../properties/properties.ts";
 
 /** Each method is given the properties that those before it have left undecided. */
 export const methodOrder: readonly Method[] = [
-  shortRandomSearch,
+  // Most bugs show at once. The whole search runs only if there is no proof.
+  limitEffortBeforeProof(randomSearch, 0.02),
   termByTermProof,
-  longRandomSearch,
-  wideRandomSearch,
+  randomSearch,
   absentMemberProof,
   anyStateProof,
   // A small model is left to the exhaustive search, which finds shorter lassos than the next two
@@ -46,9 +42,7 @@ export const methodOrder: readonly Method[] = [
 
 /** The names of the methods in reports. */
 export const methodTitles: Readonly<Record<MethodName, string>> = {
-  "random-schedules": "random search",
-  "long-random-schedules": "random search",
-  "wide-schedules": "random search",
+  "random-search": "random search",
   "term-by-term": "term-by-term proof",
   "absent-member": "absent-member proof",
   "any-state": "any-state proof",
@@ -61,6 +55,19 @@ export const methodTitles: Readonly<Record<MethodName, string>> = {
   "exact-eventually": "exhaustive search",
   "markov-chain": "Markov chain",
 };
+
+/** Returns a method for the scope "any network" that takes this fraction of its usual sample. */
+function limitEffortBeforeProof(
+  method: typeof randomSearch,
+  fraction: number,
+): typeof randomSearch {
+  return {
+    ...method,
+    scopes: ["anyNetwork"],
+    run: ({ scope, ...question }, budget) =>
+      method.run({ ...question, scope: { ...scope, effort: fraction * scope.effort } }, budget),
+  };
+}
 
 /** Returns a method that gives up at a number of states, and then reports only what is final. */
 function limitStates(method: Method, getMaxStates: (property: Property) => number): Method {

@@ -33,7 +33,12 @@ export type Scope =
    * The executions in which no log exceeds `maxEntries` entries, on any network and with any number
    * of faults. `setup` is the model in which counterexamples are recorded.
    */
-  | ({ readonly kind: "anyNetwork"; readonly maxEntries: number } & Sampling)
+  | ({
+      readonly kind: "anyNetwork";
+      readonly maxEntries: number;
+      /** Whether another question of the check has a sample that includes such executions. */
+      readonly isSampledElsewhere?: true;
+    } & Sampling)
   /** Random executions of clusters with these sizes. Nothing can hold in such a scope. */
   | ({ readonly kind: "sample"; readonly sizes: readonly number[] } & Sampling);
 
@@ -44,6 +49,8 @@ export interface Question<Asked extends Property = Property, Kind = Scope["kind"
   readonly scopeName: string;
   readonly setup: ModelSetup;
   readonly properties: readonly Asked[];
+  /** Marks a scope that the check added by itself, and in which it need not reach a verdict. */
+  readonly optional?: true;
   /** The names of the properties that a check has by default on other networks, but not on this. */
   readonly omitted?: readonly string[];
 }

@@ -22,6 +22,15 @@ export type ConcreteTimeoutStepFunction = (
   rules: RaftRules,
 ) => RaftStepResult;
 
+/** The step function of a variant in two forms, and the one from which it is derived. */
+export interface VariantSteps {
+  readonly checked: ConcreteTimeoutStepFunction;
+  /** Computes the same steps, but may omit the checks of a module's contract. */
+  readonly lean: ConcreteTimeoutStepFunction;
+  /** The step of the variant's base, or null if there is none with which to compare it. */
+  readonly base: ConcreteTimeoutStepFunction | null;
+}
+
 /** One call of a `ConcreteTimeoutStepFunction` and its result. */
 export interface StepFunctionCall {
   readonly node: NodeState;

@@ -21,8 +21,11 @@ export function membershipOf(
 function membershipAt(log: RaftLog, index: LogIndex): Membership | undefined {
   const { last, membership } = log.base;
   if (membership === undefined) return undefined;
-  const changes = changesWithin(log, last, index);
-  return changes.reduce((before, { change }) => applyConfChange(before, change), membership);
+  let current = membership;
+  for (const run of log.runs)
+    if (run.change && run.last > last && run.last <= index)
+      current = applyConfChange(current, run.change);
+  return current;
 }
 
 export const votersOf = (node: NodeState, settings: ClusterSettings): readonly NodeId[] =>
@@ -57,7 +60,7 @@ export const listUnappliedConfChanges = ({
   applied,
   commit,
 }: NodeState): readonly IndexedConfChange[] =>
-  applied === undefined ? [] : changesWithin(log, applied, commit);
+  applied === undefined || applied === commit ? [] : changesWithin(log, applied, commit);
 
 /**
  * Applies a membership change. Adding an existing voter as a learner demotes that voter, although

@@ -94,7 +94,7 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
    */
   readonly maxEntries?: number;
   /**
-   * The seed of the random schedules in the check of safety on any network. The same seed gives the
+   * The seed of the random search in the check of safety on any network. The same seed gives the
    * same report. Default: 1.
    */
   readonly seed?: number;
@@ -243,7 +243,7 @@ const boundOptions = {
     positiveInteger,
   ),
   seed: defineCount(
-    "seed of the random schedules when checking safety on any network; default: 1",
+    "seed of the random search when checking safety on any network; default: 1",
     createIntegerSchema("an integer from 0 to 2147483647", 0, 2 ** 31 - 1),
   ),
   noReduction: {

@@ -39,7 +39,6 @@ import { formatGithubAnnotations } from "../output/github.ts";
 import { formatJunitReport } from "../output/junit.ts";
 import { formatNarrowerCommand } from "../output/narrower-command.ts";
 import { runInterruptibleSearch } from "../output/status-line.ts";
-import { formatReachingCommand } from "../output/reaching-command.ts";
 import { TraceFileSaver } from "../output/trace-files.ts";
 
 interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
@@ -130,7 +129,6 @@ async function runCheckCommand(
     run: { elapsedMs: Math.round(performance.now() - startMs) },
   };
   const traces = finished.flatMap((result) => Object.values(result.traces));
-  const exitCode = computeCheckExitCode(report.results);
   const given = { variants, checks, modelOptions, ...options };
   const formatters = {
     json: () => serializeQuorateDocument(report).trimEnd(),
@@ -144,12 +142,9 @@ async function runCheckCommand(
   };
   // Print what was computed before reporting that a variant or a file failed.
   if (finished.length > 0) out(formatters[options.format]());
-  // This suggestion needs further searches, so the verdicts do not wait for it.
-  if (exitCode === 3 && options.format === "text")
-    for (const line of await formatReachingCommand(report, given)) out(line);
   for (const outcome of outcomes) if ("reason" in outcome) throw outcome.reason;
   files.throwIfFailed();
-  return exitCode;
+  return computeCheckExitCode(report.results);
 }
 
 /**

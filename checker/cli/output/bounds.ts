@@ -87,11 +87,9 @@ function describeSearches(
     const { seed, testedSteps, failure } = group[0]!;
     const parts = [title];
     const states = sumBy(group, (search) => search.states);
-    if (seed !== undefined) {
-      // A later random search repeats the executions of an earlier one.
-      const executions = Math.max(...group.map((search) => search.executions!));
-      parts.push(`${formatWithThousandsSeparators(executions)} executions (--seed ${seed})`);
-    } else if (states > 0) parts.push(`${formatWithThousandsSeparators(states)} states`);
+    if (seed !== undefined)
+      parts.push(`${formatWithThousandsSeparators(states)} steps (--seed ${seed})`);
+    else if (states > 0) parts.push(`${formatWithThousandsSeparators(states)} states`);
     if (testedSteps !== undefined)
       parts.push(`assumptions tested on ${formatWithThousandsSeparators(testedSteps)} steps`);
     for (const reason of uniq(group.flatMap(({ stopReason }) => stopReason ?? [])))

@@ -125,10 +125,14 @@ function describeMethods(cells: readonly (PropertyResult | undefined)[]): string
   if (uniq(names).length > 1) return cells.map((cell) => describeMethods([cell])).join(" | ");
   const bases = cells.flatMap((cell) => cell?.basis ?? []);
   if (bases[0] === undefined || bases[0].kind === "proof") return names[0]!;
-  const counts = bases.map(({ executions, states }) => executions ?? states);
-  const unit = bases[0].executions === undefined ? "state" : "execution";
-  const sizes = counts.map(formatWithThousandsSeparators).join(" and ");
-  return `${names[0]} ${sizes} ${unit}${counts.at(-1) === 1 ? "" : "s"}`;
+  const format = (field: "states" | "differingSteps"): string =>
+    bases
+      .flatMap((basis) => basis[field] ?? [])
+      .map(formatWithThousandsSeparators)
+      .join(" and ");
+  const unit = bases[0].executions === undefined ? "state" : "step";
+  const differing = format("differingSteps") && `, ${format("differingSteps")} differed`;
+  return `${names[0]} ${format("states")} ${unit}${bases.at(-1)!.states === 1 ? "" : "s"}${differing}`;
 }
 
 function nameMethod(result: PropertyResult | undefined): string {
@@ -147,7 +151,11 @@ function nameMethod(result: PropertyResult | undefined): string {
 /** Formats a verdict with its worst case, such as "holds, at most 1". */
 function formatVerdictCell(result: PropertyResult): string {
   const { property, verdict, worst, atLeast, upperBound, withOneCollision, recovery } = result;
-  if (result.optional) return result.basis!.kind === "proof" ? "not proved" : "no violation found";
+  if (result.optional)
+    return (
+      (result.basis!.kind === "proof" ? "not proved" : "no violation found") +
+      describeExpectation(result)
+    );
   // "holds" beside RecoveryTime:3s would read as a guarantee of recovery within 3 s.
   if (recovery !== undefined && verdict === "holds")
     return summarizeRecoveryTime(recovery) + describeExpectation(result);

@@ -14,7 +14,7 @@ import { formatCommandHint } from "../../command-hint.ts";
 import { findProperty } from "../../properties/properties.ts";
 
 /** The arguments of `quorate check`, and the questions for each of its variants. */
-export interface CheckArguments extends SearchLimitOptions {
+interface CheckArguments extends SearchLimitOptions {
   readonly variants: readonly string[];
   readonly checks: readonly (readonly Question[])[];
   readonly modelOptions: ModelOptions;
@@ -41,11 +41,11 @@ export function formatNarrowerCommand(report: CheckReport, given: CheckArguments
   const properties = uniq(given.checks[position]!.flatMap(({ properties }) => properties)).filter(
     ({ name }) => results.some(({ property }) => property === name),
   );
-  // A property from a file can be named only by that file, and only a plain check is wide.
-  const wide = given.checks[position]!.find(({ scope }) => scope.kind === "sample");
+  // A property from a file can be named only by that file, and only a default check has a sample.
+  const sample = given.checks[position]!.find(({ scope }) => scope.kind === "sample");
   const keepsProperties =
     properties.some(({ name }) => findProperty(name) === null) ||
-    results.some(({ scope }) => scope === wide?.scopeName);
+    results.some(({ scope }) => scope === sample?.scopeName);
   const names = keepsProperties
     ? given.property
     : uniq(results.map((result) => (isSafetyResult(result) ? "safety" : result.property)));

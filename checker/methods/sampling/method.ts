@@ -1,57 +1,52 @@
 /** Searches for violations of safety with random executions. */
 
-import type { MethodName } from "../../../traces/format/documents.ts";
-import type { Budget } from "../../explore/budget.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
-import { loadStepFunction } from "../../variants/load.ts";
+import { UsageError } from "../../usage-error.ts";
+import { loadVariantSteps } from "../../variants/load.ts";
 import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import { selectProperties } from "../method.ts";
-import type { Finding, Method, MethodOutcome, Question } from "../method.ts";
-import { searchRandomSchedules } from "./random-search.ts";
+import type { Finding, Method } from "../method.ts";
+import { RandomSearch } from "./random-search.ts";
 
-type SampledScope = "anyNetwork" | "sample";
+/** The size of a search with the usual effort. */
+const usualSteps = 800_000;
 
-const createRandomSearch = (
-  name: MethodName,
-  scope: SampledScope,
-  executions: number,
-): Method<ClusterInvariant, SampledScope> => ({
-  name,
+export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
+  name: "random-search",
   kind: "sample",
-  scopes: [scope],
-  plan: (question) => [selectProperties(question, "safety", "reads")],
-  run: (question, budget) => sample(question, executions, budget),
-});
+  scopes: ["anyNetwork", "sample"],
 
-/** Runs in every check of safety on any network, independently of the proof. */
-export const shortRandomSearch = createRandomSearch("random-schedules", "anyNetwork", 150);
+  plan(question) {
+    const { scope } = question;
+    const isSampled = scope.kind === "anyNetwork" && scope.isSampledElsewhere;
+    return isSampled ? [] : [selectProperties(question, "safety", "reads")];
+  },
 
-/** Runs if the proof has failed, to turn its suspicion or broken assumption into a trace. */
-export const longRandomSearch = createRandomSearch("long-random-schedules", "anyNetwork", 4000);
-
-/** Searches executions that the proof does not cover. */
-export const wideRandomSearch = createRandomSearch("wide-schedules", "sample", 400);
-
-async function sample(
-  { setup, scope, properties }: Question<ClusterInvariant, SampledScope>,
-  executions: number,
-  budget: Budget,
-): Promise<MethodOutcome> {
-  const step = loadStepFunction(setup.variant);
-  const { counterexamples, ...search } = await searchRandomSchedules(
-    { ...scope, setup, step, properties, maxExecutions: executions * scope.effort },
-    budget,
-  );
-  const searches = [{ ...search, seed: scope.seed }];
-  // On any network, the proof says more about a property that the sample does not violate.
-  if (counterexamples.size === 0 && scope.kind === "anyNetwork") return { findings: [], searches };
-  let gap = "a sample cannot show that a property holds";
-  if (counterexamples.size > 0) gap = "another invariant is violated";
-  else if (search.stopReason !== null) gap = `the search ${stopDescriptions[search.stopReason]}`;
-  const findings = properties.map((property): Finding => {
-    const trace = counterexamples.get(property);
-    const violation = trace?.reason ?? null;
-    return { property, violation, gaps: [gap], vacuity: null, ...(trace && { trace }) };
-  });
-  return { findings, searches };
-}
+  async run({ setup, scope, properties }, budget) {
+    const steps = loadVariantSteps(setup.variant);
+    const maxSteps = usualSteps * scope.effort;
+    const request = { ...scope, setup, steps, properties, maxSteps };
+    let search = new RandomSearch(request, budget);
+    const stopReason = await search.run().catch((error: unknown) => {
+      if (error instanceof UsageError || steps.lean === steps.checked) throw error;
+      // A malformed result may have escaped the sample of checks. Checking every step locates it.
+      search = new RandomSearch({ ...request, steps: { ...steps, lean: steps.checked } }, budget);
+      return search.run();
+    });
+    const { counterexamples, executions, differingSteps } = search;
+    const size = { states: search.steps, executions, ...(steps.base && { differingSteps }) };
+    const searches = [{ ...size, seed: scope.seed, stopReason }];
+    // On any network, the proof says more about a property that the sample does not violate.
+    if (counterexamples.size === 0 && scope.kind === "anyNetwork")
+      return { findings: [], searches };
+    let gap = "a sample cannot show that a property holds";
+    if (counterexamples.size > 0) gap = "another invariant is violated";
+    else if (stopReason !== null) gap = `the search ${stopDescriptions[stopReason]}`;
+    const findings = properties.map((property): Finding => {
+      const trace = counterexamples.get(property);
+      const violation = trace?.reason ?? null;
+      return { property, violation, gaps: [gap], vacuity: null, ...(trace && { trace }) };
+    });
+    return { findings, searches };
+  },
+};

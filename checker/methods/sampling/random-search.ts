@@ -1,100 +1,254 @@
 /**
- * Searches random executions for violations of the safety invariants. It assumes nothing about the
- * step function, so it finds bugs that a proof's assumptions exclude. It never shows that an
- * invariant holds.
+ * Searches random executions for violations of invariants. It assumes nothing about the step
+ * function, so it finds bugs that a proof's assumptions exclude. It never shows that one holds.
+ *
+ * If the variant has a base, most executions resume from a state in which the two have differed.
+ * After each move, the search also tries the continuations that would expose a latent fault.
  */
+
+import { remove } from "es-toolkit";
 
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
+import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
+import { getCurrentCoverage } from "../../variants/coverage.ts";
 import { VariantModuleContractError } from "../../variants/step-call.ts";
-import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
-import { generatePlans, runPlan } from "./random.ts";
-import type { RandomPlan, SamplingOptions } from "./random.ts";
+import type {
+  ConcreteTimeoutStepFunction,
+  StepFunctionCall,
+  VariantSteps,
+} from "../../variants/step-call.ts";
+import { Dice } from "./dice.ts";
+import {
+  findMostCommitted,
+  lacksCommittedEntry,
+  listDifferences,
+  SavedDifferences,
+} from "./differences.ts";
+import { drawLength, isRare, isVote, Nemesis } from "./random.ts";
 import { ScheduleRunner } from "./runner.ts";
 import { shrinkCounterexample } from "./shrink.ts";
-import { recordCounterexample } from "./trace.ts";
+import { drawStart } from "./starts.ts";
+import type { SamplingOptions } from "./starts.ts";
+import { recordCounterexamples } from "./trace.ts";
 import type { Counterexample } from "./trace.ts";
 
 export interface RandomSearchRequest extends SamplingOptions {
-  readonly step: ConcreteTimeoutStepFunction;
+  readonly steps: VariantSteps;
   readonly properties: readonly ClusterInvariant[];
-  readonly maxExecutions: number;
-}
-
-export interface RandomSearchOutcome {
-  readonly counterexamples: ReadonlyMap<ClusterInvariant, Trace>;
-  readonly executions: number;
-  /** The number of states that the executions passed through, including repeated ones. */
-  readonly states: number;
-  readonly stopReason: SearchStopReason | null;
+  readonly maxSteps: number;
 }
 
 /**
- * The number of executions that follow the first violation, in order to find violations of other
+ * The number of steps that follow the first violation, in order to find violations of other
  * invariants, or the first breach of a module's contract, in order to find a violation.
  */
-const executionsAfterFailure = 100;
+const stepsAfterFailure = 30_000;
 
-/**
- * Runs random executions, and returns a short trace for each invariant that one of them violates.
- *
- * @throws VariantModuleContractError if a module breaks its contract, and no invariant is violated.
- */
-export async function searchRandomSchedules(
-  request: RandomSearchRequest,
-  budget: Budget,
-): Promise<RandomSearchOutcome> {
-  const { setup, step } = request;
-  const counterexamples = new Map<ClusterInvariant, Trace>();
-  let { maxExecutions } = request;
-  let [executions, states] = [0, 0];
-  let stopReason: SearchStopReason | null = null;
-  let contractError: VariantModuleContractError | undefined;
+/** The number of initial states. Each one is built once, and used for many executions. */
+const maxStarts = 300;
 
-  /** Tests whether a wide counterexample shows a bug that the module's base variant has too. */
-  const isInherited = ({ start, schedule, property }: Counterexample): boolean =>
-    request.sizes !== undefined &&
-    new ScheduleRunner(start, stepNodeUnfrozen, [property]).run(schedule).violated !== null;
+/** The steps between two executions that are repeated with the checks of a module's contract. */
+const stepsBetweenContractChecks = 30_000;
 
-  /** Runs a plan, and runs it again without each invariant that it violates. */
-  async function examine(plan: RandomPlan, properties: readonly ClusterInvariant[]): Promise<void> {
-    const { start } = plan;
-    const { schedule, violated } = runPlan(new ScheduleRunner(start, step, properties), plan);
-    states += schedule.length;
-    if (violated === null) return;
-    const found = { start, schedule, property: violated };
-    const shrunk = isInherited(found)
-      ? null
-      : await shrinkCounterexample(found, setup, step, budget);
-    if (shrunk !== null && !isInherited(shrunk)) {
-      const trace = recordCounterexample(shrunk, step);
-      if (trace === null)
-        throw new Error(`the model cannot repeat a violation of ${violated.name}`);
-      counterexamples.set(violated, trace);
-    }
-    const others = properties.filter((property) => property !== violated);
-    if ((await budget.poll()) === null) await examine(plan, others);
+export class RandomSearch {
+  readonly counterexamples = new Map<ClusterInvariant, Trace>();
+  executions = 0;
+  steps = 0;
+  /** The number of steps whose result differed from that of the base. */
+  differingSteps = 0;
+
+  readonly #dice: Dice;
+  readonly #saved: SavedDifferences;
+  readonly #runners: ScheduleRunner[] = [];
+  /** The invariants without a counterexample. All runners share this list. */
+  readonly #undecided: ClusterInvariant[];
+  #maxSteps: number;
+  #contractError: VariantModuleContractError | undefined;
+  #contractChecked = { steps: 0, kinds: 0, statements: 0n };
+  /** The last step of the current action that has differed, and the result of the base. */
+  #difference: [StepFunctionCall, RaftStepResult] | undefined;
+
+  constructor(
+    readonly request: RandomSearchRequest,
+    readonly budget: Budget,
+  ) {
+    this.#dice = new Dice(request.seed);
+    this.#saved = new SavedDifferences(this.#dice);
+    this.#undecided = [...request.properties];
+    this.#maxSteps = request.maxSteps;
   }
 
-  for (const plan of await generatePlans(request)) {
-    const undecided = request.properties.filter((property) => !counterexamples.has(property));
-    if (executions >= maxExecutions || undecided.length === 0) break;
-    stopReason = await budget.poll(states);
-    if (stopReason !== null) break;
-    executions += 1;
-    try {
-      await examine(plan, undecided);
-    } catch (error) {
-      if (!(error instanceof VariantModuleContractError)) throw error;
-      contractError ??= error;
+  /**
+   * Searches until it has taken its steps, and returns the reason if the budget stops it earlier.
+   *
+   * @throws VariantModuleContractError if a module breaks its contract, and no invariant is violated.
+   */
+  async run(): Promise<SearchStopReason | null> {
+    let stopReason: SearchStopReason | null = null;
+    while (this.steps < this.#maxSteps && this.#undecided.length > 0) {
+      stopReason = await this.budget.poll(this.steps);
+      if (stopReason !== null) break;
+      try {
+        const { runner, execution } = this.#runExecution();
+        const { violated: property } = execution;
+        if (property !== null)
+          await this.#report({ start: runner.start, schedule: execution.schedule, property });
+      } catch (error) {
+        if (!(error instanceof VariantModuleContractError)) throw error;
+        this.#contractError ??= error;
+      }
+      if (this.counterexamples.size > 0 || this.#contractError !== undefined)
+        this.#maxSteps = Math.min(this.#maxSteps, this.steps + stepsAfterFailure);
     }
-    if (counterexamples.size > 0 || contractError !== undefined)
-      maxExecutions = Math.min(maxExecutions, executions + executionsAfterFailure);
-    // Wide executions are slow to shrink, and one of them is enough to show the bug.
-    if (counterexamples.size > 0 && request.sizes !== undefined) break;
+    if (this.#contractError && this.counterexamples.size === 0) throw this.#contractError;
+    return stopReason;
   }
-  if (contractError !== undefined && counterexamples.size === 0) throw contractError;
-  return { counterexamples, executions, states, stopReason };
+
+  /** Returns an execution that violates an invariant, or else the one that it has run. */
+  #runExecution(): Nemesis {
+    const dice = this.#dice;
+    this.executions += 1;
+    const resumes = this.#saved.size > 0 && dice.happens(90);
+    const nemesis = resumes
+      ? this.#saved.pick().fork(this.#save)
+      : new Nemesis(this.#pickRunner(), dice, this.#save);
+    const last = nemesis.execution.history?.action;
+    if (last !== undefined && dice.happens(70)) {
+      const sender = last.kind === "deliver" && dice.happens(70) ? [last.message.from] : [];
+      nemesis.spread([...nemesis.pickGroup(last.member), ...sender]);
+    }
+    for (let left = resumes ? 1 + dice.roll(7) : drawLength(dice); ; left -= 1) {
+      if (nemesis.execution.violated !== null) return nemesis;
+      const violating = this.#tryElections(nemesis) ?? this.#tryStaleRead(nemesis);
+      if (violating !== null || left === 0) return violating ?? nemesis;
+      nemesis.delayPending();
+      const late = this.#tryLateMessages(nemesis);
+      if (late !== null) return late;
+      nemesis.move();
+    }
+  }
+
+  #pickRunner(): ScheduleRunner {
+    if (this.#runners.length === maxStarts) return this.#dice.pick(this.#runners);
+    const start = drawStart(this.request, this.#dice);
+    this.#runners.push(new ScheduleRunner(start, this.#step, this.#undecided));
+    return this.#runners.at(-1)!;
+  }
+
+  readonly #step: ConcreteTimeoutStepFunction = (node, input, rules) => {
+    const { lean, base } = this.request.steps;
+    this.steps += 1;
+    const result = lean(node, input, rules);
+    const expected = base?.(node, input, rules) ?? result;
+    if (result !== expected && listDifferences(result, expected).length > 0) {
+      this.differingSteps += 1;
+      this.#difference = [{ node, input, rules, result }, expected];
+    }
+    return result;
+  };
+
+  readonly #save = (nemesis: Nemesis): void => {
+    if (this.#difference !== undefined && nemesis.execution.violated === null)
+      this.#saved.add(nemesis, ...this.#difference);
+    this.#checkContract(nemesis);
+  };
+
+  /**
+   * Repeats an execution with the checks of the contract if it has just reached a new statement or
+   * kind of difference, and otherwise from time to time.
+   */
+  readonly #checkContract = ({ runner, execution }: Nemesis): void => {
+    this.#difference = undefined;
+    const { checked, lean } = this.request.steps;
+    const last = this.#contractChecked;
+    const [kinds, statements] = [this.#saved.size, getCurrentCoverage()?.statements ?? 0n];
+    const isDue = this.steps > last.steps + stepsBetweenContractChecks;
+    if (checked === lean || (!isDue && kinds === last.kinds && statements === last.statements))
+      return;
+    this.#contractChecked = { steps: this.steps, kinds, statements };
+    new ScheduleRunner(runner.start, checked, this.#undecided).run(execution.schedule);
+  };
+
+  /** Tries to elect each member that lacks a committed entry, but has enough supporters. */
+  #tryElections(nemesis: Nemesis): Nemesis | null {
+    const { nodes } = nemesis.execution;
+    const best = findMostCommitted(nodes);
+    for (const node of nodes) {
+      const supporters = lacksCommittedEntry(node, best) && nemesis.listSupporters(node);
+      if (!supporters) continue;
+      const trial = nemesis.fork(this.#checkContract);
+      // The first elections may only raise the member's term to that of the commit.
+      for (let left = 3; left > 0; left -= 1) trial.elect(node.id, supporters);
+      if (trial.execution.violated !== null) return trial;
+    }
+    return null;
+  }
+
+  /** Tries a read at a member that has missed a commit, with the old messages that could confirm it. */
+  #tryStaleRead(nemesis: Nemesis): Nemesis | null {
+    const dice = this.#dice;
+    const { nodes, reads } = nemesis.execution;
+    const stale = nodes.filter(
+      ({ commit, lead }) => lead && reads && commit < reads.clients.committed,
+    );
+    const leader = stale.find(({ role }) => role === "leader");
+    if (stale.length === 0 || !dice.happens(leader ? 45 : 15)) return null;
+    const { id, lead, term } = leader && dice.happens(80) ? leader : dice.pick(stale);
+    const trial = nemesis.fork(this.#checkContract);
+    trial.delayPending();
+    const old = [...trial.delayed, ...trial.delivered].filter(
+      (message) => message.to === lead && message.term === term && !isVote(message),
+    );
+    trial.act("read", id);
+    if (id !== lead) trial.flush(({ type }) => type === "MsgReadIndex", 1);
+    for (const message of old.slice(-8)) trial.deliver(message);
+    // A member in a later term would depose the leader.
+    trial.flush(
+      ({ type, to }) =>
+        type === "MsgReadIndexResp" ||
+        (type.startsWith("MsgHeartbeat") && nodes[to - 1]!.term <= term),
+    );
+    return trial.execution.violated === null ? null : trial;
+  }
+
+  /** Tries a few of the delayed messages that may make a difference, each on its own copy. */
+  #tryLateMessages(nemesis: Nemesis): Nemesis | null {
+    const promising = this.#saved.listPromisingMessages(nemesis);
+    for (let left = Math.min(3, promising.length); left > 0; left -= 1) {
+      const message = this.#dice.take(promising);
+      const { differingSteps } = this;
+      const trial = nemesis.fork(this.#save);
+      trial.delayed.splice(trial.delayed.indexOf(message), 1);
+      trial.deliver(message);
+      const pair = [message.from, message.to];
+      // A rare message often has its effect only through those that it causes.
+      if (isRare(message)) trial.flush(() => true, 8);
+      else if (this.differingSteps > differingSteps && this.#dice.happens(50))
+        trial.flush(({ from, to }) => pair.includes(from) && pair.includes(to), 8);
+      if (trial.execution.violated !== null) return trial;
+      const elected = this.differingSteps > differingSteps ? this.#tryElections(trial) : null;
+      if (elected !== null) return elected;
+    }
+    return null;
+  }
+
+  /** Shrinks and records a counterexample, unless it shows a bug that the base has too. */
+  async #report(found: Counterexample): Promise<void> {
+    const { setup, steps, sizes, properties } = this.request;
+    const violates = (step: ConcreteTimeoutStepFunction, { start, schedule }: Counterexample) =>
+      new ScheduleRunner(start, step, [found.property]).run(schedule).violated !== null;
+    const isInherited = (counterexample: Counterexample): boolean =>
+      sizes !== undefined && violates(steps.base ?? stepNodeUnfrozen, counterexample);
+    if (isInherited(found)) return;
+    const shrunk = await shrinkCounterexample(found, setup, steps.lean, this.budget);
+    if (isInherited(shrunk)) return;
+    const traces = recordCounterexamples(shrunk, properties, steps);
+    if (!traces.has(found.property))
+      throw new Error(`the model cannot repeat a violation of ${found.property.name}`);
+    for (const property of remove(this.#undecided, (undecided) => traces.has(undecided)))
+      this.counterexamples.set(property, traces.get(property)!);
+  }
 }

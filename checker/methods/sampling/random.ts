@@ -1,420 +1,417 @@
 /**
  * Generates random executions, in the style of Jepsen: a nemesis restarts members, partitions the
- * network, and loses, duplicates and reorders messages.
+ * network, and delays, duplicates and reorders messages.
  *
- * An execution is a sequence of rounds. A round starts with a timeout, and ends when its messages
- * have been delivered or lost. Faults last for whole rounds, because the bugs of Raft need several
- * elections that each get only so far, and independent faults rarely line up in that way. Every
- * execution has its own fault rates (swarm testing, Groce et al., 2012), because one fault often
- * masks another: with frequent restarts, for example, no delayed message survives.
- *
- * A wide execution also has its own cluster (see wide.ts) and its own kinds of request.
- *
- * Which actions are enabled depends on the state, so fast-check generates the rates and a list of
- * choices, and the choices select actions once the state is known.
+ * An execution is a sequence of moves, such as an election or a write, each of which reaches only
+ * some members. The bugs of Raft need several elections that each get only so far, and independent
+ * faults rarely line up in that way. Every execution has its own mix of moves and faults (swarm
+ * testing, Groce et al., 2012), because one often masks another: with frequent restarts, for
+ * example, no delayed message survives.
  */
 
-import { uniqBy } from "es-toolkit";
-import type * as FastCheck from "fast-check";
+import { remove } from "es-toolkit";
 
 import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { noNode } from "../../../model/raft/ids.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
-import { membershipOf } from "../../../model/raft/membership.ts";
+import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
+import { votersOf } from "../../../model/raft/membership.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
+import { quorumSize } from "../../../model/raft/node.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import { listTermConstants } from "../../variants/load.ts";
-import type { Execution, ScheduleAction, ScheduleRunner, ScheduleStart } from "./runner.ts";
-import type { Sampling } from "../method.ts";
-import { createClusterArbitrary } from "./wide.ts";
+import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
+import { Dice } from "./dice.ts";
+import { ScheduleRunner } from "./runner.ts";
+import type { Execution, ScheduleAction } from "./runner.ts";
+import { drawStart } from "./starts.ts";
+import type { SamplingOptions } from "./starts.ts";
 
-/** The executions to sample, and the seed that selects the sample. */
-export interface SamplingOptions extends Sampling {
-  /** The bootstrap scenario on an asynchronous network that reorders messages. */
-  readonly setup: ModelSetup;
-  /** The cluster sizes of wide executions. If it is absent, executions start as `setup` does. */
-  readonly sizes?: readonly number[];
-}
+/** The weights that each move can have in an execution. */
+const moveWeights = {
+  elect: [1, 3, 6],
+  contest: [0, 0, 1, 3],
+  deliverLate: [0, 1, 3],
+  timeout: [2, 4],
+  tick: [0, 0, 1],
+  restart: [0, 0, 0, 1, 2],
+  propose: [1, 2, 4],
+  read: [0, 0, 2, 4],
+  transfer: [0, 0, 0, 2],
+  compact: [0, 0, 1, 3],
+  change: [1, 3, 5],
+};
+type Move = keyof typeof moveWeights;
 
-/** The probability of each event, in percent. The first five are decided once per round. */
-interface FaultRates {
-  readonly partition: number;
-  /** The loss of all messages of one type. */
-  readonly blockType: number;
-  /** The expiry of every lease, without which few campaigns succeed. */
-  readonly expireLeases: number;
-  /** The timeout of a second member. */
-  readonly collision: number;
-  readonly restart: number;
-  /** The loss of one message, unless it is redelivered. */
-  readonly loss: number;
-  /** A further chance of losing a MsgApp, which makes logs diverge. */
-  readonly appendLoss: number;
-  /** The loss of all remaining messages of a round. */
-  readonly outage: number;
-  readonly reorder: number;
-  /** A second delivery of a message, right after the first. */
-  readonly duplicate: number;
-  /** A tick of the receiver before a delivery. */
-  readonly delay: number;
-  /** A proposal, restart, timeout or a few ticks between two deliveries. */
-  readonly interruption: number;
-  /** The delivery of earlier messages to a member that has just changed its role. */
-  readonly redeliver: number;
-  /** A round that starts at a leader rather than at any member. */
-  readonly atLeader: number;
-  /** A request instead of a timeout at a member that knows a leader. */
-  readonly atFollower: number;
-  /** A leader that keeps its lease on the other side of a partition. */
-  readonly staleLeader: number;
-  /** The late arrival of the messages that a partition has stopped, when the partition changes. */
-  readonly release: number;
-  /** The isolation of a member just before it would receive one of the `rareTypes`. */
-  readonly ambush: number;
-  /** A round that replaces the only leader, without its knowledge. */
-  readonly failover: number;
-}
+/** The moves that begin with a request to one member, and how often that is a leader, in percent. */
+const leaderRates: Partial<Record<Move, number>> = {
+  timeout: 95,
+  tick: 30,
+  restart: 15,
+  propose: 90,
+  read: 55,
+  transfer: 95,
+  compact: 60,
+  change: 100,
+};
 
-/** The random values that determine one execution. */
-export interface RandomPlan {
-  readonly start: ScheduleStart;
-  readonly rates: FaultRates;
-  /** Non-negative integers. The execution ends when it has used all of them. */
-  readonly choices: readonly number[];
-}
-
-/** Returns an integer from 0 to `count - 1`. */
-export type Chooser = (count: number) => number;
-
-const roundTerms = [10, 100, 1000, 2 ** 7, 2 ** 8, 2 ** 16, 2 ** 31, 2 ** 32];
-
-/**
- * Lists the terms at which a step function is most likely to change its behavior: round numbers,
- * and the constants in a module's source.
- */
-export const listNotableTerms = ({ variant }: ModelSetup): number[] => [
-  ...roundTerms,
-  ...listTermConstants(variant).filter((term) => term >= roundTerms[0]!),
-];
-
-/**
- * The rates that a wide execution may have instead of its own. Snapshots, transfers and reads need a
- * leader that lasts, and the bugs of larger clusters need elections with several candidates.
- */
-const fewFaults = { restart: 0, loss: 0, appendLoss: 0, outage: 0, expireLeases: 90 };
-const calmRates = { ...fewFaults, atLeader: 90, partition: 25, blockType: 10, collision: 0 };
-const contestedRates = { ...fewFaults, atLeader: 0, collision: 100, reorder: 100, duplicate: 80 };
-
-/** The number of choices in a wide execution, which makes it about 400 steps long. */
-const wideChoices = 1500;
-
-const batchSize = 20;
-
-/** Yields an endless sequence of values, which depends only on the seed. */
-function* generateValues<Value>(
-  fc: typeof FastCheck,
-  arbitrary: FastCheck.Arbitrary<Value>,
-  seed: number,
-): Generator<Value, never> {
-  const batches = fc.tuple(
-    fc.nat(),
-    fc.tuple(...Array.from({ length: batchSize }, () => arbitrary)),
-  );
-  for (let batchSeed = seed; ;) {
-    const [next, values] = fc.sample(batches, { numRuns: 1, unbiased: true, seed: batchSeed })[0]!;
-    batchSeed = next;
-    yield* values;
+/** Draws the moves of an execution, and its probabilities in percent. */
+function drawProfile({ budgets }: Scenario, dice: Dice) {
+  const { reads = 0, transfers = 0, compactions = 0, reconfigurations = 0 } = budgets;
+  const allowed = {
+    read: reads,
+    transfer: transfers,
+    compact: compactions,
+    change: reconfigurations,
+  };
+  const moves: Move[] = [];
+  for (const [move, weights] of Object.entries(moveWeights)) {
+    if (Reflect.get(allowed, move) === 0) continue;
+    for (let weight = dice.pick(weights); weight > 0; weight -= 1) moves.push(move as Move);
   }
-}
-
-/** Returns a chooser whose results are random, and depend only on the seed. */
-export async function createRandomChooser(seed: number): Promise<Chooser> {
-  const fc = await import("fast-check");
-  const batches = generateValues(fc, fc.array(fc.nat(), { minLength: 100, maxLength: 100 }), seed);
-  let choices: number[] = [];
-  return (count) => {
-    if (choices.length === 0) choices = batches.next().value;
-    return choices.pop()! % count;
+  return {
+    moves,
+    reorder: dice.pick([0, 0, 30, 100]),
+    duplicate: dice.pick([0, 0, 30]),
+    /** A tick of the receiver just before a delivery. */
+    tick: dice.pick([0, 0, 0, 25]),
+    /** A request to a member that has just received a message. */
+    interruption: dice.pick([0, 0, 5, 20]),
+    /** The delay of a message of one of the `rareTypes`. */
+    ambush: dice.pick([0, 30, 60]),
+    /** A move that ends early, or in which one type of message is delayed. */
+    cut: dice.pick([10, 40, 70]),
+    /** A move that reaches every member. */
+    connected: dice.pick([10, 30, 70]),
+    /** A compaction right after a commit. */
+    compaction: moves.includes("compact") ? dice.pick([0, 60]) : 0,
+    /** A move whose election timeouts are random, rather than the shortest ones. */
+    randomTimeouts: dice.pick([0, 0, 100]),
   };
 }
 
-/** Returns an endless sequence of plans. The same options always give the same sequence. */
-export async function generatePlans({
-  setup,
-  electionTicks,
-  seed,
-  sizes,
-}: SamplingOptions): Promise<Generator<RandomPlan, never>> {
-  const fc = await import("fast-check");
-  // Start just below notable terms too, so that the execution crosses them.
-  const notableTerm = fc
-    .tuple(fc.constantFrom(...listNotableTerms(setup)), fc.nat(4))
-    .map(([term, distance]) => term - distance);
-  const settings = fc.record({
-    term: fc.oneof(fc.constant(0), fc.nat(200), notableTerm),
-    electionTick: fc.constantFrom(...electionTicks),
-    oneEntryPerAppend: fc.boolean(),
-  });
-  const length = sizes === undefined ? 200 * setup.scenario.members : wideChoices;
-  const onlyIfWide = (...rates: number[]) => (sizes ? fc.constantFrom(...rates) : fc.constant(0));
-  const plans = fc.record({
-    start: fc.record({
-      setup: settings.map((fields) => ({ ...setup, scenario: { ...setup.scenario, ...fields } })),
-      draw: fc.nat(),
-    }),
-    rates: fc.record({
-      partition: fc.constantFrom(10, 40, 80),
-      blockType: fc.constantFrom(20, 50, 80),
-      expireLeases: fc.constantFrom(30, 90, 90),
-      collision: fc.constantFrom(0, 30, 80),
-      restart: fc.constantFrom(0, 0, 10, 40),
-      loss: fc.constantFrom(0, 0, 10, 25),
-      appendLoss: fc.constantFrom(0, 0, 50),
-      outage: fc.constantFrom(0, 0, 4, 10),
-      reorder: fc.constantFrom(0, 20, 100),
-      duplicate: fc.constantFrom(0, 0, 0, 50),
-      delay: fc.constantFrom(0, 0, 0, 25),
-      interruption: fc.constantFrom(0, 3, 15),
-      redeliver: fc.constantFrom(0, 10, 50),
-      atLeader: onlyIfWide(0, 50, 80),
-      atFollower: onlyIfWide(30),
-      staleLeader: onlyIfWide(50, 100),
-      ambush: onlyIfWide(0, 40, 40),
-      failover: onlyIfWide(0, 0, 25),
-      release: onlyIfWide(0, 50, 100, 100),
-    }),
-    choices: fc.array(fc.nat(), { minLength: length, maxLength: length }),
-  });
-  if (sizes === undefined) return generateValues(fc, plans, seed);
-  const clusters = createClusterArbitrary(fc, setup.variant.rules, sizes, notableTerm);
-  const profiles = fc.constantFrom<Partial<FaultRates>>(
-    {},
-    {},
-    calmRates,
-    calmRates,
-    calmRates,
-    contestedRates,
-  );
-  const widePlans = fc.tuple(plans, clusters, profiles).map(([plan, widen, profile]) => {
-    const scenario = widen(plan.start.setup.scenario);
-    const start = { ...plan.start, setup: { ...plan.start.setup, scenario } };
-    const rates = listRequests(scenario).length > 0 ? profile : contestedRates;
-    return { ...plan, start, rates: { ...plan.rates, ...rates } };
-  });
-  return generateValues(fc, widePlans, seed);
-}
-
-/** The types whose loss ends an election or its replication halfway, repeated to weight them. */
+/** The types whose delay ends an election or its replication halfway, repeated to weight them. */
 const blockableTypes: readonly MessageType[] = [
-  "MsgVote",
-  "MsgVoteResp",
-  "MsgApp",
-  "MsgApp",
-  "MsgAppResp",
+  ...(["MsgVote", "MsgVoteResp", "MsgHeartbeat", "MsgHeartbeatResp", "MsgHeartbeatResp"] as const),
+  ...(["MsgApp", "MsgApp", "MsgAppResp", "MsgAppResp", "MsgAppResp"] as const),
 ];
 
 /** The types that are too rare to meet a partition by chance. */
-const rareTypes: readonly MessageType[] = ["MsgTimeoutNow", "MsgSnap", "MsgReadIndexResp"];
+const rareTypes = new Set([
+  "MsgSnap",
+  "MsgTimeoutNow",
+  "MsgReadIndex",
+  "MsgReadIndexResp",
+  "MsgProp",
+]);
+export const isRare = ({ type }: Message): boolean => rareTypes.has(type);
 
-/** The number of latest messages to a member from which a duplicate is chosen. */
-const recentMessages = 8;
+const voteTypes = new Set(["MsgVote", "MsgVoteResp", "MsgPreVote", "MsgPreVoteResp"]);
+export const isVote = ({ type }: Message): boolean => voteTypes.has(type);
 
-const optionalRequests = [
-  ["transfer", "transfers"],
-  ["read", "reads"],
-  ["compact", "compactions"],
-  ["change", "reconfigurations"],
-] as const;
+const isWithin = (group: readonly NodeId[], { from, to }: Message): boolean =>
+  group.includes(from) && group.includes(to);
 
-/** Lists the kinds of request, apart from writes, for which a scenario has a budget. */
-const listRequests = ({ budgets }: Scenario) =>
-  optionalRequests.flatMap(([kind, budget]) => (budgets[budget] ? [kind] : []));
+/** The most deliveries in one move, and the most messages that are remembered for later ones. */
+const maxMessages = 64;
 
-/** The number of latest messages that can outlast a partition. */
-const maxHeldMessages = 30;
+/** Extends one execution. It does nothing more once that has violated an invariant. */
+export class Nemesis {
+  execution: Execution;
+  /** The messages of this move that have not arrived, oldest first. */
+  pending: Message[] = [];
+  /** The messages of earlier moves that have not arrived. They arrive late or never. */
+  delayed: Message[] = [];
+  /** The latest messages that have arrived, and may do so again. */
+  delivered: Message[] = [];
+  #profile: ReturnType<typeof drawProfile> | undefined;
+  #draw = 0;
 
-/** Runs a plan to its end, or to the first violation. */
-export const runPlan = (runner: ScheduleRunner, plan: RandomPlan): Execution =>
-  new Nemesis(runner, plan).run();
-
-class Nemesis {
-  #execution: Execution;
-  #usedChoices = 0;
-  /** The messages of this round that have been neither delivered nor lost, oldest first. */
-  readonly #pending: Message[] = [];
-  /** The messages that a partition or a blocked type has stopped. They arrive late or never. */
-  readonly #held: Message[] = [];
-  readonly #requests: ReturnType<typeof listRequests>;
-  /** The members that are cut off from the others. */
-  #isolated: readonly NodeId[] = [];
-  #blockedType: MessageType | null = null;
-
+  /** @param observe - Is called after each action. */
   constructor(
     readonly runner: ScheduleRunner,
-    readonly plan: RandomPlan,
+    readonly dice: Dice,
+    readonly observe?: (nemesis: Nemesis) => void,
   ) {
-    this.#execution = runner.initial;
-    this.#requests = listRequests(plan.start.setup.scenario);
+    this.execution = runner.initial;
   }
 
-  run(): Execution {
-    const { rates, choices } = this.plan;
-    while (this.#usedChoices < choices.length && this.#execution.violated === null) {
-      const before = this.#execution.nodes;
-      if (this.#pending.length === 0) this.#startRound();
-      else if (this.#happens(rates.interruption)) this.#interrupt();
-      else this.#deliverNext();
-      const changed = this.#execution.nodes.find(({ role }, i) => role !== before[i]!.role);
-      if (changed !== undefined && this.#happens(rates.redeliver)) this.#redeliver(changed.id);
-    }
-    return this.#execution;
+  get profile(): ReturnType<typeof drawProfile> {
+    return (this.#profile ??= drawProfile(this.runner.start.setup.scenario, this.dice));
   }
 
-  #startRound(): void {
-    const { rates } = this.plan;
-    const { members, electionTick } = this.runner.rules;
-    const leaders = this.#execution.nodes.filter(({ role }) => role === "leader");
-    if (leaders.length === 1 && this.#happens(rates.failover)) return this.#failOver(leaders[0]!);
-    if (this.#happens(rates.partition)) {
-      const size = this.#choose(4) === 0 ? 0 : members.length >> 1;
-      this.#isolated = Array.from({ length: size }, () => this.#pick(members));
-      const late = this.#held.splice(0).slice(-maxHeldMessages);
-      if (this.#happens(rates.release)) this.#pending.push(...late);
-      if (this.#pending.length > 0) return;
-    }
-    this.#blockedType = this.#happens(rates.blockType) ? this.#pick(blockableTypes) : null;
-    if (this.#happens(rates.restart)) this.#act("restart", this.#pick(members));
-
-    const { nodes } = this.#execution;
-    const isAtLeader = leaders.length > 0 && this.#happens(rates.atLeader);
-    const {
-      id: member,
-      role,
-      lead,
-      leadTransferee,
-      progress,
-    } = nodes[this.#pick(isAtLeader ? leaders : nodes).id - 1]!;
-    for (const { id: to, state } of progress) {
-      if (state === "snapshot" && this.#happens(50))
-        this.#apply({ kind: "reportSnapshot", member, to, hasFailed: this.#happens(50), draw: 0 });
-    }
-    if (role === "leader" || (lead !== noNode && this.#happens(rates.atFollower))) {
-      // A pending transfer blocks all other requests until it times out.
-      if (leadTransferee !== noNode && this.#happens(50)) this.#act("tick", member, electionTick);
-      return this.#act(this.#pick(["propose", "timeout", ...this.#requests] as const), member);
-    }
-    if (this.#happens(rates.expireLeases)) {
-      const keepsLeader = this.#happens(rates.staleLeader);
-      for (const { id, lead } of nodes) {
-        if (id !== member && lead !== noNode && !(keepsLeader && this.#isCut(id, member)))
-          this.#act("tick", id, electionTick);
-      }
-      this.#pending.length = 0;
-    }
-    this.#act("timeout", member);
-    if (this.#happens(rates.collision))
-      this.#act("timeout", this.#pick(members.filter((id) => id !== member)));
+  /** Returns a nemesis that continues from the same state, with other moves and faults. */
+  fork(observe?: (nemesis: Nemesis) => void): Nemesis {
+    const copy = new Nemesis(this.runner, this.dice, observe);
+    copy.execution = this.execution;
+    copy.pending = this.pending.slice();
+    copy.delayed = this.delayed.slice();
+    copy.delivered = this.delivered.slice();
+    return copy;
   }
 
-  /** Cuts a leader and all non-voters off. It gets a write while the others start an election. */
-  #failOver(leader: NodeState): void {
-    const { rules } = this.runner;
-    const others = membershipOf(leader, rules).voters.filter((id) => id !== leader.id);
-    this.#isolated = rules.members.filter((id) => !others.includes(id));
-    this.#blockedType = null;
-    this.#act("propose", leader.id);
-    for (const id of others) this.#act("tick", id, rules.electionTick);
-    if (others.length > 0) this.#act("timeout", this.#pick(others));
-  }
-
-  #interrupt(): void {
-    const { members, electionTick } = this.runner.rules;
-    const kinds = ["propose", "restart", "timeout", "tick", "redeliver"] as const;
-    const kind = this.#pick([...kinds, ...this.#requests]);
-    const member = this.#pick(members);
-    if (kind === "redeliver") this.#redeliver(member);
-    else this.#act(kind, member, kind === "tick" ? 1 + this.#choose(electionTick) : 1);
-  }
-
-  #deliverNext(): void {
-    const { reorder, duplicate, delay, loss, appendLoss, outage } = this.plan.rates;
-    const position = this.#happens(reorder) ? this.#choose(this.#pending.length) : 0;
-    const [message] = this.#pending.splice(position, 1);
-    const isLost = this.#happens(loss) || (message!.type === "MsgApp" && this.#happens(appendLoss));
-    if (this.#happens(delay)) this.#act("tick", message!.to);
-    if (!isLost) this.#deliver(message!);
-    if (!isLost && this.#happens(duplicate)) this.#deliver(message!);
-    if (this.#happens(outage)) this.#pending.length = 0;
-  }
-
-  /**
-   * Delivers earlier messages, which were delayed or are duplicates: either a recent one, or one of
-   * each kind from earlier terms. Those should have no effect, so they do not mask each other.
-   */
-  #redeliver(member: NodeId): void {
-    const { inFlight, nodes } = this.#execution;
-    const received = inFlight.filter(({ to }) => to === member).reverse();
-    if (received.length === 0) return;
-    if (this.#choose(2) === 0) return this.#deliver(this.#pick(received.slice(0, recentMessages)));
-    const stale = received.filter(({ term }) => term < nodes[member - 1]!.term);
-    for (const message of uniqBy(stale, ({ type, reject }) => `${type} ${reject}`))
-      this.#deliver(message);
-  }
-
-  #deliver(message: Message): void {
-    this.#apply({ kind: "deliver", member: message.to, message, draw: this.#chooseDraw() });
-  }
-
-  #act(
-    kind: Exclude<ScheduleAction["kind"], "deliver" | "reportSnapshot">,
-    member: NodeId,
-    times = 1,
-  ): void {
-    const { rules } = this.runner;
-    const draw = this.#chooseDraw();
-    if (kind === "transfer")
-      return this.#apply({ kind, member, draw, to: this.#pick(rules.members) });
-    if (kind === "change") {
-      const changes = listArbitraryChanges(this.#execution.nodes[member - 1]!, rules);
-      if (changes.length > 0) this.#apply({ kind, member, draw, change: this.#pick(changes) });
+  move(): void {
+    const { dice, profile } = this;
+    this.delayPending();
+    while (this.delayed.length > maxMessages)
+      this.delayed = this.delayed.filter((m) => dice.happens(isRare(m) ? 90 : isVote(m) ? 40 : 70));
+    this.#draw = dice.happens(profile.randomTimeouts) ? dice.roll(2 ** 30) : 0;
+    const move = dice.pick(profile.moves);
+    if (move === "elect") return this.#electSomeone();
+    if (move === "contest") return this.#contestElection();
+    if (move === "deliverLate") {
+      const rare = dice.happens(40) ? this.delayed.findLast(isRare) : undefined;
+      const member = rare?.to ?? this.#pickMember(40) ?? this.#pickMember(0)!;
+      this.#deliverLate(member);
+      if (dice.happens(60)) this.spread(this.pickGroup(member));
       return;
     }
-    for (let i = 0; i < times; i += 1) this.#apply({ kind, member, draw });
+    const member = this.#pickMember(leaderRates[move]!);
+    if (member === undefined) return this.#electSomeone();
+    // A pending transfer blocks all other requests until it times out.
+    for (let left = this.runner.rules.electionTick; left > 0; left -= 1)
+      if (this.#node(member).leadTransferee !== noNode && dice.happens(90))
+        this.act("tick", member);
+    this.#request(move, member);
+    if (dice.happens(10)) return;
+    if (dice.happens(10)) this.#deliverLate(member);
+    this.spread([member, ...this.pickGroup(this.#node(member).lead || member)]);
+  }
+
+  /** Picks the members that a move reaches: all, one peer, any subset, or a bare quorum. */
+  pickGroup(member: NodeId): readonly NodeId[] {
+    const { dice } = this;
+    const { members } = this.runner.rules;
+    if (dice.happens(this.profile.connected)) return members;
+    if (dice.happens(50)) return this.#pickQuorum(member, members);
+    if (dice.happens(50)) return [member, dice.pick(members)];
+    return members.filter((id) => id === member || dice.happens(50));
+  }
+
+  /** Delivers the pending messages within a group, with the faults of the profile. */
+  spread(group: readonly NodeId[]): void {
+    const { dice, profile, pending } = this;
+    const isCut = dice.happens(profile.cut);
+    const blockedType = isCut && dice.happens(50) ? dice.pick(blockableTypes) : null;
+    let left = isCut && blockedType === null ? dice.roll(8) : maxMessages;
+    while (left > 0 && pending.length > 0) {
+      const message = dice.happens(profile.reorder) ? dice.take(pending) : pending.shift()!;
+      const isBlocked = message.type === blockedType || !isWithin(group, message);
+      if (isBlocked || (isRare(message) && dice.happens(profile.ambush))) {
+        this.delayed.push(message);
+      } else {
+        this.#deliverWithFaults(message);
+        left -= 1;
+      }
+    }
+    this.delayPending();
+  }
+
+  /** Delivers the pending messages that pass a test, and their responses, and delays the others. */
+  flush(passes: (message: Message) => boolean, limit = maxMessages): void {
+    for (let left = limit; left > 0 && this.pending.length > 0; left -= 1) {
+      const message = this.pending.shift()!;
+      if (passes(message)) this.deliver(message);
+      else this.delayed.push(message);
+    }
+  }
+
+  delayPending(): void {
+    if (this.pending.length > 0) this.delayed.push(...this.pending.splice(0));
+  }
+
+  /** Lists the voters whose logs allow them to elect a member, or returns null if they cannot. */
+  listSupporters(node: NodeState): NodeId[] | null {
+    const voters = votersOf(node, this.runner.rules);
+    const supporters = voters.filter((id) =>
+      isLogAtLeastAsUpToDate(this.#node(id).log, lastTerm(node.log), lastIndex(node.log)),
+    );
+    const canWin = supporters.includes(node.id) && supporters.length >= quorumSize(voters.length);
+    return canWin ? supporters : null;
+  }
+
+  /** Tries to elect a member with the votes of a group. Its first appends remain pending. */
+  elect(member: NodeId, group: readonly NodeId[]): boolean {
+    const isLeader = (): boolean => this.#node(member).role === "leader";
+    for (let attempt = 0; attempt < 3; attempt += 1) {
+      for (const id of group) if (id !== member || isLeader()) this.#expireLease(id);
+      this.delayPending();
+      this.act("timeout", member);
+      if (this.pending.length === 0 && attempt > 0) return false;
+      for (let left = maxMessages; left > 0 && this.pending.length > 0 && !isLeader(); left -= 1)
+        this.flush((message) => isVote(message) && isWithin(group, message), 1);
+      if (isLeader()) return true;
+    }
+    return false;
+  }
+
+  deliver(message: Message): void {
+    if (this.delivered.push(message) > maxMessages) this.delivered.splice(0, maxMessages / 4);
+    this.#apply({ kind: "deliver", member: message.to, draw: this.#draw, message });
+  }
+
+  act(kind: "tick" | "timeout" | "restart" | "propose" | "read" | "compact", member: NodeId): void {
+    this.#apply({ kind, member, draw: this.#draw });
+  }
+
+  #electSomeone(): void {
+    const { dice } = this;
+    const { members } = this.runner.rules;
+    const { nodes } = this.execution;
+    const eligible = nodes.filter((node) => node.role !== "leader" && this.listSupporters(node));
+    const node = dice.pick(eligible.length === 0 || dice.happens(20) ? nodes : eligible);
+    const voters = (dice.happens(85) && this.listSupporters(node)) || members;
+    let group = this.#pickQuorum(node.id, voters);
+    // Mostly leave the old leader out, so that it does not learn of its successor.
+    if (group.some((id) => this.#node(id).role === "leader"))
+      group = this.#pickQuorum(node.id, voters);
+    if (!this.elect(node.id, dice.happens(10) ? members : group)) return;
+    if (dice.happens(25)) this.#deliverLate(node.id);
+    if (dice.happens(30)) this.#request(dice.pick(this.profile.moves), node.id);
+    if (dice.happens(75)) this.spread(dice.happens(40) ? group : this.pickGroup(node.id));
+  }
+
+  /** Lets several members campaign at once, and delivers their votes in any order. */
+  #contestElection(): void {
+    const { dice, pending } = this;
+    const { members } = this.runner.rules;
+    for (const id of members) if (dice.happens(85)) this.#expireLease(id);
+    this.delayPending();
+    for (let left = 1 + dice.roll(3); left > 0; left -= 1) this.act("timeout", dice.pick(members));
+    for (let left = 10 + dice.roll(40); left > 0 && pending.length > 0; left -= 1) {
+      const message = dice.take(pending);
+      if (isVote(message) && dice.happens(90)) this.#deliverWithFaults(message);
+      else this.delayed.push(message);
+    }
+  }
+
+  /** Delivers duplicates to a member, or some of its delayed messages. */
+  #deliverLate(member: NodeId): void {
+    const { dice } = this;
+    const { term } = this.#node(member);
+    if (dice.happens(15)) {
+      const received = this.delivered.filter((m) => m.to === member && m.term <= term);
+      for (const message of received) if (dice.happens(50)) this.deliver(message);
+      return;
+    }
+    const own = this.delayed.filter(({ to }) => to === member);
+    if (own.length === 0) return;
+    const one = dice.pick(own.some(isRare) && dice.happens(60) ? own.filter(isRare) : own);
+    const isReleased = dice.pick<(message: Message) => boolean>([
+      (message) => message.term <= term,
+      (message) => message.from === one.from,
+      (message) => message.type === one.type,
+      (message) => message === one,
+      (message) => message === one,
+    ]);
+    for (const message of remove(this.delayed, (m) => m.to === member && isReleased(m)))
+      this.deliver(message);
+  }
+
+  #deliverWithFaults(message: Message): void {
+    const { dice, profile } = this;
+    const { commit, id } = this.#node(message.to);
+    if (dice.happens(profile.tick)) this.act("tick", id);
+    this.deliver(message);
+    if (this.#node(id).commit > commit && dice.happens(profile.compaction)) this.act("compact", id);
+    if (dice.happens(profile.duplicate)) this.deliver(message);
+    if (dice.happens(profile.interruption)) this.#request(dice.pick(profile.moves), id);
+  }
+
+  /** Takes the first actions of a move, if it is one of those that begin at a member. */
+  #request(kind: Move, member: NodeId): void {
+    const { dice } = this;
+    const { rules } = this.runner;
+    const draw = this.#draw;
+    switch (kind) {
+      case "transfer":
+        return this.#apply({ kind, member, draw, to: dice.pick(rules.members) });
+      case "change": {
+        const changes = listArbitraryChanges(this.#node(member), rules);
+        if (changes.length > 0) this.#apply({ kind, member, draw, change: dice.pick(changes) });
+        return;
+      }
+      case "timeout":
+        for (const { id: to, state } of this.#node(member).progress) {
+          if (state === "snapshot" && dice.happens(50))
+            this.#apply({ kind: "reportSnapshot", member, draw, to, hasFailed: dice.happens(50) });
+        }
+        return this.act(kind, member);
+      case "tick":
+      case "propose": {
+        const most = kind === "tick" ? rules.electionTick : dice.happens(15) ? 6 : 1;
+        for (let left = 1 + dice.roll(most); left > 0; left -= 1) this.act(kind, member);
+        return;
+      }
+      case "read":
+      case "compact":
+      case "restart":
+        return this.act(kind, member);
+    }
+  }
+
+  /** Lets time pass at a member until it would answer a vote request. */
+  #expireLease(member: NodeId): void {
+    const { electionTick, checkQuorum } = this.runner.rules;
+    for (let left = checkQuorum ? 2 * electionTick : 0; left > 0; left -= 1) {
+      const { lead, electionElapsed } = this.#node(member);
+      if (lead === noNode || electionElapsed >= electionTick) return;
+      this.act("tick", member);
+    }
+  }
+
+  /** Picks any member, or in `leaderRate` percent of the calls a leader, of which there may be none. */
+  #pickMember(leaderRate: number): NodeId | undefined {
+    const { dice } = this;
+    if (!dice.happens(leaderRate)) return dice.pick(this.runner.rules.members);
+    const leaders = this.execution.nodes.filter(({ role }) => role === "leader");
+    if (leaders.length < 2) return leaders[0]?.id;
+    return (dice.happens(60) ? leaders.sort((a, b) => b.term - a.term)[0]! : dice.pick(leaders)).id;
+  }
+
+  #pickQuorum(member: NodeId, allowed: readonly NodeId[]): NodeId[] {
+    const voters = votersOf(this.#node(member), this.runner.rules);
+    const others = voters.filter((id) => id !== member && allowed.includes(id));
+    const group = [member];
+    while (group.length < quorumSize(voters.length) && others.length > 0)
+      group.push(this.dice.take(others));
+    return group;
+  }
+
+  #node(member: NodeId): NodeState {
+    return this.execution.nodes[member - 1]!;
   }
 
   #apply(action: ScheduleAction): void {
-    if (this.#execution.violated !== null) return;
-    const next = this.runner.apply(this.#execution, action);
+    const next = this.execution.violated ? null : this.runner.apply(this.execution, action);
     if (next === null) return;
-    this.#execution = next;
-    for (const message of next.lastSent) {
-      if (rareTypes.includes(message.type) && this.#happens(this.plan.rates.ambush))
-        this.#isolated = [message.to];
-      const isStopped = this.#isCut(message.from, message.to) || message.type === this.#blockedType;
-      (isStopped ? this.#held : this.#pending).push(message);
-    }
+    this.execution = next;
+    for (const message of next.lastSent) this.pending.push(message);
+    this.observe?.(this);
   }
+}
 
-  #isCut(a: NodeId, b: NodeId): boolean {
-    return this.#isolated.includes(a) !== this.#isolated.includes(b);
-  }
+/** Draws the number of moves in an execution from an initial state. */
+export const drawLength = (dice: Dice): number => 6 + dice.roll(20);
 
-  #choose(count: number): number {
-    const { choices } = this.plan;
-    return choices[this.#usedChoices++ % choices.length]! % count;
-  }
+export interface RandomExecution {
+  readonly runner: ScheduleRunner;
+  /** The state after each move. */
+  readonly states: readonly Execution[];
+}
 
-  #chooseDraw(): number {
-    return this.#choose(this.runner.rules.electionTick ** 4);
-  }
-
-  #happens(percent: number): boolean {
-    return percent > 0 && this.#choose(100) < percent;
-  }
-
-  #pick<Item>(items: readonly Item[]): Item {
-    return items[this.#choose(items.length)]!;
+/** Yields executions without end, and checks no invariant. They depend only on the options. */
+export function* generateExecutions(
+  options: SamplingOptions,
+  step: ConcreteTimeoutStepFunction,
+): Generator<RandomExecution, never> {
+  const dice = new Dice(options.seed);
+  for (;;) {
+    const nemesis = new Nemesis(new ScheduleRunner(drawStart(options, dice), step, []), dice);
+    const states = Array.from({ length: drawLength(dice) }, () => {
+      nemesis.move();
+      return nemesis.execution;
+    });
+    yield { runner: nemesis.runner, states };
   }
 }

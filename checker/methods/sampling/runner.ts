@@ -51,17 +51,45 @@ export interface ScheduleStart {
   readonly draw: number;
 }
 
-/** The state of the cluster after a schedule. */
-export interface Execution {
-  readonly nodes: readonly NodeState[];
+/** An action with the messages that it sent, and the actions before it. */
+interface History {
+  readonly action: ScheduleAction;
+  readonly sent: readonly Message[];
+  readonly previous: History | null;
+}
+
+/** The state of the cluster after a schedule. Executions share their common history. */
+export class Execution {
+  constructor(
+    readonly nodes: readonly NodeState[],
+    /** The state of reads, or null if the scenario has none. */
+    readonly reads: Reads | null,
+    readonly history: History | null = null,
+    /** The number of actions. */
+    readonly length = 0,
+    /** An invariant that the last action violated, or null. */
+    readonly violated: ClusterInvariant | null = null,
+  ) {}
+
+  get lastSent(): readonly Message[] {
+    return this.history?.sent ?? [];
+  }
+
+  get schedule(): ScheduleAction[] {
+    return this.#listHistory().map(({ action }) => action);
+  }
+
   /** The messages in the network, oldest first. A delivered message stays, as its own duplicate. */
-  readonly inFlight: readonly Message[];
-  readonly schedule: readonly ScheduleAction[];
-  readonly lastSent: readonly Message[];
-  /** The state of reads, or null if the scenario has none. */
-  readonly reads: Reads | null;
-  /** An invariant that the last action violated, or null. */
-  readonly violated: ClusterInvariant | null;
+  get inFlight(): Message[] {
+    const sent = this.#listHistory().flatMap((entry) => entry.sent);
+    return sent.filter((message) => findDeliverable(message, this.history) === message);
+  }
+
+  #listHistory(): History[] {
+    const entries: History[] = [];
+    for (let entry = this.history; entry !== null; entry = entry.previous) entries.push(entry);
+    return entries.reverse();
+  }
 }
 
 interface Reads {
@@ -95,13 +123,23 @@ export function listViolatedInvariants(
   { node, panic }: RaftStepResult,
   others: readonly NodeState[] = [],
 ): ClusterInvariant[] {
-  if (properties.length === 0) return [];
+  const isSameLog = node.log === before.log && node.commit === before.commit;
+  const isSameTerm = node.term === before.term && node.vote === before.vote;
+  const isUnchanged = isSameLog && isSameTerm && node.role === before.role && panic === null;
+  if (isUnchanged || properties.length === 0) return [];
   const earlier = { ...observeNode(before), up: input.kind !== "restart" };
-  const after = { ...observeNode(node), panic };
-  if (isPlainDataEqual(earlier, after)) return [];
-  const state = { localStates: [after, ...others.map(observeNode)], shared: unreadSharedState };
+  const after = panic === null ? observeNode(node) : { ...observeNode(node), panic };
+  // An invariant compares at most two members at a time, and the other pairs have not changed.
+  const groups = others.map((other) =>
+    other.id === node.id ? [after] : [after, observeNode(other)],
+  );
+  const states = (groups.length > 0 ? groups : [[after]]).map((localStates) => ({
+    localStates,
+    shared: unreadSharedState,
+  }));
   return properties.filter(
-    (property) => property.checkTransition?.(earlier, after) ?? property.checkState?.(state),
+    ({ checkTransition, checkState }) =>
+      checkTransition?.(earlier, after) ?? (checkState && states.some(checkState)),
   );
 }
 
@@ -138,7 +176,7 @@ export class ScheduleRunner {
     const { clients } = shared;
     const reads = clients === undefined ? null : { loops: nodes.map(() => undefined), clients };
     this.rules = rules;
-    this.initial = { nodes, inFlight: [], schedule: [], lastSent: [], reads, violated: null };
+    this.initial = new Execution(nodes, reads);
   }
 
   /** Applies actions up to the first violation, skipping those that are not enabled. */
@@ -156,22 +194,26 @@ export class ScheduleRunner {
    * the properties.
    */
   apply(execution: Execution, requested: ScheduleAction): Execution | null {
-    const { nodes, inFlight } = execution;
-    const action = requested.kind === "deliver" ? resolveDelivery(requested, inFlight) : requested;
-    if (action === null) return null;
+    const { nodes, history: previous } = execution;
+    let action = requested;
+    if (action.kind === "deliver") {
+      const message = findDeliverable(action.message, previous);
+      if (message === undefined) return null;
+      if (message !== action.message) action = { ...action, message };
+    }
     const { rules } = this;
     const i = action.member - 1;
     const before = nodes[i]!;
-    const schedule = execution.schedule.concat(action);
+    const length = execution.length + 1;
     if (action.kind === "compact") {
       const node = compactNode(before);
-      return node && { ...execution, nodes: nodes.with(i, node), schedule, lastSent: [] };
+      const history = { action, sent: [], previous };
+      return node && new Execution(nodes.with(i, node), execution.reads, history, length);
     }
     const request = createInput(action, execution, rules);
     if (request === null) return null;
 
     const input = withTimeoutDraws(request, drawTimeouts(action.draw, rules));
-    const others = nodes.toSpliced(i, 1);
     let { reads } = execution;
     let node = before;
     let stepsLeft = action.kind === "timeout" ? maxTimeoutsWithoutOutput * rules.electionTick : 1;
@@ -180,36 +222,16 @@ export class ScheduleRunner {
     do {
       result = this.step(node, input, rules);
       reads &&= advanceReads(reads, { node, input, rules, result });
-      [violated] = listViolatedInvariants(this.properties, node, input, result, others);
+      [violated] = listViolatedInvariants(this.properties, node, input, result, nodes);
       if (reads?.clients.stale) violated ??= this.properties.find(({ kind }) => kind === "reads");
       if (result.panic !== null && violated === undefined) return null;
       node = result.node;
       stepsLeft -= 1;
     } while (stepsLeft > 0 && !violated && result.sent.length === 0 && node.role === before.role);
 
-    const kept = listRemainingMessages(inFlight, action);
-    return {
-      nodes: nodes.with(i, node),
-      inFlight: result.sent.length === 0 ? kept : kept.concat(result.sent),
-      schedule,
-      lastSent: result.sent,
-      reads,
-      violated: violated ?? null,
-    };
+    const history = { action, sent: result.sent, previous };
+    return new Execution(nodes.with(i, node), reads, history, length, violated);
   }
-}
-
-/**
- * Returns the messages that can still be delivered after an action. MsgReadIndex is never
- * duplicated, because etcd's own rules could then serve a stale read (as in etcd#20418).
- */
-function listRemainingMessages(
-  inFlight: readonly Message[],
-  action: ScheduleAction,
-): readonly Message[] {
-  if (action.kind === "restart") return inFlight.filter(({ to }) => to !== action.member);
-  const isConsumed = action.kind === "deliver" && action.message.type === "MsgReadIndex";
-  return isConsumed ? inFlight.toSpliced(inFlight.indexOf(action.message), 1) : inFlight;
 }
 
 const createServer = (node: NodeState, { loops }: Reads): Member =>
@@ -217,6 +239,9 @@ const createServer = (node: NodeState, { loops }: Reads): Member =>
 
 /** Applies a step to the read loop of the member's server, and to the history of the clients. */
 function advanceReads(reads: Reads, { node, input, rules, result }: StepFunctionCall): Reads {
+  const isWaiting = input.kind === "readIndex" || reads.loops[node.id - 1]?.waiting.length;
+  const { committed, stale } = reads.clients;
+  if (!isWaiting && stale === null && result.node.commit <= committed) return reads;
   const before = createServer(node, reads);
   const request = input.kind === "readIndex" ? createNextReadIndexRequest(before, rules) : null;
   const { next, read } = advanceReadLoop(before, {
@@ -232,21 +257,30 @@ function advanceReads(reads: Reads, { node, input, rules, result }: StepFunction
 }
 
 /**
- * Finds the message of a delivery in the network. If it is missing, the latest message of the same
- * kind on the same link takes its place. A schedule therefore keeps its meaning when an earlier
- * election is removed from it, although that changes all later terms.
+ * Finds a message in the network. If it is missing, the latest message of the same kind on the same
+ * link takes its place. A schedule therefore keeps its meaning when an earlier election is removed
+ * from it, although that changes all later terms.
+ *
+ * MsgReadIndex is never duplicated, because etcd's own rules could then serve a stale read (as in
+ * etcd#20418).
  */
-function resolveDelivery(
-  action: ScheduleAction & { readonly kind: "deliver" },
-  inFlight: readonly Message[],
-): ScheduleAction | null {
-  if (inFlight.lastIndexOf(action.message) !== -1) return action;
-  const { type, from, to, reject } = action.message;
-  const similar = inFlight.filter(
-    (sent) => sent.type === type && sent.from === from && sent.to === to && sent.reject === reject,
-  );
-  const message = similar.find((sent) => isPlainDataEqual(sent, action.message)) ?? similar.at(-1);
-  return message === undefined ? null : { ...action, message };
+function findDeliverable(wanted: Message, history: History | null): Message | undefined {
+  const { type, from, to, reject } = wanted;
+  const similar: Message[] = [];
+  const consumed: Message[] = [];
+  for (let entry = history; entry !== null; entry = entry.previous) {
+    const { action, sent } = entry;
+    for (let i = action.member === from ? sent.length - 1 : -1; i >= 0; i -= 1) {
+      const message = sent[i]!;
+      if (message.to !== to || message.type !== type || consumed.includes(message)) continue;
+      if (message === wanted) return message;
+      if (message.reject === reject) similar.push(message);
+    }
+    if (action.member !== to) continue;
+    if (action.kind === "restart") break;
+    if (action.kind === "deliver" && type === "MsgReadIndex") consumed.push(action.message);
+  }
+  return similar.findLast((message) => isPlainDataEqual(message, wanted)) ?? similar[0];
 }
 
 /** Returns the input of an action's Raft steps, or null if the exact model does not enable it. */
@@ -260,6 +294,8 @@ function createInput(
   const isModule = rules.module !== undefined;
   switch (action.kind) {
     case "deliver":
+      // etcd panics if a follower forwards a request for a transfer that was already forwarded.
+      if (action.message.type === "MsgTransferLeader" && node.role === "follower") return null;
       return { kind: "deliver", message: action.message };
     case "propose":
       return isModule || node.lead !== noNode ? { kind: "propose" } : null;

@@ -1,10 +1,6 @@
-/**
- * Shortens counterexamples by delta debugging (Zeller and Hildebrandt, 2002). fast-check's
- * `subarray` shrinks about as well, but is too slow for long schedules: it took more than 10 CPU
- * seconds for a single invariant of a module, where this takes about one.
- */
+/** Shortens schedules by delta debugging (Zeller and Hildebrandt, 2002). */
 
-import { omit } from "es-toolkit";
+import { memoize, omit } from "es-toolkit";
 
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
@@ -12,28 +8,46 @@ import { VariantModuleContractError } from "../../variants/step-call.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { isPlainDataEqual } from "./plain-data.ts";
 import { ScheduleRunner } from "./runner.ts";
+import type { Execution, ScheduleStart } from "./runner.ts";
 import type { Counterexample } from "./trace.ts";
 
-/**
- * Returns a counterexample from which no single action can be removed, or the shortest one so far
- * if the budget stops the search.
- *
- * @param plain - The model whose settings are preferred to those of the counterexample.
- */
+type Schedule = Omit<Counterexample, "property">;
+
+/** Shortens a counterexample. See {@link shrinkSchedule}. */
 export async function shrinkCounterexample(
   original: Counterexample,
   plain: ModelSetup,
   step: ConcreteTimeoutStepFunction,
   budget: Budget,
 ): Promise<Counterexample> {
+  const { property } = original;
+  const getRunner = memoize((start: ScheduleStart) => new ScheduleRunner(start, step, [property]));
+  const replay = (start: ScheduleStart, schedule: Schedule["schedule"]): Execution | null => {
+    const execution = getRunner(start).run(schedule);
+    return execution.violated === null ? null : execution;
+  };
+  return { ...(await shrinkSchedule(original, plain, replay, budget)), property };
+}
+
+/**
+ * Returns a schedule from which no single action can be removed, or the shortest one so far if the
+ * budget stops the search.
+ *
+ * @param plain - The model whose settings are preferred to those of the schedule.
+ * @param replay - Runs a schedule, and returns null unless it still fails.
+ */
+export async function shrinkSchedule(
+  original: Schedule,
+  plain: ModelSetup,
+  replay: (start: ScheduleStart, schedule: Schedule["schedule"]) => Execution | null,
+  budget: Budget,
+): Promise<Schedule> {
   let best = original;
-  function attempt(changes: Partial<Counterexample>): boolean {
-    const { start, schedule, property } = { ...best, ...changes };
+  function attempt({ start = best.start, schedule = best.schedule }: Partial<Schedule>): boolean {
     try {
-      const execution = new ScheduleRunner(start, step, [property]).run(schedule);
-      if (execution.violated === null) return false;
-      best = { start, schedule: execution.schedule, property };
-      return true;
+      const execution = replay(start, schedule);
+      if (execution !== null) best = { start, schedule: execution.schedule };
+      return execution !== null;
     } catch (error) {
       if (error instanceof VariantModuleContractError) return false;
       throw error;
@@ -47,7 +61,7 @@ export async function shrinkCounterexample(
       const scenario = { ...setup.scenario, [name]: plain.scenario[name] };
       attempt({ start: { setup: { ...setup, scenario }, draw } });
     }
-    for (const fields of [["cluster"], ["voters", "learners", "removedMembers"]] as const) {
+    for (const fields of [["cluster"], ["voters", "learners"]] as const) {
       const { setup, draw } = best.start;
       attempt({ start: { setup: { ...setup, scenario: omit(setup.scenario, fields) }, draw } });
     }

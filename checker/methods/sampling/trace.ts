@@ -24,7 +24,12 @@ import {
   listStates,
 } from "../exhaustive/concretize.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
-import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../variants/step-call.ts";
+import type {
+  ConcreteTimeoutStepFunction,
+  StepFunctionCall,
+  VariantSteps,
+} from "../../variants/step-call.ts";
+import { listDifferences } from "./differences.ts";
 import { isPlainDataEqual } from "./plain-data.ts";
 import { ScheduleRunner } from "./runner.ts";
 import type { ScheduleAction, ScheduleStart } from "./runner.ts";
@@ -46,20 +51,45 @@ interface ModelStep {
 /**
  * Runs a counterexample in the exact model, with fault budgets that are just large enough for it.
  *
- * @returns The trace up to the first violation, or null if the model does not reach one.
+ * @returns For each of `properties` that the model violates, the trace up to its first violation.
+ *   The steps in which the variant differs from its base are marked.
  */
-export function recordCounterexample(
-  { start, schedule, property }: Counterexample,
-  step: ConcreteTimeoutStepFunction,
-): Trace | null {
-  const steps = listModelSteps({ start, schedule, property }, step);
-  const setup = allowFaults(start.setup, steps);
+export function recordCounterexamples(
+  counterexample: Counterexample,
+  properties: readonly ClusterInvariant[],
+  { checked, base }: VariantSteps,
+): Map<ClusterInvariant, Trace> {
+  const steps = listModelSteps(counterexample, checked);
+  const setup = allowFaults(counterexample.start.setup, steps);
   const cluster = createCluster(setup, stepNode);
   const machine = createUnreducedStateMachine(cluster);
   const path = followSteps(machine, steps);
-  const found = findFirstViolation(cluster, property, listStates(cluster, path));
-  if (found === null) return null;
-  return recordTrace({ ...setup, ...found }, machine, path.slice(0, (found.claim.step ?? -1) + 1));
+  const traces = new Map<ClusterInvariant, Trace>();
+  for (const property of properties) {
+    const found = findFirstViolation(cluster, property, listStates(cluster, path));
+    if (found === null) continue;
+    const prefix = path.slice(0, (found.claim.step ?? -1) + 1);
+    traces.set(
+      property,
+      markDifferences(recordTrace({ ...setup, ...found }, machine, prefix), steps, base),
+    );
+  }
+  return traces;
+}
+
+/** Marks the steps of a trace whose results differ from those of `base`. */
+function markDifferences(
+  trace: Trace,
+  steps: readonly ModelStep[],
+  base: VariantSteps["base"],
+): Trace {
+  const marked = trace.steps.map((step, i) => {
+    const call = steps[i]?.call;
+    if (call === undefined || base === null) return step;
+    const differs = listDifferences(call.result, base(call.node, call.input, call.rules));
+    return differs.length === 0 ? step : { ...step, differs };
+  });
+  return { ...trace, steps: marked };
 }
 
 function listModelSteps(

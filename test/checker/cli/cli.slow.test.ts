@@ -38,7 +38,7 @@ test("a JSON report matches its schema and is deterministic apart from its timin
   assert.deepEqual(
     report.value.explorations.map(({ scope, method }) => [scope, method]),
     [
-      ["any network, 1 entry", "random-schedules"],
+      ["any network, 1 entry", "random-search"],
       ["any network, 1 entry", "term-by-term"],
       ["rejoin, sync", "exact-invariants"],
     ],

@@ -8,7 +8,7 @@ import { resolveExampleVariantPath, runCheckAndParseReport } from "./support.ts"
 import { checkSmall, writeModule } from "./coverage.support.ts";
 
 const harmlessChange = `if (node.role === "follower" && r.node.role === "preCandidate") return { ...r, sent: r.sent.toReversed() };`;
-const dropSnapshot = `if (input.message?.type === "MsgSnap") return { node, sent: [], events: [] };`;
+const dropSnapshot = `if (input.message?.type === "MsgSnap") return { ...r, events: [] };`;
 
 const smallFlags = ["--scenario", "rejoin", "--election-tick", "2", "--property", "NoPanic"];
 
@@ -40,28 +40,13 @@ test("a narrow check notes the statements that never ran, unless they are exempt
   assert.match(await report("junit"), /Never ran .*\.variant\.ts:3, 9, 13/);
 });
 
-test("the suggested command reaches the missing code", async () => {
-  for (const line of [
-    dropSnapshot,
-    "return input.kind === 'readIndex' ? { ...r, sent: [] } : r;",
-  ]) {
-    const file = writeModule(
-      line.replace("{ node, sent: [], events: [] }", "{ ...r, panic: 'no' }"),
-    );
-    const { code, out } = await runQuorate("check", file, ...smallFlags, "--quiet");
-    assert.equal(code, 3);
-    const args = /This check reaches .*\n.* (check .*)/.exec(out)![1]!.split(" ");
-    const suggested = await runQuorate(...args, "--no-out", "--quiet", "--max-states", "3000");
-    assert.doesNotMatch(suggested.out, /no checked step|executed the statements/);
-  }
-});
-
-test("a plain check on a worker thread is unknown if a statement never ran", async () => {
-  const file = writeModule(harmlessChange, dropSnapshot);
+test("a default check on worker threads exits with 3 only for a statement that never ran", async () => {
+  const file = writeModule(harmlessChange, dropSnapshot, "if (node.id > 7) return r;");
   const options = "--election-tick 3 --max-entries 1 --jobs 2";
-  const { code, result } = await runCheckAndParseReport(file, options);
+  const { code, report, result } = await runCheckAndParseReport(file, options);
   assert.equal(code, 3);
-  assert.match(result("NoPanic").reason!, /executed the statements at .*\.variant\.ts:3;/);
+  assert.match(result("NoPanic").reason!, /the statements at .*\.variant\.ts:4 never ran/);
+  assert.match(report.results.at(-1)!.notes![0]!, /no exhaustive search or proof .*:3, 4/);
 });
 
 test("the proof covers a change to pre-votes, which its abstraction omits", async () => {

@@ -9,7 +9,7 @@ import { once } from "es-toolkit";
 
 import { replay } from "../../../checker/api.ts";
 import type { Method } from "../../../checker/methods/method.ts";
-import { longRandomSearch } from "../../../checker/methods/sampling/method.ts";
+import { randomSearch } from "../../../checker/methods/sampling/method.ts";
 import { termByTermProof } from "../../../checker/methods/proofs/any-network/method.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
@@ -73,7 +73,7 @@ const unsafeModules = {
   ],
 };
 
-test("random schedules find a short trace for every unsafe module, and it replays", async () => {
+test("the random search finds a short trace for every unsafe module, and it replays", async () => {
   const listed = Object.values(unsafeModules).flat();
   assert.deepEqual(
     listed.map((name) => `${name}.variant.mjs`).sort(),
@@ -81,11 +81,7 @@ test("random schedules find a short trace for every unsafe module, and it replay
   );
   for (const [property, names] of Object.entries(unsafeModules)) {
     for (const name of names) {
-      const { findings } = await runMethod(
-        longRandomSearch,
-        resolveModule(`unsafe/${name}`),
-        property,
-      );
+      const { findings } = await runMethod(randomSearch, resolveModule(`unsafe/${name}`), property);
       const trace = findings[0]?.trace ?? assert.fail(`${name}: no violation`);
       assert.ok(replay(trace).ok, name);
       assert.ok(trace.steps.length <= 80, name);
@@ -95,7 +91,7 @@ test("random schedules find a short trace for every unsafe module, and it replay
 
 test("a duplicated vote that is counted twice is unsafe with five members", async () => {
   const variant = resolveModule("safe/duplicate-vote");
-  const { findings } = await runMethod(longRandomSearch, variant, "ElectionSafety", { members: 5 });
+  const { findings } = await runMethod(randomSearch, variant, "ElectionSafety", { members: 5 });
   assert.equal(replay(findings[0]!.trace!).ok, true);
 });
 
@@ -154,7 +150,7 @@ test("a module that holds is reported with the seed and the number of tested ste
   assert.equal(code, 0);
   const text = out.replaceAll(/\s+/g, " ");
   assert.match(text, /assumptions about this code were tested on [\d,]+ steps, not proved/);
-  assert.match(text, /random schedules, 150 executions \(--seed 5\)/);
+  assert.match(text, /random search, [\d,]+ steps \(--seed 5\)/);
 });
 
 test("an invariant that is vacuous on any network gives exit code 3", async () => {

@@ -45,7 +45,7 @@ function patchLibrary(context: TestContext, ...edits: readonly Edit[]): string {
 // The unchanged library is compared with the model on every transition, and any difference causes
 // exit code 2.
 
-/** The only option of a plain check here. It keeps the verdicts independent of the machine's speed. */
+/** The only option of a default check here. It keeps the verdicts independent of the machine's speed. */
 const noTimeLimit = "--max-seconds 3600";
 
 test("without PreVote, the library has a replayable livelock when a member rejoins", async (context) => {
@@ -59,19 +59,19 @@ test("without PreVote, the library has a replayable livelock when a member rejoi
   assert.equal((await runQuorate("replay", trace, "--variant", variant)).code, 0);
 });
 
-test("with PreVote, the library passes the plain check and agrees with etcd-3.7 on every step", async () => {
+test("with PreVote, the library passes the default check and agrees with etcd-3.7 on every step", async () => {
   const { code, report, result } = await runCheckAndParseReport("etcd-library", noTimeLimit);
   assert.equal(code, 0);
-  assert.ok(report.results.every(({ verdict }) => verdict === "holds"));
+  assert.ok(report.results.every(({ verdict, optional }) => verdict === "holds" || optional));
   assert.equal(result("ElectionRounds").worst, 1);
 });
 
-test("without PreVote, the library agrees with etcd-3.7 on wide schedules", async () => {
+test("without PreVote, the library agrees with etcd-3.7 in the random search", async () => {
   const questions = resolveQuestions("etcd-library+no-prevote", {}).filter(
     ({ scope }) => scope.kind === "sample",
   );
   const { results, explorations } = await check(questions, new Budget());
-  assert.deepEqual(results, []);
+  assert.ok(results.every(({ optional }) => optional));
   assert.ok(explorations[0]!.states > 5000);
 });
 
@@ -94,7 +94,7 @@ const bugs: readonly (readonly [name: string, property: string, edit: Edit])[] =
 ];
 
 for (const [name, property, edit] of bugs) {
-  test(`the plain check finds a bug in a patched library: ${name}`, async (context) => {
+  test(`the default check finds a bug in a patched library: ${name}`, async (context) => {
     const { code, result } = await runCheckAndParseReport(patchLibrary(context, edit), noTimeLimit);
     assert.equal(result(property).verdict, "violated");
     assert.equal(code, 1);

@@ -9,8 +9,7 @@ import { Budget } from "../../../checker/explore/budget.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 import { safetyProperties as properties } from "../../../checker/properties/properties.ts";
 import { isPlainDataEqual } from "../../../checker/methods/sampling/plain-data.ts";
-import { generatePlans, runPlan } from "../../../checker/methods/sampling/random.ts";
-import { ScheduleRunner } from "../../../checker/methods/sampling/runner.ts";
+import { RandomSearch } from "../../../checker/methods/sampling/random-search.ts";
 import type {
   ConcreteTimeoutStepFunction,
   StepFunctionCall,
@@ -25,11 +24,20 @@ const sampling = scope;
 async function assertRandomRunsAreSafe(step: ConcreteTimeoutStepFunction): Promise<void> {
   // The proof tests its assumptions on the executions of the default seed, so use others.
   const seed = sampling.seed + 1;
-  const plans = await generatePlans({ ...sampling, setup, seed, electionTicks: [2, 2, 3] });
-  for (let i = 0; i < Number(process.env["QUORATE_EXECUTIONS"]); i += 1) {
-    const plan = plans.next().value;
-    assert.equal(runPlan(new ScheduleRunner(plan.start, step, properties), plan).violated, null);
-  }
+  const steps = { checked: step, lean: step, base: null };
+  const maxSteps = 400 * Number(process.env["QUORATE_EXECUTIONS"]);
+  const request = {
+    ...sampling,
+    setup,
+    seed,
+    electionTicks: [2, 2, 3],
+    properties,
+    steps,
+    maxSteps,
+  };
+  const search = new RandomSearch(request, new Budget());
+  await search.run();
+  assert.equal(search.counterexamples.size, 0);
 }
 
 /** The switch that the instrumented sources call. The worker's version also flags the mutant. */

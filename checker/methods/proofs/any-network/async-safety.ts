@@ -8,12 +8,15 @@ import type { Trace } from "../../../../traces/format/documents.ts";
 import type { Budget, SearchStopReason } from "../../../explore/budget.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
-import { createRandomChooser, generatePlans, listNotableTerms } from "../../sampling/random.ts";
-import type { SamplingOptions } from "../../sampling/random.ts";
+import { Dice } from "../../sampling/dice.ts";
+import { generateExecutions } from "../../sampling/random.ts";
+import { listNotableTerms } from "../../sampling/starts.ts";
+import type { SamplingOptions } from "../../sampling/starts.ts";
 import { ScheduleRunner } from "../../sampling/runner.ts";
 import { shrinkCounterexample } from "../../sampling/shrink.ts";
-import { recordCounterexample } from "../../sampling/trace.ts";
+import { recordCounterexamples } from "../../sampling/trace.ts";
 import { runWithoutCoverage } from "../../../variants/coverage.ts";
+import { loadVariantSteps } from "../../../variants/load.ts";
 import type { ConcreteTimeoutStepFunction } from "../../../variants/step-call.ts";
 import { AbstractProtocol } from "./abstract-protocol.ts";
 import type { BrokenAssumption } from "./assumptions.ts";
@@ -66,7 +69,7 @@ const auditSize = { realSteps: 7500, madeUpSteps: 15_000 };
 
 /**
  * Limits on the confirmation of suspected violations: the boundaries examined per invariant, and
- * the concrete actions tried per member, in one attempt and in all of them. Random schedules take
+ * the concrete actions tried per member, in one attempt and in all of them. The random search takes
  * over where these limits end.
  */
 const confirmationLimits = { boundaries: 8, actionsPerAttempt: 8000, actions: 16_000 };
@@ -90,15 +93,14 @@ export async function checkAsyncSafety(
   const { setup, step, maxEntries, seed, effort } = request;
   const scale = maxEntries * effort;
   const protocol = new AbstractProtocol(resolveSetupRules(setup), step);
-  const choose = await createRandomChooser(seed);
-  const audit = new SimulationAudit(protocol, maxEntries, listNotableTerms(setup), choose);
+  const audit = new SimulationAudit(protocol, maxEntries, listNotableTerms(setup), new Dice(seed));
   // The executions go first, because they find most refinements before any search is wasted.
-  for (const plan of await generatePlans(request)) {
+  for (const { states } of generateExecutions(request, audit.testRealStep)) {
+    audit.noteExercised(states.at(-1)!.nodes);
     // Try for longer to exercise every invariant, in case elections rarely succeed.
     const maxSteps = auditSize.realSteps * scale * (audit.unexercised.length > 0 ? 3 : 1);
     if (audit.steps >= maxSteps || audit.brokenAssumption !== null) break;
     if ((await budget.poll()) !== null) break;
-    audit.testExecution(plan);
   }
 
   for (;;) {
@@ -152,9 +154,10 @@ async function searchAbstraction(
     if (tried.has(boundary) || tried.size >= confirmationLimits.boundaries) return;
     if (allowance.actions <= 0) return;
     tried.add(boundary);
-    const trace = await findTrace(request, local, boundary, property, allowance, budget);
-    if (trace !== null) counterexamples.set(property, trace);
-    if (trace !== null || allowance.actions <= 0 || tried.size === confirmationLimits.boundaries)
+    const traces = await findTraces(request, local, boundary, property, allowance, budget);
+    for (const [violated, trace] of traces)
+      if (!counterexamples.has(violated)) counterexamples.set(violated, trace);
+    if (traces.size > 0 || allowance.actions <= 0 || tried.size === confirmationLimits.boundaries)
       lastState = Math.min(lastState, search.states + statesAfterViolation);
   }
 
@@ -178,14 +181,14 @@ async function searchAbstraction(
  * in Figure 8 of the Raft paper requires that limit. The actions that it tries are deducted from
  * `allowance`.
  */
-async function findTrace(
-  { setup, step }: AsyncSafetyRequest,
+async function findTraces(
+  { setup, step, properties }: AsyncSafetyRequest,
   local: MemberReachableStatesCache,
   boundary: ClusterStateAtTermStart,
   property: ClusterInvariant,
   allowance: { actions: number },
   budget: Budget,
-): Promise<Trace | null> {
+): Promise<ReadonlyMap<ClusterInvariant, Trace>> {
   const goals = await planCounterexampleGoalPerTerm(local, boundary, property, budget);
   for (const oneEntryPerAppend of [false, true]) {
     const scenario = { ...setup.scenario, oneEntryPerAppend };
@@ -197,7 +200,11 @@ async function findTrace(
     allowance.actions -= concretizer.actions;
     if (schedule === null) continue;
     const found = { start, schedule, property };
-    return recordCounterexample(await shrinkCounterexample(found, setup, step, budget), step);
+    const shrunk = await shrinkCounterexample(found, setup, step, budget);
+    return recordCounterexamples(shrunk, properties, {
+      ...loadVariantSteps(setup.variant),
+      checked: step,
+    });
   }
-  return null;
+  return new Map();
 }

@@ -11,10 +11,13 @@ import { checkAsyncSafety } from "./async-safety.ts";
 import type { AsyncSafetyOutcome } from "./async-safety.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
-import { assertCovered, selectProperties } from "../../method.ts";
+import { assertCovered, ProofFailure, selectProperties } from "../../method.ts";
 import type { Finding, Method } from "../../method.ts";
 
 const { memberFaults, messageFaults, asynchrony } = featureGroups;
+
+/** Bounds a proof of the default size that the user did not ask for. etcd needs 379 states. */
+const maxOptionalStates = 1500;
 
 export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
   name: "term-by-term",
@@ -22,10 +25,23 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
   scopes: ["anyNetwork"],
   plan: (question) => [selectProperties(question, "safety")],
 
-  async run({ setup, scope, properties }, budget) {
+  async run({ setup, scope, properties, optional }, budget) {
     assertCovered(setup, [...memberFaults, ...messageFaults, ...asynchrony, "proposals", "module"]);
     const request = { ...scope, setup, properties, step: loadStepFunction(setup.variant) };
-    const outcome = await checkAsyncSafety(request, budget);
+    const isSmall = setup.scenario.members <= 3 && scope.maxEntries <= 2;
+    const limit = Math.min(
+      optional && isSmall ? maxOptionalStates : Infinity,
+      budget.limits.maxStates,
+    );
+    const outcome = await checkAsyncSafety(request, budget.with({ maxStates: limit }));
+    if (
+      outcome.stopReason === "states" &&
+      limit < budget.limits.maxStates &&
+      outcome.suspected.length === 0
+    )
+      throw new ProofFailure(
+        `it needs more than ${limit} states; ask for it with --property safety`,
+      );
     const { states, transitions, depth, frontier, stopReason, testedSteps } = outcome;
     const steps = formatWithThousandsSeparators(testedSteps);
     const note = `the proof's assumptions about this code were tested on ${steps} steps, not proved`;

@@ -19,9 +19,8 @@ import { relabelInput, relabelMessage, relabelNode } from "../../../../model/red
 import type { MemberPermutation, Relabeling } from "../../../../model/reductions/relabel.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
-import { runPlan } from "../../sampling/random.ts";
-import type { Chooser, RandomPlan } from "../../sampling/random.ts";
-import { observeNode, ScheduleRunner, unreadSharedState } from "../../sampling/runner.ts";
+import type { Dice } from "../../sampling/dice.ts";
+import { observeNode, unreadSharedState } from "../../sampling/runner.ts";
 import { addCoverage, recordCoverage, runWithoutCoverage } from "../../../variants/coverage.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../../variants/step-call.ts";
 import { copyTimers, kindOf } from "./abstract-protocol.ts";
@@ -58,44 +57,46 @@ export class SimulationAudit {
   readonly #callsByRole = new Map<string, StepFunctionCall[]>();
   /** The messages of the random executions, by type and by whether they reject. */
   readonly #messagesByKind = new Map<string, Message[]>();
+  readonly #rotations: readonly MemberPermutation[];
 
   constructor(
     readonly protocol: AbstractProtocol,
     readonly maxEntries: number,
     readonly notableTerms: readonly number[],
-    readonly choose: Chooser,
+    readonly dice: Dice,
   ) {
     this.coverage = protocol.rules.module === undefined ? null : new BoundCoverage(maxEntries);
+    const { members } = protocol.rules;
+    this.#rotations = members.map((_, i) => members.map((_, j) => (i + j) % members.length));
   }
 
   /**
-   * Tests every step of a random execution. The search represents many steps, such as those of a
+   * Takes and tests a step of a random execution. The search represents many steps, such as those of a
    * pre-candidate, only by their counterparts. A real step within the bound on logs therefore counts
    * as executed by the proof, which fails unless the search has explored its effect.
    */
-  testExecution(plan: RandomPlan): void {
+  readonly testRealStep: ConcreteTimeoutStepFunction = (node, input, rules) => {
     const { protocol } = this;
-    const { members } = protocol.rules;
-    const rotations = members.map((_, i) => members.map((_, j) => (i + j) % members.length));
-    const step: ConcreteTimeoutStepFunction = (node, input, rules) => {
-      const [result, executed] = recordCoverage(() => protocol.step(node, input, rules));
-      const call = { node, input, rules, result };
-      if (countEntries(call) <= this.maxEntries) addCoverage(executed.statements, executed.differs);
-      protocol.recordOwnValue(call.result.node);
-      this.coverage?.record(call, "real");
-      append(this.#callsByRole, node.role, call);
-      for (const message of call.result.sent) {
-        if (lastIndexOfEntries(message.entries, message.index) <= this.maxEntries + 1)
-          append(this.#messagesByKind, `${message.type} ${message.reject}`, message);
-      }
-      // The counterpart of a later pre-vote includes this tick, under any name of the member.
-      const startsPreVote = input.kind === "tick" && call.result.node.role !== node.role;
-      for (const ids of startsPreVote ? rotations : [this.#pick(protocol.renamings)])
-        this.#test(call, ids);
-      return call.result;
-    };
-    const runner = new ScheduleRunner(plan.start, step, []);
-    const localStates = runPlan(runner, plan).nodes.map(observeNode);
+    const [result, executed] = recordCoverage(() => protocol.step(node, input, rules));
+    const call = { node, input, rules, result };
+    if (countEntries(call) <= this.maxEntries) addCoverage(executed.statements, executed.differs);
+    protocol.recordOwnValue(call.result.node);
+    this.coverage?.record(call, "real");
+    append(this.#callsByRole, node.role, call);
+    for (const message of call.result.sent) {
+      if (lastIndexOfEntries(message.entries, message.index) <= this.maxEntries + 1)
+        append(this.#messagesByKind, `${message.type} ${message.reject}`, message);
+    }
+    // The counterpart of a later pre-vote includes this tick, under any name of the member.
+    const startsPreVote = input.kind === "tick" && call.result.node.role !== node.role;
+    const renamings = startsPreVote ? this.#rotations : [this.dice.pick(protocol.renamings)];
+    for (const ids of renamings) this.#test(call, ids);
+    return call.result;
+  };
+
+  /** Notes the invariants that a state of a random execution exercises. */
+  noteExercised(nodes: readonly NodeState[]): void {
+    const localStates = nodes.map(observeNode);
     this.unexercised = this.unexercised.filter(
       ({ relevant }) => !relevant({ localStates, shared: unreadSharedState }),
     );
@@ -116,10 +117,13 @@ export class SimulationAudit {
     const messages = [...this.#messagesByKind.values()];
     for (let i = 0; i < count && this.brokenAssumption === null; i += 1) {
       if (i % 2 === 0 || messages.length === 0) {
-        const { node, input } = this.#pick(this.#pick(steps));
+        const { node, input } = this.dice.pick(this.dice.pick(steps));
         this.#testInVariation(node, input);
       } else {
-        this.#testOmittedMessage(this.#pick(this.#pick(nodes)), this.#pick(this.#pick(messages)));
+        this.#testOmittedMessage(
+          this.dice.pick(this.dice.pick(nodes)),
+          this.dice.pick(this.dice.pick(messages)),
+        );
       }
       yield;
     }
@@ -131,23 +135,23 @@ export class SimulationAudit {
    */
   #testOmittedMessage(node: NodeState, sent: Message): void {
     const isOmittedInTerm = isAssumedAlwaysInFlight(sent) || sent.type === "MsgVote";
-    const offset = this.#pick(isOmittedInTerm ? [-2, -1, 0, 0, 0, 1, 1, 2] : [-2, -1, 1, 2]);
+    const offset = this.dice.pick(isOmittedInTerm ? [-2, -1, 0, 0, 0, 1, 1, 2] : [-2, -1, 1, 2]);
     const term = currentTermPlaceholder + offset;
     // The earlier terms that the message refers to become ranks, or the terms just before its own.
     const earlier = listLogTerms([], [sent]).filter((logTerm) => logTerm < sent.term);
-    const first = this.choose(2) === 0 ? 1 + this.choose(2) : term - earlier.length;
+    const first = this.dice.roll(2) === 0 ? 1 + this.dice.roll(2) : term - earlier.length;
     const message = relabelMessage(sent, {
       termOf: () => term,
       entryTermOf: (logTerm) => (logTerm < sent.term ? first + earlier.indexOf(logTerm) : term),
     });
-    const from = this.#pick(listPeerIds(node, this.protocol.rules));
+    const from = this.dice.pick(listPeerIds(node, this.protocol.rules));
     this.#testInVariation(node, createDeliveryInput({ ...message, from, to: node.id }));
   }
 
   #testInVariation(abstractNode: NodeState, abstractInput: InputWithoutTimeoutDraws): void {
     const { protocol } = this;
     const calls = this.#callsByRole.get(abstractNode.role) ?? this.#callsByRole.get("follower")!;
-    const real = this.#pick(calls);
+    const real = this.dice.pick(calls);
     const relabeling = this.#chooseRelabeling(abstractNode, abstractInput);
     const node = { ...relabelNode(copyTimers(real.node, abstractNode), relabeling) };
     node.progress = node.progress.map((peer) =>
@@ -156,7 +160,8 @@ export class SimulationAudit {
     if (node.role === "candidate" || node.role === "preCandidate")
       node.votes = this.#chooseVotes(node);
     // Prefer the latest value, so that a counter gets higher than in any of the executions.
-    const own = this.choose(4) === 0 ? protocol.ownValues.at(-1) : this.#pick(protocol.ownValues);
+    const own =
+      this.dice.roll(4) === 0 ? protocol.ownValues.at(-1) : this.dice.pick(protocol.ownValues);
     if (own !== undefined) node.own = own;
 
     const input = relabelInput(withTimeoutDraws(abstractInput, real.input.draws), relabeling);
@@ -176,23 +181,24 @@ export class SimulationAudit {
     const spaced = new Map<Term, number>();
     let last = 0;
     for (const term of terms.sort((a, b) => a - b)) {
-      if (!spaced.has(term)) spaced.set(term, (last += this.#pick(termGaps)));
+      if (!spaced.has(term)) spaced.set(term, (last += this.dice.pick(termGaps)));
     }
-    const anchor = this.choose(2) === 0 ? this.#pick(this.notableTerms) : this.choose(200);
-    const shift = Math.max(0, anchor - spaced.get(this.#pick(terms))!);
+    const anchor =
+      this.dice.roll(2) === 0 ? this.dice.pick(this.notableTerms) : this.dice.roll(200);
+    const shift = Math.max(0, anchor - spaced.get(this.dice.pick(terms))!);
     const map = (term: Term): number => spaced.get(term)! + shift;
-    return { permutation: this.#pick(this.protocol.renamings), termOf: map, entryTermOf: map };
+    return { permutation: this.dice.pick(this.protocol.renamings), termOf: map, entryTermOf: map };
   }
 
   #chooseFlowControl(peer: PeerProgress, { log }: NodeState): PeerProgress {
     const unacknowledged = Math.max(0, lastIndex(log) - peer.match);
-    const sent = asLogIndex(peer.match + this.choose(unacknowledged + 1));
-    const isReplicating = this.choose(2) === 0;
+    const sent = asLogIndex(peer.match + this.dice.roll(unacknowledged + 1));
+    const isReplicating = this.dice.roll(2) === 0;
     const copy = { ...peer };
     copy.state = isReplicating ? "replicate" : "probe";
     copy.next = incrementIndex(sent);
-    copy.paused = !isReplicating && this.choose(2) === 0;
-    copy.recentActive = this.choose(2) === 0;
+    copy.paused = !isReplicating && this.dice.roll(2) === 0;
+    copy.recentActive = this.dice.roll(2) === 0;
     copy.inflights = isReplicating && sent > peer.match ? [sent] : [];
     return copy;
   }
@@ -204,8 +210,8 @@ export class SimulationAudit {
       const vote = votes.find((known) => known.from === from);
       if (vote !== undefined) return vote;
       if (from === id) return role === "preCandidate" ? { from, granted: true } : [];
-      if (this.choose(3) !== 0) return [];
-      return { from, granted: role === "preCandidate" && this.choose(2) === 0 };
+      if (this.dice.roll(3) !== 0) return [];
+      return { from, granted: role === "preCandidate" && this.dice.roll(2) === 0 };
     });
   }
 
@@ -215,10 +221,6 @@ export class SimulationAudit {
     if (runWithoutCoverage(() => simulateStep(this.protocol, call, ids))) return;
     const name = obeysTermOrder(call.node, call.result) ? "simulation" : "termOrder";
     this.brokenAssumption = { name, step: call };
-  }
-
-  #pick<Item>(items: readonly Item[]): Item {
-    return items[this.choose(items.length)]!;
   }
 }
 

@@ -152,7 +152,7 @@ test("applies only if every fair execution satisfies the assumptions", () => {
   assert.ok(!applies({ preVote: true }, "mutant:minority-quorum"));
 });
 
-test("only a plain check asks about any state, with the largest covered delay", () => {
+test("only a default check asks about any state, with the largest covered delay", () => {
   const findScope = (options: ModelOptions) =>
     resolveQuestions("etcd-3.6", options).find(({ scope }) => scope.kind === "anyState")?.scopeName;
   assert.equal(findScope({ members: 5, electionTick: 10 }), "any state, delay 3, 5 members");

@@ -20,7 +20,7 @@ import { check } from "../../../support/api.ts";
 import { resolveQuestions } from "../../../../checker/check/questions.ts";
 import { isVerified, search, testDefaultCheckOnMutants } from "./async-safety.support.ts";
 
-test("a check on the async network runs only random schedules and the proof, and reports maxEntries and the seed", async () => {
+test("a check on the async network runs only the random search and the proof, and reports maxEntries and the seed", async () => {
   const { checks, results, explorations } = await check({
     variant: "etcd-3.5",
     network: "async",
@@ -30,7 +30,7 @@ test("a check on the async network runs only random schedules and the proof, and
   assert.deepEqual(
     explorations.map(({ method, seed }) => [method, seed]),
     [
-      ["random-schedules", 7],
+      ["random-search", 7],
       ["term-by-term", undefined],
     ],
   );

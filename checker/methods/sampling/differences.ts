@@ -1,0 +1,149 @@
+/**
+ * Compares a variant's steps with those of its base, and saves states in which they differed. If the
+ * base is safe, every violation follows such a step. The states are grouped by the kind of
+ * difference and by the situation of the cluster, so that a rare one is resumed as often as a
+ * common one.
+ */
+
+import type { RaftStepResult } from "../../../model/raft/inputs.ts";
+import { lastIndex } from "../../../model/raft/log.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+import { findFirstLogConflict } from "../../properties/invariants.ts";
+import type { StepFunctionCall } from "../../variants/step-call.ts";
+import type { Dice } from "./dice.ts";
+import { isPlainDataEqual } from "./plain-data.ts";
+import { isRare } from "./random.ts";
+import type { Nemesis } from "./random.ts";
+
+const outputs = ["sent", "readStates", "panic"] as const;
+
+/** The state of a member, except for a module's own, which matters only through its effects. */
+const nodeFields = [
+  ...(["role", "term", "vote", "lead", "commit", "log", "applied", "progress", "votes"] as const),
+  ...(["reads", "pendingConfIndex", "leadTransferee"] as const),
+  ...(["electionElapsed", "heartbeatElapsed", "timeout"] as const),
+];
+
+/** Names the outputs and the fields of the member in which two results differ. */
+export function listDifferences(result: RaftStepResult, base: RaftStepResult): string[] {
+  if (result === base) return [];
+  return [
+    ...outputs.filter((name) => !isPlainDataEqual(result[name], base[name])),
+    ...nodeFields.filter((name) => !isPlainDataEqual(result.node[name], base.node[name])),
+  ];
+}
+
+/** Returns the last index up to which the logs of two members agree. */
+export function findLastCommonIndex({ log: a }: NodeState, { log: b }: NodeState): number {
+  const end = Math.min(lastIndex(a), lastIndex(b));
+  return (findFirstLogConflict(a, b, end)?.first ?? end + 1) - 1;
+}
+
+/** Tests whether a member lacks an entry that another one has committed. */
+export const lacksCommittedEntry = (node: NodeState, other: NodeState): boolean =>
+  node !== other && findLastCommonIndex(node, other) < other.commit;
+
+/** Returns a member with the highest commit index. */
+export const findMostCommitted = (nodes: readonly NodeState[]): NodeState =>
+  nodes.reduce((best, node) => (node.commit > best.commit ? node : best));
+
+/** Classifies a delivery by its type, its relative term, and whether the receiver is a leader. */
+const classifyDelivery = ({ term, role }: NodeState, message: Message): string =>
+  `${message.type} ${Math.sign(message.term - term)} ${role === "leader"}`;
+
+/** Classifies a cluster as one member sees it, by the facts on which Raft's safety depends. */
+function classifySituation(nodes: readonly NodeState[], own: NodeState, sender = own): number {
+  const best = findMostCommitted(nodes);
+  const ownEnd = lastIndex(own.log);
+  const behind = nodes.filter((node) => node !== own && findLastCommonIndex(node, own) < ownEnd);
+  const leaders = nodes.filter(({ role }) => role === "leader");
+  const changes = own.log.runs.filter(({ change, last }) => change && last > own.commit);
+  const overestimatesPeer = (leader: NodeState): boolean =>
+    leader.progress.some(({ id, match }) => {
+      const peer = nodes[id - 1]!;
+      return peer.term <= leader.term && match > findLastCommonIndex(leader, peer);
+    });
+  return [
+    leaders.length > 0,
+    leaders.length > 1,
+    leaders.some(overestimatesPeer),
+    changes.length > 0,
+    changes.length > 1,
+    nodes.some(({ term }) => term > own.term),
+    behind.some((node) => findLastCommonIndex(node, own) < lastIndex(node.log)),
+    2 * behind.length >= nodes.length,
+    own.commit < best.commit,
+    lacksCommittedEntry(own, best),
+    lacksCommittedEntry(sender, best),
+  ].reduce((key, fact) => 2 * key + Number(fact), nodes.length);
+}
+
+/** A sample of the states with one kind of difference in one situation. */
+interface Group {
+  readonly states: Nemesis[];
+  hits: number;
+  resumptions: number;
+}
+
+const statesPerGroup = 4;
+
+/** The most actions that lead to a saved state. It keeps counterexamples quick to shrink. */
+const maxActions = 400;
+
+export class SavedDifferences {
+  /** The groups of each kind of difference, by situation. */
+  readonly #kinds = new Map<string, Map<number, Group>>();
+  readonly #deliveries = new Set<string>();
+
+  constructor(readonly dice: Dice) {}
+
+  /** The number of kinds of difference. */
+  get size(): number {
+    return this.#kinds.size;
+  }
+
+  /** Considers the state after a step whose result differed from `base`. */
+  add(nemesis: Nemesis, { node, input, result }: StepFunctionCall, base: RaftStepResult): void {
+    const { nodes, length } = nemesis.execution;
+    if (length > maxActions) return;
+    const message = input.kind === "deliver" ? input.message : undefined;
+    const cause = message ? classifyDelivery(node, message) : `${input.kind} ${"change" in input}`;
+    if (message) this.#deliveries.add(cause);
+    const directions = [
+      lastIndex(result.node.log) - lastIndex(base.node.log),
+      result.node.commit - base.node.commit,
+      result.sent.length - base.sent.length,
+    ].map(Math.sign);
+    const kind = `${cause} ${node.role} ${listDifferences(result, base).join()} ${directions.join()}`;
+    const groups = this.#kinds.get(kind) ?? new Map<number, Group>();
+    const situation = classifySituation(nodes, result.node, message && nodes[message.from - 1]);
+    const group = groups.get(situation) ?? { states: [], hits: 0, resumptions: 0 };
+    this.#kinds.set(kind, groups.set(situation, group));
+
+    // This is reservoir sampling, but it keeps admitting new states, unless they are much deeper.
+    const { states } = group;
+    group.hits += 1;
+    const isFull = states.length === statesPerGroup;
+    const slot = isFull ? this.dice.roll(Math.min(group.hits, 64)) : states.length;
+    if (!isFull || length < (states[slot]?.execution.length ?? -Infinity) + 40)
+      states[slot] = nemesis.fork();
+  }
+
+  /** Picks a kind of difference, the rarer of two of its situations, and one of their states. */
+  pick(): Nemesis {
+    const { dice } = this;
+    const groups = [...dice.pick([...this.#kinds.values()]).values()];
+    const [a, b] = [dice.pick(groups), dice.pick(groups)];
+    const group = a.hits + a.resumptions < b.hits + b.resumptions ? a : b;
+    group.resumptions += 1;
+    return dice.pick(group.states);
+  }
+
+  /** Lists the delayed messages that are rare, or resemble one whose delivery has made a difference. */
+  listPromisingMessages({ delayed, execution: { nodes } }: Nemesis): Message[] {
+    return delayed.filter(
+      (m) => isRare(m) || this.#deliveries.has(classifyDelivery(nodes[m.to - 1]!, m)),
+    );
+  }
+}

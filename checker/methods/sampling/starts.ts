@@ -1,0 +1,105 @@
+/** Draws the initial state of a random execution: its timers, terms, size, logs and membership. */
+
+import { defaultMemberIdentities } from "../../../model/cluster/scenarios.ts";
+import type { InitialMemberSpec, Scenario } from "../../../model/cluster/scenarios.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { VersionRules } from "../../../model/raft/rules.ts";
+import { listTermConstants } from "../../variants/load.ts";
+import type { Sampling } from "../method.ts";
+import type { Dice } from "./dice.ts";
+import type { ScheduleStart } from "./runner.ts";
+
+/** The executions to sample, and the seed that selects the sample. */
+export interface SamplingOptions extends Sampling {
+  /** The bootstrap scenario on an asynchronous network that reorders messages. */
+  readonly setup: ModelSetup;
+  /**
+   * The sizes of clusters that also have long logs and every kind of request. If it is absent,
+   * executions start as `setup` does, and their only requests are writes.
+   */
+  readonly sizes?: readonly number[];
+}
+
+/** The maximum length of an initial log. Entries before these are compacted. */
+const maxInitialEntries = 200;
+
+/** The maximum lag of a member that gets one entry per append, which takes two steps per entry. */
+const maxSlowLag = 10;
+
+const roundTerms = [10, 100, 1000, 2 ** 7, 2 ** 8, 2 ** 16, 2 ** 31, 2 ** 32];
+
+/**
+ * Lists the terms at which a step function is most likely to change its behavior: round numbers,
+ * and the constants in a module's source.
+ */
+export const listNotableTerms = ({ variant }: ModelSetup): number[] => [
+  ...roundTerms,
+  ...listTermConstants(variant).filter((term) => term >= roundTerms[0]!),
+];
+
+/** Tests whether the built-in rules serve no stale read, however the clocks drift. */
+export const hasSafeReads = ({ readOnly, earlyRead, repeatedRead }: VersionRules): boolean =>
+  readOnly !== "leaseBased" && earlyRead !== "answered" && repeatedRead !== "sameId";
+
+/** Draws a start. A budget of 1 in its scenario allows any number of requests of that kind. */
+export function drawStart(options: SamplingOptions, dice: Dice): ScheduleStart {
+  const { setup, electionTicks, sizes } = options;
+  // Start just below notable numbers too, so that the execution crosses them.
+  const drawNumber = (): number =>
+    dice.pick([0, dice.roll(200), dice.pick(listNotableTerms(setup)) - dice.roll(5)]);
+  let scenario: Scenario = {
+    ...setup.scenario,
+    term: drawNumber(),
+    electionTick: dice.pick(electionTicks),
+    oneEntryPerAppend: dice.happens(50),
+  };
+  if (sizes !== undefined) {
+    const reads = Number(hasSafeReads(setup.variant.rules));
+    const budgets = { ...scenario.budgets, reads, transfers: 1, compactions: 1 };
+    scenario = drawCluster({ ...scenario, budgets, members: dice.pick(sizes) }, drawNumber(), dice);
+  }
+  return { setup: { ...setup, scenario }, draw: dice.roll(2 ** 30) };
+}
+
+/** Gives the members logs that end at index `last`, and sometimes a membership that can change. */
+function drawCluster(empty: Scenario, last: number, dice: Dice): Scenario {
+  const { members, term, budgets, oneEntryPerAppend } = empty;
+  const identities = defaultMemberIdentities(members);
+  const maxLag = dice.pick([0, 3, oneEntryPerAppend ? maxSlowLag : 2 * maxInitialEntries]);
+  // Only the last member lags, so a majority has the committed entries.
+  const lag = members > 2 ? dice.roll(maxLag + 1) : 0;
+  const cluster = identities.map(({ node, name }) =>
+    createFollower(name, term + 1, node === members ? last - lag : last),
+  );
+  const description = "A cluster that the random search has drawn.";
+  const ids = identities.map(({ node }) => node);
+  const fixed = {
+    ...empty,
+    targets: ids,
+    name: "random-search",
+    description,
+    ...(last > 0 && { cluster }),
+  };
+  if (dice.happens(60)) return fixed;
+  const voters = ids.slice(0, Math.max(2, members - dice.pick([0, 1, 2, 2])));
+  return {
+    ...fixed,
+    budgets: { ...budgets, reconfigurations: 1 },
+    voters,
+    learners: ids.slice(voters.length, voters.length + dice.pick([0, 1, 2, 2])),
+    removedMembers: "keep-running",
+  };
+}
+
+/** Describes a follower whose log ends at index `last`, if that is positive, and is committed. */
+const createFollower = (name: string, term: number, last: number): InitialMemberSpec => ({
+  name,
+  condition: "up",
+  role: "follower",
+  term,
+  vote: 0,
+  lead: 0,
+  commit: Math.max(0, last),
+  log: last > 0 ? [{ term, last }] : [],
+  compacted: Math.max(0, last - maxInitialEntries),
+});

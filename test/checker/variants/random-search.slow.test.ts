@@ -1,0 +1,136 @@
+/** Tests the random search of a default check, mostly on modules whose changes lie beyond the proof. */
+
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { minBy } from "es-toolkit";
+
+import { replay } from "../../../checker/api.ts";
+import { describeAssumptions } from "../../../checker/check/assumptions.ts";
+import { check } from "../../../checker/check/check.ts";
+import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
+import type { Question } from "../../../checker/methods/method.ts";
+import type { Property } from "../../../checker/properties/properties.ts";
+import { randomSearch } from "../../../checker/methods/sampling/method.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { resolveVariant } from "../../../checker/check/options/setup.ts";
+import { resolveProperties } from "../../../checker/check/options/user-files.ts";
+import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
+import { formatCounterexample } from "../../../traces/render/counterexample.ts";
+
+const findCase = (path: string): string => fileURLToPath(new URL(`cases/${path}`, import.meta.url));
+
+const readLocal = "default-check/read-local.variant.mjs";
+
+function resolveSample(path: string, effort = 1): Question<Property, "sample"> {
+  const { scope, ...question } = resolveQuestions(findCase(path), {})[0]!;
+  assert.equal(scope.kind, "sample");
+  return { ...question, scope: { ...scope, effort } };
+}
+
+const unsafe = readdirSync(findCase("default-check")).map((name) => `default-check/${name}`);
+
+for (const path of [...unsafe, "safe/duplicate-vote.variant.mjs"]) {
+  test(`${path} has a short counterexample that replays, and marks where it differs`, async () => {
+    const { results, traces } = await check([resolveSample(path)], new Budget());
+    assert.equal(computeCheckExitCode(results), 1);
+    assert.equal("LinearizableReads" in traces || !path.includes("read"), true);
+    const trace = minBy(Object.values(traces), ({ steps }) => steps.length)!;
+    assert.ok(replay(trace).ok);
+    assert.ok(trace.steps.length <= 100, `${trace.steps.length} steps`);
+    assert.ok(trace.steps.some(({ differs }) => differs !== undefined));
+  });
+}
+
+test("every invariant is evaluated on a counterexample", async () => {
+  const question = resolveSample("default-check/forget-vote.variant.ts");
+  const { traces } = await check([question], new Budget());
+  assert.ok("ElectionSafety" in traces);
+  const text = formatCounterexample(traces["VoteOncePerTerm"]!).join(" ");
+  assert.match(text, /differs/);
+  const marks = traces["VoteOncePerTerm"]!.steps.flatMap(({ differs }) => differs ?? []);
+  assert.deepEqual(marks, ["vote"]);
+});
+
+for (const name of [
+  "batched-reads.variant.mjs",
+  "no-forwarding.variant.mjs",
+  "no-read-when-silent.variant.ts",
+  "re-elect.variant.ts",
+  "resend-votes.variant.ts",
+  "skip-commit-broadcast.variant.mjs",
+  "snapshot-threshold.variant.mjs",
+  "step-down-on-removal.variant.mjs",
+  "volatile-commit.variant.mjs",
+]) {
+  test(`a sample runs all of ${name}, and neither refutes nor proves it`, async () => {
+    const { results } = await check([resolveSample(`safe/${name}`, 0.04)], new Budget());
+    for (const { verdict, optional, basis } of results) {
+      assert.deepEqual([verdict, optional], ["unknown", true]);
+      assert.ok(basis!.differingSteps! > 0);
+    }
+  });
+}
+
+test("a module is not blamed for a bug of its base variant", async () => {
+  // The base variant violates this invariant in the same executions as the module.
+  const noLeader: ClusterInvariant = {
+    ...safetyProperties[0]!,
+    checkState: ({ localStates }) =>
+      localStates.some(({ role }) => role === "leader") ? "a member is leader" : null,
+  };
+  const inherited = { ...resolveSample(readLocal, 0.002), properties: [noLeader] };
+  const { findings } = await randomSearch.run(inherited, new Budget());
+  assert.equal(findings[0]!.violation, null);
+});
+
+test("a trace is recorded if membership changes were allowed, but it needs none", async () => {
+  const [question] = resolveQuestions(
+    "mutant:minority-quorum",
+    {},
+    resolveProperties(["ElectionSafety"]),
+  );
+  const { setup } = question!;
+  const scenario = {
+    ...setup.scenario,
+    budgets: { ...setup.scenario.budgets, reconfigurations: 1 },
+  };
+  const { findings } = await randomSearch.run(
+    {
+      ...(question as Question<Property, "anyNetwork">),
+      setup: { ...setup, scenario },
+      properties: safetyProperties.filter(({ name }) => name === "ElectionSafety"),
+    },
+    new Budget(),
+  );
+  assert.ok(replay(findings[0]!.trace!).ok);
+});
+
+test("a sample that a limit cuts short is unknown", async () => {
+  const { results } = await check([resolveSample(readLocal)], new Budget({ maxStates: 1 }));
+  assert.deepEqual(new Set(results.map(({ verdict }) => verdict)), new Set(["unknown"]));
+  assert.ok(results.every(({ optional }) => optional === undefined));
+});
+
+test("only a default check of a module has a sample of its own", () => {
+  const variant = findCase(readLocal);
+  for (const questions of [
+    resolveQuestions("etcd-3.5", {}),
+    resolveQuestions(variant, { scenario: "rejoin" }),
+    resolveQuestions(variant, {}, resolveProperties(["safety"])),
+  ])
+    assert.ok(!questions.some(({ scope }) => scope.kind === "sample"));
+});
+
+test("the scope names reads only if the schedules contain them", () => {
+  const question = resolveSample(readLocal);
+  const namesReads = (base: string): boolean => {
+    const setup = { ...question.setup, variant: resolveVariant(base) };
+    return describeAssumptions({ ...question, setup }).summary.includes("reads");
+  };
+  assert.deepEqual(["etcd-3.6", "etcd-3.1.1"].map(namesReads), [true, false]);
+});
