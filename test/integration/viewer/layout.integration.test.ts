@@ -86,6 +86,28 @@ async function assertCausalArrows(page: Page): Promise<void> {
   }
 }
 
+/** Asserts that no member's name is split between two lines, except within a quoted log line. */
+async function assertNamesUnbroken(page: Page): Promise<void> {
+  const lineCounts = await page.$$eval("#page :not(code)", (elements) =>
+    elements
+      .flatMap((element) => [...element.childNodes].filter((node) => node instanceof Text))
+      .flatMap((node) =>
+        [...node.data.matchAll(/[ms]n-\d/g)].map(({ index }) => {
+          const range = new Range();
+          range.setStart(node, index);
+          range.setEnd(node, index + 4);
+          const tops = [...range.getClientRects()].map(({ top }) => top);
+          return { text: node.data, lines: new Set(tops).size };
+        }),
+      ),
+  );
+  assert.ok(lineCounts.length > 10);
+  assert.deepEqual(
+    lineCounts.filter(({ lines }) => lines > 1),
+    [],
+  );
+}
+
 const chartLabels = ".bar span, .icons, .mark";
 
 describe("HTML report layout", () => {
@@ -96,6 +118,7 @@ describe("HTML report layout", () => {
       const page = await openReport("index.html", width);
       assert.match(await page.innerText(".verdicts"), /livelock/);
       assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
+      await assertNamesUnbroken(page);
       await assertNoOverlap(page, chartLabels);
       const bars = await page.$$eval(".track .outage", (elements) =>
         elements.map((element) => {
@@ -120,12 +143,14 @@ describe("HTML report layout", () => {
     });
   }
 
-  for (const width of [1366, 900]) {
+  for (const width of [1366, 390]) {
     for (const name of ["logs.html", "incident.html", "livelock.html", "prevote.html"]) {
       test(`${name} has no overlapping label and no response before its request at ${width} px`, async () => {
         const page = await openReport(name, width);
         assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
         assert.ok(Number((await page.locator(".titles").boundingBox())?.width) > 0.8 * width);
+        assert.ok(Number((await page.locator(".rows").boundingBox())?.width) > 160);
+        await assertNamesUnbroken(page);
         await assertNoOverlap(page, chartLabels);
         await assertNoOverlap(page, ".drawing text, .drawing .event-icon");
         await assertCausalArrows(page);
@@ -145,6 +170,21 @@ describe("HTML report layout", () => {
       await page.close();
     });
   }
+
+  test("the legend is visible at once, and has exactly the icons that the page uses", async () => {
+    const page = await openReport("livelock.html", 1366);
+    const listIcons = async (selector: string) =>
+      new Set(
+        await page.$$eval(`${selector} [data-icon]`, (icons) =>
+          icons.map((icon) => icon.getAttribute("data-icon")),
+        ),
+      );
+    assert.deepEqual(await listIcons(".legend"), await listIcons(".timeline"));
+    const { y, height } = (await page.getByRole("list", { name: "Legend" }).boundingBox())!;
+    assert.ok(height > 0 && y + height < page.viewportSize()!.height);
+    assert.match(await page.innerText(".legend"), /lease.*ignored/s);
+    await page.close();
+  });
 
   test("a liveness violation caused by broken links shows the links and a cycle of campaigns", async () => {
     const scenario: ScenarioFile = {

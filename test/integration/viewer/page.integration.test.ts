@@ -184,7 +184,8 @@ describe("interactive HTML report", () => {
   test("the page is readable without JavaScript", async () => {
     const staticHtml = (await tracePage)
       .replace(/<script[^]*?<\/script>/g, "")
-      .replace(/<style[^]*?<\/style>/g, "");
+      .replace(/<style[^]*?<\/style>/g, "")
+      .replace(/<[^>]*>/g, "");
     assert.match(staticHtml, /StepDowns:1/);
     assert.match(staticHtml, /steps down as leader of term 151, because of mn-1/);
   });

@@ -2,8 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 
-import type { TimelineEvent, TimelineEventKind } from "../timeline.ts";
-import { DefinitionList } from "./page-helpers.tsx";
+import type { ExecutionTimeline, TimelineEvent, TimelineEventKind } from "../timeline.ts";
 
 interface Icon {
   readonly label: string;
@@ -135,43 +134,59 @@ export function TermBadge({
   return <span class={`term-chip ${termCssClassOf(term)}`}>{children ?? term ?? "?"}</span>;
 }
 
-const legendEntries: readonly (readonly [meaning: string, shape: ComponentChildren])[] = [
-  ["follower, colored and numbered by term", <rect class="band" x="9" width="14" height="18" />],
-  ["leader", <rect class="band leader" x="9" width="14" height="18" />],
-  ["candidate", <rect fill="url(#stripes)" x="9" width="14" height="18" />],
-  ["lease active: vote requests are ignored", <path class="lead lease" d="M16 0V18" />],
-  ["follows a member that was not elected", <path class="lead false" d="M16 0V18" />],
-  ["message, colored by term", <path class="arrow" d="M1 9H30M24 4L30 9L24 14" />],
-  ["ignored message", <path class="arrow ignored" d="M1 9H30M24 4L30 9L24 14" />],
-  ["send time inferred, not logged", <circle class="inferred" cx="16" cy="9" r="3.5" />],
-  ["lost message", <path class="arrow lost" d="M1 9H20M15 4L25 14M25 4L15 14" />],
-];
-
-const shortcuts = {
-  "← →": "previous or next row",
-  e: "show every step, or only events",
-};
-
-export function DiagramLegend() {
+/** Explains the shapes and icons that occur in the drawings of a timeline. */
+export function DiagramLegend({ timeline }: { readonly timeline: ExecutionTimeline }) {
+  const { initial, steps, arrows, hasLeases } = timeline;
+  const kinds = listOccurringEventKindsWithIcons(steps.flatMap(({ events }) => events));
+  const states = [initial, ...steps.map(({ after }) => after)].flatMap((all) => [...all.values()]);
+  const outcomes = new Set(arrows.map(({ outcome }) => outcome));
+  const [band, line, arrow] = ["M5 0h14v16H5Z", "M12 0V16", "M1 8H22M17 4L22 8L17 12"];
+  const shapes: readonly (readonly [
+    occurs: boolean,
+    meaning: string,
+    css: string,
+    path: string,
+  ])[] = [
+    [true, "follower, colored by term", "band", band],
+    [true, "candidate", "striped", band],
+    [true, "leader", "band leader", band],
+    [states.some(({ up }) => up === false), "down", "down", line],
+    [states.some(({ isolated }) => isolated), "isolated", "isolated", "M5 0V16M19 0V16"],
+    [true, "knows a leader", "lead", line],
+    [hasLeases, "lease: ignores vote requests", "lead lease", line],
+    [kinds.includes("falseLead"), "its leader was not elected", "lead false", line],
+    [true, "message", "arrow", arrow],
+    [outcomes.has("ignored"), "ignored", "arrow ignored", arrow],
+    [
+      outcomes.has("lost") || outcomes.has("dropped"),
+      "lost",
+      "arrow lost",
+      "M1 8H18M14 4L22 12M22 4L14 12",
+    ],
+    [
+      arrows.some(({ isSendInferred }) => isSendInferred),
+      "send time inferred",
+      "inferred",
+      "M8.5 8a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0 -7 0",
+    ],
+  ];
   return (
-    <details>
-      <summary>Legend and keyboard shortcuts</summary>
-      <ul class="legend">
-        {legendEntries.map(([meaning, shape]) => (
+    <ul class="legend" aria-label="Legend">
+      {shapes
+        .filter(([occurs]) => occurs)
+        .map(([, meaning, css, path]) => (
           <li key={meaning}>
-            <svg class="term-0" viewBox="0 0 32 18" width="32" height="18" aria-hidden="true">
-              {shape}
+            <svg class="term-0" width="24" height="16" aria-hidden="true">
+              <path class={css} d={path} />
             </svg>
             {meaning}
           </li>
         ))}
-        {eventKindsWithIcons.map((kind) => (
-          <li key={kind}>
-            <EventIcon kind={kind} /> {getEventIconLabel(kind)}
-          </li>
-        ))}
-      </ul>
-      <DefinitionList entries={shortcuts} />
-    </details>
+      {kinds.map((kind) => (
+        <li key={kind}>
+          <EventIcon kind={kind} /> {getEventIconLabel(kind)}
+        </li>
+      ))}
+    </ul>
   );
 }

@@ -19,7 +19,7 @@ import { TimeAxisView, IntervalBarView, MemberTermStrips, toCssPercent } from ".
 import { findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
 import type { LogPageData, PageLink } from "./page-data.ts";
 import { EventIcon, getEventIconLabel } from "./icons.tsx";
-import { formatStepUrlHash } from "./page-helpers.tsx";
+import { Prose, formatStepUrlHash } from "./page-helpers.tsx";
 import { roundUpToNiceNumber } from "./time-scale.ts";
 import type { TimeAxisLabel } from "./time-scale.ts";
 
@@ -45,7 +45,9 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
   const cite = (statement: LogStatement) => <Cited {...{ statement, report, logs }} />;
   return (
     <main class="report">
-      <h1>{escapeInvisibleCharacters(report.title)}</h1>
+      <h1>
+        <Prose text={report.title} />
+      </h1>
       <div class="columns">
         <section>
           {outage !== null && (
@@ -90,7 +92,9 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
       ) : (
         <>
           <h2>Timelines</h2>
-          <p>{escapeInvisibleCharacters(report.reproduction ?? "")}</p>
+          <p>
+            <Prose text={report.reproduction ?? ""} />
+          </p>
           <TimelineComparison {...{ report, logs, traces }} />
         </>
       )}
@@ -123,7 +127,9 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
       ))}
       {notes.length > 0 && <h2>Notes</h2>}
       {notes.map((note, i) => (
-        <p key={i}>{escapeInvisibleCharacters(note)}</p>
+        <p key={i}>
+          <Prose text={note} />
+        </p>
       ))}
     </main>
   );
@@ -140,7 +146,7 @@ function Cited({
   const step = first === undefined ? 0 : findStepForLogLine(logs.timeline, first.file, first.line);
   return (
     <>
-      {escapeInvisibleCharacters(message)}{" "}
+      <Prose text={message} />{" "}
       {evidence.length > 0 && (
         <a class="location" href={`logs.html${formatStepUrlHash(step)}`} title={lines.join("\n")}>
           {escapeInvisibleCharacters(formatCitations(evidence, report))}
@@ -349,7 +355,9 @@ function TrackView({
     <section class="track">
       <div class="track-head">
         <h3>{escapeInvisibleCharacters(title)}</h3>
-        <span class="muted">{escapeInvisibleCharacters(summary.join(", "))}</span>
+        <span class="muted">
+          <Prose text={summary.join(", ")} />
+        </span>
         <Links links={links} />
       </div>
       <div class="chart" aria-hidden="true">

@@ -3,7 +3,7 @@
  */
 
 import type { ComponentChildren, ComponentProps } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageHeaderData } from "./page-data.ts";
@@ -26,17 +26,49 @@ export function PageLayout({ title, paragraphs, subtitle, links = [], children }
             ))}
           </nav>
         )}
-        <h1>{escapeInvisibleCharacters(title)}</h1>
+        <h1>
+          <Prose text={title} />
+        </h1>
         {paragraphs.map((text) => (
           <p key={text} class="summary-line">
-            {escapeInvisibleCharacters(text)}
+            <Prose text={text} />
           </p>
         ))}
-        <p class="subtitle">{escapeInvisibleCharacters(subtitle)}</p>
+        <p class="subtitle">
+          <Prose text={subtitle} />
+        </p>
       </header>
       {children}
     </div>
   );
+}
+
+/** Shows untrusted text. A line does not break within a hyphenated word, such as a member's name. */
+export const Prose = ({ text }: { readonly text: string }) =>
+  escapeInvisibleCharacters(text)
+    .split(/(?<!\S)([^\s-]*-\S+)/)
+    .map((part, i) =>
+      i % 2 === 0 ? (
+        part
+      ) : (
+        <span key={i} class="word">
+          {part}
+        </span>
+      ),
+    );
+
+/** Returns a ref for an element, and its width in pixels. Outside a browser, a desktop is assumed. */
+export function useElementWidth() {
+  const ref = useRef<HTMLDivElement>(null);
+  const [width, setWidth] = useState(1000);
+  useLayoutEffect(() => {
+    const element = ref.current!;
+    const measure = (): void => setWidth(element.clientWidth);
+    measure();
+    addEventListener("resize", measure);
+    return () => removeEventListener("resize", measure);
+  }, []);
+  return [ref, width] as const;
 }
 
 export const ToolbarButton = (props: ComponentProps<"button">) => (

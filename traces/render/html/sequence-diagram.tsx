@@ -23,9 +23,10 @@ export interface DiagramGeometry {
   readonly band: number;
 }
 
-/** Returns the dimensions of a diagram with one lane for each of `members` members. */
-export function computeDiagramGeometry(members: number): DiagramGeometry {
-  return { gutter: 84, lane: clamp(520 / members, 28, 124), band: 26 };
+/** Returns the dimensions of a diagram that leaves some of `width` pixels to the text beside it. */
+export function computeDiagramGeometry(members: number, width: number): DiagramGeometry {
+  const lane = clamp(Math.min(520, 0.62 * width - 100) / members, 28, 124);
+  return { gutter: width < 600 ? 68 : 84, lane, band: lane < 60 ? 22 : 26 };
 }
 
 export const computeDiagramWidth = ({ gutter, lane }: DiagramGeometry, members: number): number =>
@@ -168,7 +169,7 @@ function BandShape({
   return (
     <g class={termCssClassOf(term)}>
       <rect class={`band ${role ?? ""}`} {...box} />
-      {isCampaigning ? <rect class="striped" fill="url(#stripes)" {...box} /> : null}
+      {isCampaigning ? <rect class="striped" {...box} /> : null}
       {isCut ? (
         <path class="isolated" d={`M${left} ${top}V${bottom}M${right} ${top}V${bottom}`} />
       ) : null}
