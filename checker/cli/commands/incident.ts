@@ -115,15 +115,19 @@ export async function runIncidentCommand(
 
   const described = describeIncident(history, options);
   // Ctrl-C stops the searches only, so that their results are still saved and printed.
-  const { findings, analyzed, model } = await runInterruptibleSearch(options, async (budget) => {
-    if (options.format === "text") out(formatLogFindings(buildIncidentReport(described, null)));
-    const analysis = await runOnTwoThreads(budget, (runners, quietBudget) =>
-      checkIncident(described, options, runners, quietBudget),
-    );
-    budget.progress.done();
-    await saveAndPrint(analysis, options, out);
-    return analysis;
-  });
+  const { findings, analyzed, model } = await runInterruptibleSearch(
+    options,
+    async (budget, signal) => {
+      if (options.format === "text") out(formatLogFindings(buildIncidentReport(described, null)));
+      const analysis = await runOnTwoThreads(budget, (runners, quietBudget) =>
+        checkIncident(described, options, runners, quietBudget),
+      );
+      budget.progress.done();
+      if (signal.aborted) budget.progress.print("Interrupted. The results so far follow.");
+      await saveAndPrint(analysis, options, out);
+      return analysis;
+    },
+  );
   if (findings.violations.length > 0) return 1;
   return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
 }

@@ -110,7 +110,8 @@ export async function checkIncident(
     if (i !== analyzed && !others.isSpent())
       reproductions.set(i, await finder.find(periods[i]!, others));
   const { trace } = reproduction;
-  if (trace === null) return result;
+  await budget.yieldIfDue();
+  if (trace === null || budget.options.isInterrupted()) return result;
 
   const outage = findings.outages[analyzed]!;
   const scenario = createOutageScenario(trace, outage, periods[analyzed]!, logs);
