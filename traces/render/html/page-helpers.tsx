@@ -1,47 +1,34 @@
-/**
- * Provides the page layout and the helpers for embedded data, the URL and the keyboard.
- */
+/** Provides the page header and the helpers for text, embedded data, the URL and the keyboard. */
 
-import type { ComponentChildren, ComponentProps } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageHeaderData } from "./page-data.ts";
 
-interface PageLayoutProps extends PageHeaderData {
-  readonly children: ComponentChildren;
-}
-
-/** Renders the page header, followed by `children`. */
-export function PageLayout({ title, paragraphs, subtitle, links = [], children }: PageLayoutProps) {
-  return (
-    <div class="shell">
-      <header class="titles">
-        {links.length === 0 ? null : (
-          <nav>
-            {links.map(({ text, href }) => (
-              <a key={href} href={href}>
-                {escapeInvisibleCharacters(text)}
-              </a>
-            ))}
-          </nav>
-        )}
-        <h1>
-          <Prose text={title} />
-        </h1>
-        {paragraphs.map((text) => (
-          <p key={text} class="summary-line">
-            <Prose text={text} />
-          </p>
+export const PageHeader = ({ title, paragraphs, subtitle, links }: PageHeaderData) => (
+  <header class="titles">
+    {links.length > 0 && (
+      <nav>
+        {links.map(({ text, href }) => (
+          <a key={href} href={href}>
+            {escapeInvisibleCharacters(text)}
+          </a>
         ))}
-        <p class="subtitle">
-          <Prose text={subtitle} />
-        </p>
-      </header>
-      {children}
-    </div>
-  );
-}
+      </nav>
+    )}
+    <h1>
+      <Prose text={title} />
+    </h1>
+    {paragraphs.map((text) => (
+      <p key={text} class="summary-line">
+        <Prose text={text} />
+      </p>
+    ))}
+    <p class="subtitle">
+      <Prose text={subtitle} />
+    </p>
+  </header>
+);
 
 /** Shows untrusted text. A line does not break within a hyphenated word, such as a member's name. */
 export const Prose = ({ text }: { readonly text: string }) =>
@@ -70,24 +57,6 @@ export function useElementWidth() {
   }, []);
   return [ref, width] as const;
 }
-
-export const ToolbarButton = (props: ComponentProps<"button">) => (
-  <button type="button" class="tool" {...props} />
-);
-
-/** Renders name-value pairs as a definition list. */
-export const DefinitionList = ({
-  entries,
-}: {
-  readonly entries: Readonly<Record<string, string>>;
-}) => (
-  <dl class="definitions">
-    {Object.entries(entries).map(([name, value]) => [
-      <dt key={name}>{escapeInvisibleCharacters(name)}</dt>,
-      <dd key={`${name} value`}>{escapeInvisibleCharacters(value)}</dd>,
-    ])}
-  </dl>
-);
 
 /**
  * Returns the decompressed text of the element with the given ID, or null if the page has no such
