@@ -16,7 +16,6 @@ import { ProofFailure } from "../../method.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
 import { toModelMembers } from "./model.ts";
 import type { UntimedModel, UntimedState } from "./model.ts";
-import type { UntimedSteps } from "./steps.ts";
 
 /**
  * Shows that the recurrent states with a leader have committed their entries, and will commit the
@@ -26,7 +25,6 @@ import type { UntimedSteps } from "./steps.ts";
  */
 export async function proveWriteCommits(
   model: UntimedModel,
-  steps: UntimedSteps,
   recurrent: readonly UntimedState[],
   budget: Budget,
 ): Promise<number | null> {
@@ -36,7 +34,7 @@ export async function proveWriteCommits(
   let states = 0;
   try {
     for (const [end, settled] of Object.entries(statesByEnd)) {
-      const initial = settled.map((state) => prepareForWrite(state, steps));
+      const initial = settled.map(prepareForWrite);
       const graph = await exploreUntimedModel(model, initial, assertNoCampaign, budget);
       // Without an election, only the write can extend the leader's log.
       const isSettled = findFairRecurrence(graph).states.every(
@@ -52,22 +50,9 @@ export async function proveWriteCommits(
   return states;
 }
 
-/**
- * Allows the write and nothing else. An isolated member cannot affect the others, so it is treated
- * as down. Votes are forgotten, which merges most states: in the built-in rules, only a
- * campaign would read them.
- */
-const prepareForWrite = (
-  { members, messages, budget }: UntimedState,
-  steps: UntimedSteps,
-): UntimedState => ({
-  members: members.map((member) => ({
-    ...member,
-    node: steps.isModule
-      ? member.node
-      : steps.intern({ ...member.node.state, vote: member.node.state.lead }),
-    up: member.up && !member.isolated,
-  })),
+/** Allows the write and nothing else. An isolated member cannot affect the others, so it is treated as down. */
+const prepareForWrite = ({ members, messages, budget }: UntimedState): UntimedState => ({
+  members: members.map((member) => ({ ...member, up: member.up && !member.isolated })),
   messages,
   budget: { ...budget, ...zeroFaultBudgets, losses: 0, proposals: 1 },
 });

@@ -17,18 +17,31 @@
  * other message, and that a request is waiting for member x. No clock ticks before it is handled,
  * and the other members only respond to the hub, so nothing else can reach x first. Any execution
  * can then be reordered, with the same steps at every member, so that it starts with a step of x.
- * Only the steps of x are explored. `selectEagerRequest` excludes the cases in which a client or a
- * repaired fault would defeat this argument.
+ * Only the steps of x are explored, unless a client or a repaired fault would defeat this argument.
  *
- * The reordering skips states in which x has not yet taken its step. It is used only if x is not a
- * leader and keeps its entries, so that a violation of an invariant in a skipped state persists
- * after the step. (A higher term of x could hide a violation of LeaderCompleteness, but only by a
- * leader other than the hub, which was already a leader with the same log before the step.)
+ * The reordering skips states in which x has not yet taken its step. It is used only if x keeps its
+ * entries, and is no leader or stays unchanged, so that a violation of an invariant in a skipped state
+ * persists after the step. (A higher term of x could hide a violation of LeaderCompleteness, but only
+ * by a leader other than the hub, which was already a leader with the same log before the step.)
+ *
+ * Responses. If only responses are in flight, none raises the hub's term, and no write can follow,
+ * the hub handles the oldest one first in two cases. Neither step is visible to a property.
+ * - It only enters a tally. No set of votes both wins and loses, so the campaign has the same result,
+ *   and the response that now decides it can wait as long as the one that did.
+ * - The hub is a leader that has committed its log, and nothing can depose it or cut it off. It then
+ *   has a separate exchange with each follower, and steps of different exchanges commute.
+ *
+ * Votes. Once the network is empty, the elections so far are over. A tally gets no more responses,
+ * and the next campaign replaces it, so a candidate acts as a follower without a leader does. (A
+ * pre-candidate of etcd 3.1 keeps its tally, and is left alone.) Every later request for a vote or a
+ * pre-vote is for a term above its sender's present one. So a vote for a member that has reached the
+ * voter's term is never repeated, and only its existence matters. In the lowest term of the cluster,
+ * not even that does. Such votes are replaced by the voter's own ID.
  *
  * Modules. steps.ts and module.ts check, on each step of a variant module, what this argument
  * assumes about timers and about who sends requests. What no single step can show is not assumed
  * of a module: that a restarted member ignores earlier responses, that only a leader acts on a
- * write, and that an obsolete response stays without an effect.
+ * write, that an obsolete response stays without an effect, and the last two paragraphs.
  */
 
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
@@ -40,6 +53,7 @@ import type { Feature } from "../../../../model/cluster/features.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
+import { lastIndex } from "../../../../model/raft/log.ts";
 import { ProofFailure } from "../../method.ts";
 import { assertTimerInRange } from "./steps.ts";
 import type { UntimedMessage, UntimedNode, UntimedStep, UntimedSteps } from "./steps.ts";
@@ -148,7 +162,8 @@ export class UntimedModel {
    */
   listEdges(state: UntimedState): UntimedEdge[] {
     const edges =
-      this.#listEagerEdges(state) ?? state.members.flatMap((_, i) => this.#listEdgesOf(i, state));
+      this.#listEagerEdges(state) ??
+      this.#renumberTargets(state.members.flatMap((_, i) => this.#listStepsOf(i, state)));
     return edges.map((edge) => {
       for (;;) {
         const eager = this.#listEagerEdges(edge.target);
@@ -159,39 +174,69 @@ export class UntimedModel {
     });
   }
 
-  /** Lists the edges of one member that may be explored instead of all others, if there is one. */
+  /** Lists the edges of one member that may be explored instead of all others, if there are any. */
   #listEagerEdges(state: UntimedState): UntimedEdge[] | null {
-    const request = this.#selectEagerRequest(state);
-    return request === null ? null : this.#listEdgesOf(request.to, state);
+    const { members, messages, budget } = state;
+    const hub = this.#findHub(state);
+    if (hub === null) return null;
+    if (this.#isResponseIndependent(state, hub))
+      return this.#renumberTargets(this.#listDeliveriesAt(0, state));
+    // A restart of the hub discards only an early response, so that one must not matter to a follower.
+    const hubTerm = members[hub]!.node.state.term;
+    const mayRestart = budget.restarts > 0 && (budget.crashes > 0 || !members[hub]!.up);
+    if (this.#steps.isModule && mayRestart) return null;
+    const isHarmless = ({ isMonotonic, sent }: UntimedStep): boolean =>
+      isMonotonic && !(mayRestart && sent.some((response) => raisesTerm(response, hubTerm)));
+    let receivers = 1 << hub;
+    for (const request of messages) {
+      const { to } = request;
+      if ((receivers & (1 << to)) !== 0) continue;
+      receivers |= 1 << to;
+      if (this.#deliver(members[to]!, request).every(isHarmless))
+        return this.#renumberTargets(this.#listStepsOf(to, state));
+    }
+    return null;
   }
 
-  #selectEagerRequest({ members, messages, budget }: UntimedState): UntimedMessage | null {
-    const request = messages.find(({ isRequest }) => isRequest);
-    if (request === undefined) return null;
-    const hub = request.from;
-    if (!messages.every(({ isRequest, from, to }) => (isRequest ? from : to) === hub)) return null;
+  /** Returns the hub, or null if there is none, or a client or a healed partition may end its role. */
+  #findHub({ members, messages, budget }: UntimedState): number | null {
+    if (messages.length === 0) return null;
+    const hub = hubOf(messages[0]!);
+    if (messages.some((message) => hubOf(message) !== hub)) return null;
     // A partition of the hub that heals at once would discard an early response, but not a late one.
     const mayHeal = budget.heals > 0 && (budget.partitions > 0 || members[hub]!.isolated);
     if (mayHeal || members.some(({ advance }) => advance === "late")) return null;
+    if (budget.proposals === 0 && messages.every(({ message }) => message.type !== "MsgProp"))
+      return hub;
     // A write that goes to another leader would make that leader send requests.
-    const hasWrites =
-      budget.proposals > 0 || messages.some(({ message }) => message.type === "MsgProp");
-    const leads = hasWrites ? members.map(({ node }) => node.state.lead) : [];
-    if (leads.some((lead) => lead !== noNode && lead !== hub + 1)) return null;
-    // A restart of the hub also discards only an early response, so that one must not matter to a
-    // follower.
-    const hubTerm = members[hub]!.node.state.term;
-    const mayRestart = budget.restarts > 0 && (budget.crashes > 0 || !members[hub]!.up);
-    if (this.#steps.isModule && (hasWrites || mayRestart)) return null;
-    const isEager = this.#deliver(members[request.to]!, request).every(
-      ({ isMonotonic, sent }) =>
-        isMonotonic && (!mayRestart || sent.every((response) => !raisesTerm(response, hubTerm))),
-    );
-    return isEager ? request : null;
+    const mayLeave = members.some(({ node }) => ![noNode, hub + 1].includes(node.state.lead));
+    return mayLeave || this.#steps.isModule ? null : hub;
   }
 
-  #listEdgesOf(i: number, state: UntimedState): UntimedEdge[] {
-    const edges = this.#listStepsOf(i, state);
+  /** Tests whether the first message is a response that the hub may as well handle first. */
+  #isResponseIndependent({ members, messages, budget }: UntimedState, hub: number): boolean {
+    const { node } = members[hub]!;
+    const { id, term, commit, log } = node.state;
+    const isResponse = (sent: UntimedMessage): boolean =>
+      !sent.isRequest && sent.message.type !== "MsgProp" && !raisesTerm(sent, term);
+    if (this.#steps.isModule || budget.proposals > 0 || !messages.every(isResponse)) return false;
+    const response = messages[0]!;
+    const steps = this.#deliver(members[hub]!, response);
+    if (!node.isLeader) {
+      const ended = this.#steps.endElection(node, id);
+      return steps.every(
+        (step) => !step.resetsTimer && this.#steps.endElection(step.node, id) === ended,
+      );
+    }
+    return (
+      budget.crashes + budget.restarts + budget.partitions === 0 &&
+      commit === lastIndex(log) &&
+      members.every((member) => member.node.state.term <= term) &&
+      steps.every(({ sent }) => sent.every(({ to }) => to === response.from))
+    );
+  }
+
+  #renumberTargets(edges: UntimedEdge[]): UntimedEdge[] {
     if (this.#renumber === null) return edges;
     const renumbered: UntimedEdge[] = [];
     for (const { target, edgeLabels, resets } of edges)
@@ -222,12 +267,17 @@ export class UntimedModel {
       const message = state.messages[position]!;
       if (message.to !== i || (senders & (1 << message.from)) !== 0) continue;
       senders |= 1 << message.from;
-      const { members, messages, budget } = state;
-      const rest = { members, messages: messages.toSpliced(position, 1), budget };
-      for (const step of this.#deliver(members[i]!, message))
-        edges.push(this.#apply(i, rest, step));
-      if (budget.losses > 0) edges.push(this.#toEdge(spend(rest, "losses")));
+      edges.push(...this.#listDeliveriesAt(position, state));
     }
+    return edges;
+  }
+
+  #listDeliveriesAt(position: number, { members, messages, budget }: UntimedState): UntimedEdge[] {
+    const message = messages[position]!;
+    const rest = { members, messages: messages.toSpliced(position, 1), budget };
+    const steps = this.#deliver(members[message.to]!, message);
+    const edges = steps.map((step) => this.#apply(message.to, rest, step));
+    if (budget.losses > 0) edges.push(this.#toEdge(spend(rest, "losses")));
     return edges;
   }
 
@@ -339,17 +389,27 @@ export class UntimedModel {
     return { target: this.#normalize(target), edgeLabels: 0, resets: 0 };
   }
 
-  /** Raises the silence of members without a running leader, and removes obsolete responses. */
+  /** Removes obsolete responses and votes, and raises the silence of members without a running leader. */
   #normalize({ members, messages, budget }: UntimedState): UntimedState {
-    return {
-      members: members.map((member) =>
-        member.silence === this.#silenceLimit || hasRunningLeader(member, members)
-          ? member
-          : { ...member, silence: this.#silenceLimit },
-      ),
-      messages: messages.filter((message) => !this.#isObsolete(message, members[message.to]!)),
-      budget,
-    };
+    const live = messages.filter((message) => !this.#isObsolete(message, members[message.to]!));
+    const forgetsVotes = live.length === 0 && !this.#steps.isModule;
+    const normalized = members.map((member) => {
+      const node = forgetsVotes ? this.#forgetVotes(member.node, members) : member.node;
+      const silence = hasRunningLeader(member, members) ? member.silence : this.#silenceLimit;
+      const isUnchanged = node === member.node && silence === member.silence;
+      return isUnchanged ? member : { ...member, node, silence };
+    });
+    return { members: normalized, messages: live, budget };
+  }
+
+  #forgetVotes(node: UntimedNode, members: readonly UntimedMember[]): UntimedNode {
+    const { id, term, vote } = node.state;
+    // A candidate that has lost its disk may ask for the same vote again.
+    const isUnread =
+      vote === noNode
+        ? members.every((other) => other.node.state.term >= term)
+        : members[vote - 1]!.node.state.term >= term;
+    return this.#steps.endElection(node, isUnread ? id : vote);
   }
 
   /**
@@ -378,6 +438,8 @@ export class UntimedModel {
 /** Returns the members in the form that properties read. Their timers and inboxes are empty. */
 export const toModelMembers = ({ members }: UntimedState): Member[] =>
   members.map(({ node, up, isolated }) => ({ ...createMember(node.state), up, isolated }));
+
+const hubOf = ({ isRequest, from, to }: UntimedMessage): number => (isRequest ? from : to);
 
 const hasRunningLeader = ({ node }: UntimedMember, members: readonly UntimedMember[]): boolean =>
   node.state.lead !== noNode && members[node.state.lead - 1]!.node.isLeader;

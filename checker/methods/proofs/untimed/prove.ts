@@ -102,7 +102,7 @@ export async function proveWithoutTickCounters(
     const concrete = new UntimedModel(setup, cluster, steps);
     const writeStates =
       goals.hasWrite && !keepsElecting
-        ? await proveWriteCommits(concrete, steps, recurrence.states, budget)
+        ? await proveWriteCommits(concrete, recurrence.states, budget)
         : null;
     return {
       states: graph.states + (writeStates ?? 0),

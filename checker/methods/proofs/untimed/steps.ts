@@ -19,6 +19,7 @@ import {
 } from "../../../../model/cluster/member.ts";
 import { computeMaxElectionTimeout } from "../../../../model/raft/election.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
+import type { NodeId } from "../../../../model/raft/ids.ts";
 import { withTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
 import { lastIndex } from "../../../../model/raft/log.ts";
@@ -68,6 +69,8 @@ export interface UntimedNode {
   readonly relations: readonly number[];
   /** The steps that have been computed, by input. */
   readonly steps: Map<string | number, readonly UntimedStep[]>;
+  /** The results of `endElection` that have been computed, by vote. */
+  readonly afterElection: UntimedNode[];
 }
 
 /** A message whose ends are process indexes. Equal messages are the same object. */
@@ -90,7 +93,7 @@ export interface UntimedStep {
   readonly isPossibleInLease: boolean;
   readonly isPossibleAfterLease: boolean;
   readonly edgeLabels: number;
-  /** Whether the node is not a leader, and keeps its entries and at least its commit index. */
+  /** Whether a leader is unchanged, or another node keeps its entries and at least its commit index. */
   readonly isMonotonic: boolean;
 }
 
@@ -148,6 +151,7 @@ export class UntimedSteps {
         return this.#identify([state.vote === id, state.lead === id, vote?.granted, peer].join());
       }),
       steps: new Map(),
+      afterElection: [],
     };
     this.#nodes.set(key, node);
     return node;
@@ -195,6 +199,16 @@ export class UntimedSteps {
     if (this.isModule && !this.restart(node).every(isForgotten))
       throw new ProofFailure("a restart depends on volatile state");
     return crashed;
+  }
+
+  /** Returns the node with another vote, and as a follower if its campaign leaves nothing behind. */
+  endElection(node: UntimedNode, vote: NodeId): UntimedNode {
+    const { state, isLeader, afterElection } = node;
+    if (afterElection[vote] !== undefined) return afterElection[vote];
+    const { preVote, preCandidateKeeps } = this.#rulesOf(state);
+    const isKept = isLeader || (preVote && preCandidateKeeps !== "neither");
+    const ended: NodeState = isKept ? state : { ...state, role: "follower", votes: [] };
+    return (afterElection[vote] = this.intern({ ...ended, vote }));
   }
 
   restart(node: UntimedNode): readonly UntimedStep[] {
@@ -334,8 +348,9 @@ export class UntimedSteps {
       if (!result.sent.every(isRequest))
         throw new ProofFailure("a response causes more than requests");
     }
+    const node = this.intern(after);
     return {
-      node: this.intern(after),
+      node,
       sent,
       resetsTimer: elapsed === 0,
       isPossibleInLease: before.electionElapsed < rules.electionTick,
@@ -344,7 +359,8 @@ export class UntimedSteps {
         (campaigns > 0 ? edgeLabelFlags.campaign : 0) |
         (isElected ? edgeLabelFlags.election : 0) |
         (isDeposed ? edgeLabelFlags.stepDown : 0),
-      isMonotonic: before.role !== "leader" && keepsEntries(before, after),
+      isMonotonic:
+        before.role === "leader" ? node === this.intern(before) : keepsEntries(before, after),
     };
   }
 
@@ -409,8 +425,9 @@ export function stepRenamed(
   return { ...result, sent: result.sent.toSorted((a, b) => a.to - b.to) };
 }
 
-const isResponse = ({ type }: Message): boolean => type.endsWith("Resp");
-const isRequest = (message: Message): boolean => !isResponse(message) && message.type !== "MsgProp";
+export const isResponse = ({ type }: Message): boolean => type.endsWith("Resp");
+export const isRequest = (message: Message): boolean =>
+  !isResponse(message) && message.type !== "MsgProp";
 
 const hasSameEffect = (a: UntimedStep, b: UntimedStep): boolean =>
   a.node === b.node &&
@@ -418,7 +435,7 @@ const hasSameEffect = (a: UntimedStep, b: UntimedStep): boolean =>
   a.sent.length === b.sent.length &&
   a.sent.every((message, i) => message === b.sent[i]);
 
-const keepsEntries = (before: NodeState, after: NodeState): boolean =>
+export const keepsEntries = (before: NodeState, after: NodeState): boolean =>
   after.commit >= before.commit &&
   after.log.base.last === before.log.base.last &&
   lastIndex(after.log) >= lastIndex(before.log) &&

@@ -10,6 +10,7 @@ import {
   exampleModule,
   provesNoPanic,
   testAgainstExecutions,
+  testAgainstUnreducedModel,
 } from "./untimed.support.ts";
 
 test("proves the safety of the module that hides no fault", async () => {
@@ -36,6 +37,15 @@ test("the exact search never contradicts the proof for modules, or without PreVo
     assert.ok((await compareWithExactSearch(setup)) > 0, variant);
   }
 });
+
+testAgainstUnreducedModel([
+  ["etcd-3.6", { members: 5 }],
+  ["etcd-3.4+prevote", { members: 4, loss: 1 }],
+  ["etcd-3.1.4+prevote", { members: 4 }],
+  ["etcd-3.5", { crashes: 1, restarts: 1, electionTick: 3 }],
+  ["etcd-3.6", { partitions: 1, heals: 1, electionTick: 3 }],
+  ["etcd-3.6", { proposals: 1, electionTick: 3 }],
+]);
 
 testAgainstExecutions({
   setups: 8,

@@ -14,7 +14,10 @@ import { untimedProof } from "../../../../checker/methods/proofs/untimed/method.
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
 import { resolveProperties } from "../../../../checker/check/options/user-files.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
-import { exploreUntimedModel } from "../../../../checker/methods/proofs/untimed/graph.ts";
+import {
+  exploreUntimedModel,
+  findFairRecurrence,
+} from "../../../../checker/methods/proofs/untimed/graph.ts";
 import {
   untimedFeatures,
   toModelMembers,
@@ -24,6 +27,7 @@ import {
 import type { UntimedState } from "../../../../checker/methods/proofs/untimed/model.ts";
 import { createRenumberer } from "../../../../checker/methods/proofs/untimed/renumber.ts";
 import { UntimedSteps } from "../../../../checker/methods/proofs/untimed/steps.ts";
+import type { UntimedRules } from "../../../../checker/methods/proofs/untimed/steps.ts";
 import { loadVariantModuleObject } from "../../../../checker/variants/load.ts";
 import type { VariantModule } from "../../../../checker/variants/types.ts";
 import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
@@ -32,6 +36,8 @@ import { listUncoveredFeatures } from "../../../../model/cluster/features.ts";
 import { tryProof } from "../../../support/proofs.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
+import { withTimeoutDraws } from "../../../../model/raft/inputs.ts";
+import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import {
@@ -145,16 +151,59 @@ export async function compareWithExactSearch(
   return exact.filter(({ gaps }) => gaps.length === 0).length;
 }
 
-/** Serializes a state without its timers and member IDs. */
-function describeAnonymously(members: readonly Member[], budget: RemainingBudget): string {
+/**
+ * Serializes a state without messages, up to member IDs and timers. Of its elections, only the
+ * existence of a vote above the lowest term remains, and what etcd 3.1 keeps of a pre-vote.
+ */
+function describeAnonymously(
+  members: readonly Member[],
+  budget: RemainingBudget,
+  { preVote, preCandidateKeeps }: RaftVariant["rules"],
+): string {
+  const terms = members.map(({ node }) => node.term);
   const descriptions = members.map(({ up, isolated, node }) => {
     const { id, role, term, vote, lead, commit, log, votes, progress } = node;
-    const relations = [vote, lead].map((other) => (other === id ? "self" : Math.sign(other)));
+    const isRepeatable = vote !== 0 && terms[vote - 1]! < term;
+    const hasVoted = vote !== 0 || term === Math.min(...terms);
+    const relations = [hasVoted, isRepeatable, lead === id ? "self" : Math.sign(lead)];
     const peers = progress.map((peer) => [peer.match, peer.next, peer.state, peer.recentActive]);
-    const tally = votes.map(({ granted }) => granted).sort();
-    return JSON.stringify([up, isolated, role, term, commit, log, relations, tally, peers.sort()]);
+    const keepsTally = preVote && preCandidateKeeps !== "neither";
+    const tally = keepsTally ? [role, ...votes.map(({ granted }) => granted).sort()] : [];
+    return JSON.stringify([up, isolated, term, commit, log, relations, tally, peers.sort()]);
   });
   return [...descriptions.sort(), ...untimedBudgetKinds.map((kind) => budget[kind])].join();
+}
+
+/**
+ * Compares the untimed model with the one for a module that has the same rules. That one keeps its
+ * votes, and handles responses in every order.
+ */
+export function testAgainstUnreducedModel(
+  models: readonly (readonly [string, ModelOptions])[],
+): void {
+  for (const [variant, options] of models) {
+    const { scenario, ...named } = options;
+    const name = typeof scenario === "object" ? scenario.name : scenario;
+    test(`the reductions keep every state without messages: ${variant} ${name ?? "rejoin"} ${JSON.stringify(named)}`, async () => {
+      const setup = resolveModelOptions(variant, options);
+      const cluster = createCluster(setup);
+      const step: UntimedRules["step"] = (node, input, rules) =>
+        stepNodeUnfrozen(node, withTimeoutDraws(input, "open"), rules);
+      async function explore(rules: UntimedRules) {
+        const steps = new UntimedSteps(cluster.memberRules, () => undefined, rules);
+        const model = new UntimedModel(setup, cluster, steps);
+        const budget = limitStates(Infinity);
+        const graph = await exploreUntimedModel(model, [model.initial], () => undefined, budget);
+        const describe = (state: UntimedState): string =>
+          describeAnonymously(toModelMembers(state), state.budget, setup.variant.rules);
+        const kept = [[...graph.quiescent.values()], findFairRecurrence(graph).states];
+        return { size: graph.states, kept: kept.map((states) => new Set(states.map(describe))) };
+      }
+      const [reduced, full] = [await explore({ step }), await explore({ step, audit() {} })];
+      assert.ok(reduced.size < full.size);
+      assert.deepEqual(reduced.kept, full.kept);
+    });
+  }
 }
 
 export function testAgainstExecutions({
@@ -189,7 +238,7 @@ export function testAgainstExecutions({
       );
       function describe(state: UntimedState): string {
         const [canonical] = renumber?.(state) ?? [state];
-        return describeAnonymously(toModelMembers(canonical!), state.budget);
+        return describeAnonymously(toModelMembers(canonical!), state.budget, setup.variant.rules);
       }
       const known = new Set([...graph!.quiescent.values()].map(describe));
       const machine = createUnreducedStateMachine(cluster);

@@ -27,6 +27,7 @@ import {
   provable,
   provesNoPanic,
   testAgainstExecutions,
+  testAgainstUnreducedModel,
 } from "./untimed.support.ts";
 import type { Condition } from "./untimed.support.ts";
 
@@ -160,6 +161,37 @@ test("proves nothing about a module with its own timeouts", async () => {
   for (const name of ["backoff", "loser-waits", "witness"])
     assert.deepEqual(await listProved(exampleModule(name), { electionTick: 3 }), [], name);
 });
+
+const withLog = (last: number) => ({ log: [{ term: 1, last }], commit: 1 });
+
+/** a lost its disk after c had voted for it. With that vote, it wins b's term a second time. */
+const lostTerm = {
+  format: "quorate-scenario",
+  version: 2,
+  name: "lost-term",
+  extends: "rejoin",
+  electionTick: 3,
+  cluster: [
+    { name: "a", term: 1, ...withLog(1) },
+    { name: "b", term: 2, vote: "a", log: [{ term: 1, last: 2 }], commit: 2 },
+    { name: "c", term: 2, vote: "a", ...withLog(1) },
+  ],
+} as const;
+
+test("does not prove an invariant that a lost disk violates", async () => {
+  const setup = resolveModelOptions("etcd-3.5", { scenario: lostTerm });
+  const { results } = await checkSetup(setup, ["LeaderCompleteness"]);
+  assert.equal(results[0]!.verdict, "violated");
+  assert.deepEqual(
+    await listFindings(ask(setup, ["LeaderCompleteness"]), limitStates(Infinity)),
+    [],
+  );
+});
+
+testAgainstUnreducedModel([
+  ["etcd-3.5", { scenario: lostTerm }],
+  ["etcd-3.6", { members: 4 }],
+]);
 
 testAgainstExecutions({
   setups: 1,
