@@ -5,6 +5,7 @@ import { availableParallelism } from "node:os";
 import type { Command } from "commander";
 import { range } from "es-toolkit";
 
+import { listUncoveredFeatures } from "../../../model/cluster/features.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { modelOptionSchemas, pickDefined } from "../../../traces/format/options.ts";
@@ -18,7 +19,6 @@ import {
 import { validateSearchLimits } from "../../check/limits.ts";
 import type { Question } from "../../methods/method.ts";
 import { answerQuestion } from "../../check/answer.ts";
-import { isBriefQuestion } from "../../check/narrowing.ts";
 import { resolveQuestions } from "../../check/questions.ts";
 import { buildCheckReport } from "../../check/results.ts";
 import type { CheckResult } from "../../check/results.ts";
@@ -208,4 +208,13 @@ function planThreads(
     threads: Math.min(questions.length, jobs ?? availableParallelism()),
     usesMainThread: jobs === undefined && questions.every(isBriefQuestion),
   };
+}
+
+/** Tests whether a question is expected to take only seconds. This affects no verdict. */
+function isBriefQuestion({ scope, setup }: Question): boolean {
+  const { members, electionTick } = setup.scenario;
+  if (members > 3 || scope.kind !== "scenario") return members <= 3;
+  const harmless = ["module", "membership", "memberOverrides", "staleProgress"] as const;
+  const isFaultless = listUncoveredFeatures(setup, harmless).length === 0;
+  return isFaultless && electionTick <= 5 && setup.searchConfig.network.skew === 1;
 }

@@ -1,15 +1,14 @@
 /** Suggests what to run next after a limit has left properties undecided. */
 
-import { isEqual, uniq } from "es-toolkit";
+import { uniq } from "es-toolkit";
 
-import type { CheckReport } from "../../../traces/format/documents.ts";
+import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
 import { toCliArguments } from "../../../traces/format/options.ts";
 import type { ModelOptions, SearchLimitOptions } from "../../../traces/format/options.ts";
 import { quoteForShell } from "../../../traces/util/format.ts";
 import { isSafetyResult } from "../../check/expectations.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
 import type { Question } from "../../methods/method.ts";
-import { narrowOptions } from "../../check/narrowing.ts";
 import { formatCommandHint } from "../../command-hint.ts";
 import { findProperty } from "../../properties/properties.ts";
 
@@ -21,16 +20,17 @@ interface CheckArguments extends SearchLimitOptions {
   readonly property: readonly string[];
 }
 
-/** Returns a paragraph about the first variant that a limit stopped, or no lines if there is none. */
+/**
+ * Returns a paragraph about the first variant that a limit stopped, or no lines if there is none.
+ * Every option that the user gave for the model is part of the question, so the command keeps it.
+ */
 export function formatNarrowerCommand(report: CheckReport, given: CheckArguments): string[] {
+  const listStops = ({ variant, scope, method }: PropertyResult) =>
+    report.explorations
+      .filter((run) => run.variant === variant && run.scope === scope && run.method === method)
+      .flatMap(({ stopReason }) => stopReason ?? []);
   const undecided = report.results.filter(
-    ({ variant, scope, verdict, optional }) =>
-      verdict === "unknown" &&
-      !optional &&
-      report.explorations.some(
-        (search) =>
-          search.variant === variant && search.scope === scope && search.stopReason !== null,
-      ),
+    (result) => result.verdict === "unknown" && !result.optional && listStops(result).length > 0,
   );
   const position = given.checks.findIndex(
     ([question]) => question!.setup.variant.name === undecided[0]?.variant,
@@ -49,18 +49,28 @@ export function formatNarrowerCommand(report: CheckReport, given: CheckArguments
   const names = keepsProperties
     ? given.property
     : uniq(results.map((result) => (isSafetyResult(result) ? "safety" : result.property)));
-  const options = narrowOptions(variant, given.modelOptions, properties) ?? given.modelOptions;
-  const isNarrower = !isEqual(toCliArguments(options), toCliArguments(given.modelOptions));
-  const { maxSeconds = defaultMaxSeconds, maxStates } = given;
-  const isSameLimit = maxSeconds >= defaultMaxSeconds && maxStates === undefined;
-  const longer = !isNarrower && isSameLimit ? { maxSeconds: 10 * maxSeconds } : {};
-  const args = [
-    variant,
-    ...toCliArguments({ ...options, ...(names.length > 0 && { property: names }), ...longer }),
-  ];
+  const { modelOptions, maxSeconds = defaultMaxSeconds } = given;
+  const stops = results.flatMap(listStops);
+  // The length of the logs on any network is the only bound that the check chooses by itself.
+  const anyNetwork = given.checks[position]!.find(({ scope }) => scope.kind === "anyNetwork");
+  const isNarrower =
+    modelOptions.maxEntries === undefined &&
+    results.every(({ scope }) => scope === anyNetwork?.scopeName);
+  if (!isNarrower && stops.includes("memory")) return [];
+  const needsTime = !isNarrower && stops.includes("time");
+  const seconds = needsTime ? Math.max(defaultMaxSeconds, 10 * maxSeconds) : maxSeconds;
+  const options = {
+    ...modelOptions,
+    ...(isNarrower && { maxEntries: 1 }),
+    ...(names.length > 0 && { property: names }),
+    ...(seconds !== defaultMaxSeconds && { maxSeconds: seconds }),
+  };
+  const args = [variant, ...toCliArguments(options)];
   return [
     "",
-    isNarrower ? "This smaller check is likely to finish:" : "To continue with higher limits:",
+    isNarrower
+      ? "With shorter logs, the check is more likely to finish:"
+      : "To continue with higher limits:",
     `  ${formatCommandHint(`check ${args.map(quoteForShell).join(" ")}`)}`,
   ];
 }

@@ -1,0 +1,32 @@
+/** Tests the command that is suggested after a limit has left a verdict unknown. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { runQuorate } from "./in-process.ts";
+
+async function suggest(options: string): Promise<string | undefined> {
+  const { code, out } = await runQuorate("check", "etcd-3.5", ...options.split(" "));
+  assert.equal(code, 3);
+  return /(?:likely to finish|higher limits):\n.* check etcd-3.5 (.*)$/m.exec(out)?.[1];
+}
+
+test("keeps every option that makes the question, and a time limit that was not reached", async () => {
+  const question = "--members 5 --election-tick 10 --delay 2 --loss 1 --property ElectionRounds";
+  assert.equal(
+    await suggest(`${question} --max-states 10 --max-seconds 1h`),
+    `${question} --max-seconds 3600`,
+  );
+});
+
+test("shortens the logs on any network, unless the user chose their length", async () => {
+  const safety = "--property safety --max-states 10 --max-seconds 1h";
+  assert.equal(
+    await suggest(`--network async ${safety}`),
+    "--network async --max-entries 1 --property safety --max-seconds 3600",
+  );
+  assert.equal(
+    await suggest(`--network async --max-entries 3 ${safety}`),
+    "--network async --max-entries 3 --property safety --max-seconds 3600",
+  );
+});
