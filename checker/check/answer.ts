@@ -24,6 +24,9 @@ export interface MethodRun extends MethodOutcome {
   readonly coverage: ModuleCoverage | null;
 }
 
+/** A search that stays this narrow has a few million states at most, and takes seconds. */
+const attemptLimits = { maxFrontier: 40_000 };
+
 /**
  * Runs the methods on this thread. `Budget.allot` divides the time among them.
  *
@@ -47,7 +50,8 @@ export async function answerQuestion(question: Question, budget: Budget): Promis
       .filter((run) =>
         run.properties.some((each) => mayChangeVerdict(run.method, each, asked, runs)),
       );
-    const share = budget.allot(plan.length, later.length);
+    const isAttempt = open.every(({ name }) => question.attempted?.includes(name));
+    const share = budget.allot(plan.length, later.length).with(isAttempt ? attemptLimits : {});
     runs.push(await runMethod(method, { ...question, properties }, share));
     if (refutesSafety(question, runs)) break;
   }

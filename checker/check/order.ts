@@ -27,9 +27,13 @@ export const methodOrder: readonly Method[] = [
   absentMemberProof,
   anyStateProof,
   // A small model is left to the exhaustive search, which finds shorter lassos than the next two
-  // methods. It alone finds exact worst cases, so those are worth a longer try.
+  // methods. It is worth a longer try for exact worst cases, where a proof could give upper bounds.
   limitStates(invariantSearch, () => 100_000),
-  limitStates(progressSearch, (property) => ("unit" in property ? 200_000 : 10_000)),
+  limitStates(progressSearch, ({ properties, setup }) =>
+    properties.some((property) => "unit" in property) && setup.searchConfig.network.delay === "sync"
+      ? 200_000
+      : 10_000,
+  ),
   faultFreeLassoSearch,
   faultyLassoSearch,
   untimedProof,
@@ -70,14 +74,13 @@ function limitEffortBeforeProof(
 }
 
 /** Returns a method that gives up at a number of states, and then reports only what is final. */
-function limitStates(method: Method, getMaxStates: (property: Property) => number): Method {
+function limitStates(method: Method, getMaxStates: (question: Question) => number): Method {
   const isFinal = ({ gaps, violation, largest }: Finding): boolean =>
     gaps.length === 0 || (violation !== null && typeof largest !== "number");
   return {
     ...method,
     async run(question, budget) {
-      const maxStates = Math.max(...question.properties.map(getMaxStates));
-      const limit = Math.min(maxStates, budget.limits.maxStates);
+      const limit = Math.min(getMaxStates(question), budget.limits.maxStates);
       const outcome = await method.run(question, budget.with({ maxStates: limit }));
       if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
       const findings = outcome.findings.filter(isFinal);

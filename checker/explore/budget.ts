@@ -6,6 +6,9 @@ import type { ProgressReporter } from "./progress-reporter.ts";
 /** The reason why a search stopped before it had visited every state within the bounds. */
 export type SearchStopReason = "states" | "time" | "interrupted" | "memory";
 
+/** A breadth-first search can also stop at `maxFrontier`. */
+export type BreadthFirstStopReason = SearchStopReason | "frontier";
+
 export type MemoryLimit = "machine" | "heap";
 
 /** The part of a budget that can be sent to another thread. */
@@ -17,6 +20,8 @@ export interface BudgetLimits {
 }
 
 export interface BudgetOptions extends BudgetLimits {
+  /** The largest level that a breadth-first search expands. A large model reaches it early. */
+  readonly maxFrontier: number;
   /** Returns the memory limit that is exceeded, given the size of the search's tables. */
   readonly findFullMemory: (tableBytes: number) => MemoryLimit | null;
   readonly isInterrupted: () => boolean;
@@ -28,13 +33,14 @@ export interface BudgetOptions extends BudgetLimits {
 
 /** Thrown to abandon work that has no partial result. */
 export class BudgetSpentError extends Error {
-  constructor(readonly stopReason: SearchStopReason) {
+  constructor(readonly stopReason: BreadthFirstStopReason) {
     super(stopReason);
   }
 }
 
 const unlimited: BudgetOptions = {
   maxStates: Infinity,
+  maxFrontier: Infinity,
   deadlineMs: Infinity,
   findFullMemory: () => null,
   isInterrupted: () => false,

@@ -81,6 +81,14 @@ export class CachedSystem<LocalState, Shared> {
     return (this.#transitions[localState] ??= this.#computeTransitions(localState));
   }
 
+  findAmpleProcess(state: Int32Array): number {
+    return this.#system.findAmpleProcess?.(this.#components.decode(state)) ?? -1;
+  }
+
+  findExcludedLabels(state: Int32Array): number {
+    return this.#system.findExcludedLabels?.(this.#components.decode(state)) ?? 0;
+  }
+
   receive(localState: number, message: number): InternedArrival {
     return this.#arrivals.get(localState, message);
   }

@@ -53,6 +53,10 @@ export interface Question<Asked extends Property = Property, Kind = Scope["kind"
   readonly optional?: true;
   /** The names of the properties that a check has by default on other networks, but not on this. */
   readonly omitted?: readonly string[];
+  /** The names of the properties that the check added by itself, and gives up on in a large model. */
+  readonly attempted?: readonly string[];
+  /** Under fair timeouts, worst cases are computed for each number of collisions up to this. Default: 0. */
+  readonly collisions?: number;
 }
 
 /** A way to decide properties. */
@@ -103,10 +107,10 @@ export interface Finding extends Evidence {
   /** A value that no execution exceeds, although none may attain it. */
   readonly upperBound?: number;
   /**
-   * The largest value with at most one collision, if timeouts are assumed to be fair. `largest` then
-   * covers the executions with no collision.
+   * The largest values with at most 1, 2, … collisions, if timeouts are assumed to be fair. `largest`
+   * then covers the executions with no collision.
    */
-  readonly largestWithCollision?: number;
+  readonly largestWithCollisions?: readonly number[];
   readonly recovery?: RecoveryTimeOdds;
   /** The counterexample, or an execution that attains `largest`. */
   readonly trace?: Trace;

@@ -71,6 +71,11 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
    * only if `delay` is a number. Default: true.
    */
   readonly fairTimeouts?: boolean;
+  /**
+   * Under fair timeouts, worst cases cover the executions with no collision. This adds those with up
+   * to this many, which needs a far larger search.
+   */
+  readonly collisions?: number;
   /** The members that may fail, by name or number. Default: all, unless the scenario names some. */
   readonly targets?: readonly string[];
   /**
@@ -201,6 +206,10 @@ const networkOptions = {
     syntax: "negation",
     help: "with --delay N, let timeouts collide with elections forever",
   },
+  collisions: defineCount(
+    "with --delay N, also find worst cases with up to this many collisions of timeouts",
+    createIntegerSchema("an integer from 1 to 9", 1, 9),
+  ),
 } as const;
 
 const budgetOptions = Object.fromEntries(

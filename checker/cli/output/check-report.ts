@@ -150,10 +150,10 @@ function nameMethod(result: PropertyResult | undefined): string {
 
 /** Formats a verdict with its worst case, such as "holds, at most 1". */
 function formatVerdictCell(result: PropertyResult): string {
-  const { property, verdict, worst, atLeast, upperBound, withOneCollision, recovery } = result;
+  const { property, verdict, worst, atLeast, upperBound, withCollisions, recovery } = result;
   if (result.optional)
     return (
-      (result.basis!.kind === "proof" ? "not proved" : "no violation found") +
+      (result.basis!.kind === "sample" ? "no violation found" : "not proved") +
       describeExpectation(result)
     );
   // "holds" beside RecoveryTime:3s would read as a guarantee of recovery within 3 s.
@@ -172,9 +172,11 @@ function formatVerdictCell(result: PropertyResult): string {
     parts.push(`${verdict === "holds" ? "at most" : "up to"} ${format(worst)}`);
   else if (upperBound !== undefined) parts.push(`upper bound ${format(upperBound)}`);
   else if (atLeast !== undefined) parts.push(`at least ${format(atLeast)}`);
-  const collisions =
-    withOneCollision === undefined ? "" : ` with no collision, ${withOneCollision} with one`;
-  return parts.join(", ") + collisions + describeExpectation(result);
+  if (withCollisions !== undefined) {
+    parts.push(`${parts.pop()} with no collision`);
+    parts.push(...withCollisions.map((count, i) => `${count} with ${i + 1}`));
+  }
+  return parts.join(", ") + describeExpectation(result);
 }
 
 function describeExpectation(result: PropertyResult): string {

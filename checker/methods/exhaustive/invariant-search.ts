@@ -26,6 +26,7 @@ import {
   findFirstViolation,
   listStates,
 } from "./concretize.ts";
+import { orderDeliveries } from "./delivery-order.ts";
 import { labelSearch, toMethodSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import type { FinishedSearch } from "./finished-search.ts";
@@ -98,18 +99,21 @@ export async function searchInvariants(
 ): Promise<MethodOutcome> {
   const cluster = createClusterForProperties(setup, properties);
   const label = labelSearch(setup);
-  const explored = await exploreStateSpace(cluster, {
-    properties,
-    keepsGraph: false,
-    exploresAll: false,
-    budget,
-    onViolation: (i) => {
-      if (properties.length > 1)
-        budget.progress.print(
-          `${label}: ${properties[i]!.name} is violated. Still searching; press Ctrl-C to stop and print the report.`,
-        );
+  const explored = await exploreStateSpace(
+    { ...cluster, ...orderDeliveries(setup, cluster) },
+    {
+      properties,
+      keepsGraph: false,
+      exploresAll: false,
+      budget,
+      onViolation: (i) => {
+        if (properties.length > 1)
+          budget.progress.print(
+            `${label}: ${properties[i]!.name} is violated. Still searching; press Ctrl-C to stop and print the report.`,
+          );
+      },
     },
-  });
+  );
   const search = { setup, cluster, explored };
   const counterexamples = await findShortestViolations(search, properties, budget);
   const findings: Finding[] = [];

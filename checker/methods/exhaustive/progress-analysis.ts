@@ -16,7 +16,7 @@ import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import type { StateGraph } from "../../explore/graph.ts";
 import { countEdgesWithLabel, findWorstCasePath } from "./worst-case.ts";
-import type { WorstCasePath } from "./worst-case.ts";
+import type { Exceptions, WorstCasePath } from "./worst-case.ts";
 import {
   checkAlwaysEventually,
   checkAlwaysReachable,
@@ -47,10 +47,10 @@ export interface ProgressFinding extends Evidence {
    */
   readonly largest: number | "unbounded" | null;
   /**
-   * The largest value over the executions with at most one collision. It is present if timeouts are
-   * assumed to be fair, in which case `largest` covers the executions with no collision.
+   * The largest values with at most 1, 2, … collisions. It is present if timeouts are assumed to be
+   * fair, in which case `largest` covers the executions with no collision.
    */
-  readonly largestWithCollision?: number;
+  readonly largestWithCollisions?: readonly number[];
   readonly execution: WorstCasePathOrLasso | null;
 }
 
@@ -65,12 +65,14 @@ export const timeDeadlockViolationText =
  * Returns one finding for each property, in order. The graph may be partial.
  *
  * @param hasFairTimeouts - Whether to assume that an execution has finitely many collisions.
+ * @param collisions - The length of `largestWithCollisions`.
  * @throws Error if the search did not record the state graph.
  */
 export function analyzeProgressProperties(
   explored: ClusterSearchResult,
   properties: readonly ProgressProperty[],
   hasFairTimeouts = false,
+  collisions = 0,
 ): ProgressFinding[] {
   const graph = getLabeledGraph(explored, hasFairTimeouts);
   const hasLeader = flagStatesWithLeader(explored);
@@ -85,7 +87,7 @@ export function analyzeProgressProperties(
     isLeaderless: (state) => hasLeader[state] === 0,
   };
 
-  const exceptions = hasFairTimeouts ? edgeLabelFlags.collision : 0;
+  const exceptions = { labels: hasFairTimeouts ? edgeLabelFlags.collision : 0, max: collisions };
   const findLongestTime = once(() => findLongestRecovery(graph, flags, explored, exceptions));
   const flagGoals = (goal: typeof hasLeaderWithQuorum): Uint8Array =>
     goal === hasLeaderWithQuorum
@@ -233,14 +235,14 @@ interface LeaderFlags {
   readonly isLeaderless: (state: number) => boolean;
 }
 
-const createZeroWorstCase = (exceptions: number): WorstCasePath => ({
+const createZeroWorstCase = ({ labels, max }: Exceptions): WorstCasePath => ({
   kind: "bounded",
   worst: 0,
   path: emptyGraphPath,
-  ...(exceptions !== 0 && { worstWithOneException: 0 }),
+  ...(labels !== 0 && { worstWithExceptions: Array<number>(max).fill(0) }),
 });
 
-function findLargestCount(graph: StateGraph, label: number, exceptions: number): WorstCasePath {
+function findLargestCount(graph: StateGraph, label: number, exceptions: Exceptions): WorstCasePath {
   if ((unionOfEdgeLabels(graph) & label) === 0) return createZeroWorstCase(exceptions);
   const weights = countEdgesWithLabel(graph, label);
   return findWorstCasePath(graph, { weights, until: null, endsWith: 0, exceptions });
@@ -250,7 +252,7 @@ function findLongestRecovery(
   graph: StateGraph,
   { getStable, isLeaderless }: LeaderFlags,
   explored: ClusterSearchResult,
-  exceptions: number,
+  exceptions: Exceptions,
 ): WorstCasePath {
   const stable = getStable();
   if ((unionOfEdgeLabels(graph) & edgeLabelFlags.election) === 0 && !stable.includes(0))
@@ -287,11 +289,11 @@ export const countExtraTickIfMidRound = (
 
 function toWorstCaseFinding(violation: string, result: WorstCasePath): GraphFinding {
   if (result.kind === "bounded") {
-    const { worst, worstWithOneException, path } = result;
+    const { worst, worstWithExceptions, path } = result;
     const finding = { largest: worst, execution: { kind: "witness", path } } as const;
-    return worstWithOneException === undefined
+    return worstWithExceptions === undefined
       ? finding
-      : { ...finding, largestWithCollision: worstWithOneException };
+      : { ...finding, largestWithCollisions: worstWithExceptions };
   }
   return { violation, largest: "unbounded", execution: { kind: "lasso", lasso: result.lasso } };
 }

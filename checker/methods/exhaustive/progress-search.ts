@@ -2,11 +2,15 @@
 
 import { difference, partition, uniqWith } from "es-toolkit";
 
-import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
+import { assumesFairTimeouts, awaitsElectionMessage } from "../../../model/cluster/collisions.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
+import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
+import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
+import type { Member } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
+import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { analyzeProgressProperties } from "./progress-analysis.ts";
@@ -14,13 +18,19 @@ import type { ProgressFinding } from "./progress-analysis.ts";
 import { listSearchGaps } from "./search-gaps.ts";
 import type { ClusterSearchResult } from "./search-gaps.ts";
 import { BudgetSpentError } from "../../explore/budget.ts";
-import type { Budget, SearchStopReason } from "../../explore/budget.ts";
-import { dependsOnFairTimeouts, submitsWrite } from "../../properties/properties.ts";
+import type { Budget, BreadthFirstStopReason } from "../../explore/budget.ts";
+import type { StepSelection } from "../../explore/system.ts";
+import {
+  countsCollisions,
+  dependsOnFairTimeouts,
+  submitsWrite,
+} from "../../properties/properties.ts";
 import {
   eventuallyCommitted,
   eventuallyStableLeader,
 } from "../../properties/progress-properties.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
+import { orderDeliveries } from "./delivery-order.ts";
 import { exploreStateGraph, labelSearch, toMethodSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import type { FinishedSearch } from "./finished-search.ts";
@@ -39,10 +49,10 @@ export const progressSearch: Method<ProgressProperty> = {
 
   plan: (question) => [selectProperties(question, "progress")],
 
-  run({ setup, properties }, budget) {
+  run({ setup, properties, collisions }, budget) {
     const searchConfig = withProgressReductions(setup.searchConfig);
     return searchWithModuleSafeguards(
-      searchProgress,
+      (...args) => searchProgress(...args, collisions),
       { ...setup, searchConfig },
       properties,
       budget,
@@ -129,16 +139,20 @@ const continuationStates = 1_000_000;
 /**
  * Explores the graph, stopping early once every property has a final counterexample. It then submits
  * the write of `EventuallyCommitted`, if that property is still open.
+ *
+ * @param collisions - As in `Question`.
  */
 export async function searchProgress(
   setup: ModelSetup,
   properties: readonly ProgressProperty[],
   budget: Budget,
+  collisions = 0,
 ): Promise<MethodOutcome> {
   const cluster = createCluster(setup);
-  const analysis = new IncrementalAnalysis({ setup, cluster }, properties, budget);
+  const selection = selectSteps({ setup, cluster }, properties, collisions);
+  const analysis = new IncrementalAnalysis({ setup, cluster }, properties, budget, collisions);
   const { explored, findings } = analysis.finish(
-    await exploreStateGraph(cluster, budget, (states, snapshot) =>
+    await exploreStateGraph({ ...cluster, ...selection }, budget, (states, snapshot) =>
       analysis.update(states, snapshot),
     ),
   );
@@ -155,6 +169,25 @@ export async function searchProgress(
   };
 }
 
+/** Leaves out the steps that cannot affect any of the properties. */
+function selectSteps(
+  { setup, cluster }: Omit<FinishedSearch, "explored">,
+  properties: readonly ProgressProperty[],
+  collisions: number,
+): StepSelection<Member, ClusterEnvironment> {
+  // Liveness must survive any finite number of collisions, but a worst case is stated for none.
+  if (assumesFairTimeouts(setup.searchConfig.network) && collisions === 0)
+    return properties.every(countsCollisions) ? { findExcludedLabels: findCollisionLabels } : {};
+  // In a livelock, such a goal might hold only within an exchange. A write presupposes that there is none.
+  const mayBeFleeting = properties.some(
+    (property) => property.expectation === "alwaysEventually" && !submitsWrite(property),
+  );
+  return mayBeFleeting ? {} : orderDeliveries(setup, cluster);
+}
+
+const findCollisionLabels = ({ localStates }: ModelClusterState): number =>
+  localStates.some(awaitsElectionMessage) ? edgeLabelFlags.timeout : 0;
+
 /**
  * Analyzes a growing graph at each checkpoint. If the budget aborts an analysis, the findings of the
  * previous checkpoint remain valid, because the graph only grows.
@@ -163,7 +196,7 @@ class IncrementalAnalysis {
   #findings: readonly Finding[] | undefined;
   #checkpoint = firstCheckpointStates;
   #continuedStates = 0;
-  #abortReason: SearchStopReason | null = null;
+  #abortReason: BreadthFirstStopReason | null = null;
   /** The lassos that lie beyond the frontier, and so in no analysis of the graph. */
   readonly #lassos: Finding[] = [];
 
@@ -171,6 +204,7 @@ class IncrementalAnalysis {
     readonly model: Omit<FinishedSearch, "explored">,
     readonly properties: readonly ProgressProperty[],
     readonly budget: Budget,
+    readonly collisions: number,
   ) {}
 
   /** Does the work that is due at this size. Returns whether every property is refuted. */
@@ -202,7 +236,7 @@ class IncrementalAnalysis {
 
   /** Updates the findings. Returns false if the budget aborted the analysis. */
   #analyze(explored: ClusterSearchResult): boolean {
-    const { model, properties, budget } = this;
+    const { model, properties, budget, collisions } = this;
     // Never abort the first analysis. It is small, and the report needs at least one result.
     const throwIfAborted =
       this.#findings === undefined ? () => undefined : () => budget.throwIfSpent();
@@ -211,7 +245,8 @@ class IncrementalAnalysis {
       const states = explored.states.toLocaleString("en");
       budget.progress.note(`${labelSearch(model.setup)}: analyzing ${states} states`);
       const graph = explored.graph && { ...explored.graph, throwIfAborted };
-      this.#setFindings(analyzeGraph({ ...model, explored: { ...explored, graph } }, properties));
+      const search = { ...model, explored: { ...explored, graph } };
+      this.#setFindings(analyzeGraph(search, properties, collisions));
       return true;
     } catch (error) {
       if (!(error instanceof BudgetSpentError)) throw error;
@@ -251,7 +286,11 @@ function listRefuted(findings: readonly Finding[] = []): string[] {
     .map(({ property }) => property.name);
 }
 
-function analyzeGraph(search: FinishedSearch, properties: readonly ProgressProperty[]): Finding[] {
+function analyzeGraph(
+  search: FinishedSearch,
+  properties: readonly ProgressProperty[],
+  collisions: number,
+): Finding[] {
   const isFair = assumesFairTimeouts(search.setup.searchConfig.network);
   const [fair, others] = partition(
     properties,
@@ -262,7 +301,7 @@ function analyzeGraph(search: FinishedSearch, properties: readonly ProgressPrope
     hasFairTimeouts: boolean,
   ): Finding[] => {
     if (group.length === 0) return [];
-    const analyzed = analyzeProgressProperties(search.explored, group, hasFairTimeouts);
+    const analyzed = analyzeProgressProperties(search.explored, group, hasFairTimeouts, collisions);
     return group.map((property, i) => toFinding(property, analyzed[i]!, search));
   };
   return [...analyzeGroup(fair, true), ...analyzeGroup(others, false)];
@@ -274,7 +313,7 @@ function analyzeGraph(search: FinishedSearch, properties: readonly ProgressPrope
  */
 function toFinding(
   property: ProgressProperty,
-  { largest, largestWithCollision, execution, ...evidence }: ProgressFinding,
+  { largest, largestWithCollisions, execution, ...evidence }: ProgressFinding,
   search: FinishedSearch,
 ): Finding {
   const { vacuity } = evidence;
@@ -287,7 +326,7 @@ function toFinding(
     const amount = formatCountWithNoun(largest, property.unit);
     if (largest > (property.max ?? Infinity)) violation = `an execution has ${amount}`;
     summary = violation ?? `${gaps.length > 0 ? "at least" : "at most"} ${amount}`;
-    if (largestWithCollision !== undefined) summary += " with no collision";
+    if (largestWithCollisions !== undefined) summary += " with no collision";
   }
   const finding = {
     property,
@@ -295,7 +334,7 @@ function toFinding(
     gaps,
     vacuity,
     ...(largest !== null && { largest }),
-    ...(largestWithCollision !== undefined && { largestWithCollision }),
+    ...(largestWithCollisions !== undefined && { largestWithCollisions }),
   };
   const isTrivialLowerBound = largest === 0 && gaps.length > 0;
   if (execution === null || isTrivialLowerBound) return finding;

@@ -32,6 +32,7 @@ const truncatingBounds: Readonly<Record<string, (times: string) => string>> = {
 
 export const stopDescriptions = {
   states: "reached --max-states",
+  frontier: "is too large to run unless --property asks for it",
   time: "reached --max-seconds",
   interrupted: "was interrupted",
   memory: "reached the memory limit",

@@ -12,6 +12,13 @@ import type { EdgeVisitor, Lasso, LassoSearchOptions, GraphPath } from "./paths.
 /** Returns the weight of an edge, a non-negative integer. It is called a few times per edge. */
 export type EdgeWeights = (edge: number, source: number) => number;
 
+/** The edges that do not occur among those whose weights are summed, or only a few times. */
+export interface Exceptions {
+  readonly labels: number;
+  /** The length of `worstWithExceptions`. */
+  readonly max: number;
+}
+
 export interface WorstCaseOptions {
   readonly weights: EdgeWeights;
   /** Flags the states whose outgoing edges count as weight 0, such as the stable states. */
@@ -28,8 +35,7 @@ export interface WorstCaseOptions {
   readonly finalWeight?: (edge: number, source: number) => number;
   /** The label bits of the edges after which the sum starts again from 0. */
   readonly resets?: number;
-  /** The label bits of the edges that do not occur among the edges whose weights are summed. */
-  readonly exceptions?: number;
+  readonly exceptions?: Exceptions;
   /** Selects the states through which a lasso's cycle should pass, if possible. */
   readonly isPreferred?: LassoSearchOptions["isPreferred"];
 }
@@ -42,8 +48,8 @@ export type WorstCasePath =
       readonly worst: number;
       /** A short path with that weight. */
       readonly path: GraphPath;
-      /** The maximum weight if one `exceptions` edge is allowed. Absent without that option. */
-      readonly worstWithOneException?: number;
+      /** The maximum weight if 1, 2, … `exceptions` edges are allowed. Absent without their labels. */
+      readonly worstWithExceptions?: readonly number[];
     }
   | { readonly kind: "unbounded"; readonly lasso: Lasso };
 
@@ -68,7 +74,8 @@ export const countEdgesWithLabel =
  * A cycle of positive weight counts even if it is reachable only through `exceptions` edges.
  */
 export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions): WorstCasePath {
-  const { weights, until, endsWith, isPreferred, resets = 0, exceptions = 0 } = options;
+  const { weights, until, endsWith, isPreferred, resets = 0 } = options;
+  const { labels: exceptions = 0, max: maxExceptions = 0 } = options.exceptions ?? {};
   const excludedLabels = resets | exceptions;
   const components = findSccsCached(graph, excludedLabels);
   const weigh: EdgeWeights =
@@ -76,7 +83,13 @@ export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions):
   const afterReset: Objective = { weigh, endsWith, finalWeight: () => 0, resets, exceptions };
   const fromStart = { ...afterReset, finalWeight: options.finalWeight ?? afterReset.finalWeight };
 
-  let worst = maximizeWeight(graph, components, fromStart, graph.states === 0 ? [] : [0]);
+  let worst = maximizeWeight(
+    graph,
+    components,
+    fromStart,
+    graph.states === 0 ? [] : [0],
+    maxExceptions,
+  );
   if (worst === null) {
     const lasso = findShortLasso(graph, components.componentOf, {
       excludedLabels,
@@ -89,15 +102,15 @@ export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions):
   }
 
   const pathFinder = new BfsPathFinder(graph);
-  let { withOneException } = worst;
+  let { withExceptions } = worst;
   let prefix = emptyGraphPath;
   let objective = fromStart;
   if ((unionOfEdgeLabels(graph) & resets) !== 0) {
     const isReset = (edge: number, target: number): boolean =>
       (graph.edgeLabels[edge]! & resets) !== 0 && target < graph.states;
     const targets = graph.targets.filter((target, edge) => isReset(edge, target));
-    const later = maximizeWeight(graph, components, afterReset, targets)!;
-    withOneException = Math.max(withOneException, later.withOneException);
+    const later = maximizeWeight(graph, components, afterReset, targets, maxExceptions)!;
+    withExceptions = withExceptions.map((weight, i) => Math.max(weight, later.withExceptions[i]!));
     if (later.weight > Math.max(worst.weight, 0)) {
       const isWorstStart = (state: number): boolean =>
         later.longest[components.componentOf[state]!] === later.weight;
@@ -111,7 +124,7 @@ export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions):
   const result = {
     kind: "bounded",
     worst: Math.max(worst.weight, 0),
-    ...(exceptions !== 0 && { worstWithOneException: Math.max(withOneException, 0) }),
+    ...(exceptions !== 0 && { worstWithExceptions: withExceptions }),
   } as const;
   if (worst.weight === noFinalEdge || (worst.weight === 0 && endsWith === 0))
     return { ...result, path: emptyGraphPath };
@@ -131,7 +144,7 @@ interface Objective {
 
 interface MaximumWeight {
   readonly weight: number;
-  readonly withOneException: number;
+  readonly withExceptions: readonly number[];
   /** The maximum weight of a path without exceptions from each component. */
   readonly longest: Int32Array;
 }
@@ -142,21 +155,22 @@ function maximizeWeight(
   components: SccDecomposition,
   objective: Objective,
   starts: Iterable<number>,
+  maxExceptions: number,
 ): MaximumWeight | null {
   const longest = computeLongestPaths(graph, components, objective, null);
   if (longest === null) return null;
-  const longer =
-    objective.exceptions === 0
-      ? longest
-      : computeLongestPaths(graph, components, objective, longest)!;
-  let weight = noFinalEdge;
-  let withOneException = noFinalEdge;
-  for (const state of starts) {
-    const component = components.componentOf[state]!;
-    weight = Math.max(weight, longest[component]!);
-    withOneException = Math.max(withOneException, longer[component]!);
+  const maximizeOverStarts = (byComponent: Int32Array, atLeast: number): number => {
+    let weight = atLeast;
+    for (const state of starts)
+      weight = Math.max(weight, byComponent[components.componentOf[state]!]!);
+    return weight;
+  };
+  const withExceptions: number[] = [];
+  for (let longer = longest; withExceptions.length < maxExceptions;) {
+    longer = computeLongestPaths(graph, components, objective, longer)!;
+    withExceptions.push(maximizeOverStarts(longer, 0));
   }
-  return { weight, withOneException, longest };
+  return { weight: maximizeOverStarts(longest, noFinalEdge), withExceptions, longest };
 }
 
 /** The longest-path value that marks a component from which no `endsWith` edge is reachable. */

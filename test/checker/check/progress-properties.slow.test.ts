@@ -44,3 +44,14 @@ test("a member catches up although its snapshot or its response is lost", async 
   const config = { variant: "etcd-3.6", scenario: "rejoin-far-behind", electionTick: 3, loss: 1 };
   assert.deepEqual(await listVerdicts(config, "EventuallyCaughtUp"), ["holds"]);
 });
+
+test("with a delay, a default check bounds the election rounds unless the model is large", async () => {
+  const findRounds = async (config: Parameters<typeof check>[0]) =>
+    (await check(config)).results.find(({ property }) => property === "ElectionRounds")!;
+  const config = { variant: "etcd-3.5", delay: 1, maxEntries: 1 };
+  const small = await findRounds({ ...config, members: 2 });
+  assert.deepEqual([small.verdict, small.worst, small.withCollisions], ["holds", 1, []]);
+  const large = await findRounds({ ...config, members: 5 });
+  assert.deepEqual([large.verdict, large.optional], ["unknown", true]);
+  assert.match(large.reason!, /unless --property asks for it/);
+});

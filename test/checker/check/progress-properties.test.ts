@@ -241,20 +241,35 @@ const afterLeaderCrash = {
 test("with delayed messages, split votes are a counterexample only without fair timeouts", async () => {
   const config = { variant: "etcd-3.4", scenario: afterLeaderCrash, delay: 1 };
   const properties = ["EventuallyStableLeader", "ElectionRounds"];
-  const fair = await check(config, { properties });
+  const fair = await check({ ...config, collisions: 1 }, { properties });
   assert.deepEqual(
     fair.results.map(({ verdict }) => verdict),
     ["holds", "holds"],
   );
-  const { worst, withOneCollision } = fair.results[1]!;
-  assert.deepEqual([worst, withOneCollision], [1, 3]);
+  const { worst, withCollisions } = fair.results[1]!;
+  assert.deepEqual([worst, withCollisions], [1, [3]]);
   assert.match(fair.checks[0]!.assumptions.fairness!, /--no-fair-timeouts/);
+
+  await assert.rejects(check({ ...config, delay: "sync", collisions: 1 }), /no effect/);
 
   const unfair = await check({ ...config, fairTimeouts: false }, { properties });
   const lasso = unfair.traces["EventuallyStableLeader"]!;
   assert.ok(replay(lasso).ok);
   const { fairTimeouts, ...network } = lasso.network;
   assert.match(JSON.stringify(replay({ ...lasso, network })), /collision/);
+});
+
+test("the search without collisions finds the worst cases of the full search", async () => {
+  const config = { variant: "etcd-3.5", scenario: afterLeaderCrash, delay: 1 };
+  const properties = ["ElectionRounds", "PreVoteRounds", "StepDowns", "TimeToStableLeader"];
+  const pruned = await check(config, { properties });
+  const full = await check({ ...config, collisions: 2 }, { properties });
+  for (const [i, { property, worst, withCollisions, basis }] of pruned.results.entries()) {
+    assert.deepEqual([worst, withCollisions], [full.results[i]!.worst, []]);
+    assert.equal(full.results[i]!.withCollisions!.length, 2);
+    assert.ok(basis!.states < full.results[i]!.basis!.states);
+    assert.ok(replay(pruned.traces[property]!).ok);
+  }
 });
 
 const fixTimeoutOf = (...roles: string[]): VariantModule => ({

@@ -34,9 +34,9 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
     "Property                Scope                 etcd-3.1.4           Method",
     "Safety (10 invariants)  any network, 1 entry  holds                proof",
     "EventuallyStableLeader  any state, delay 0    not proved           proof attempt",
-    "Safety (10 invariants)  rejoin, sync          holds                exhaustive search, 19,804 states",
-    "EventuallyStableLeader  rejoin, sync          violated             exhaustive search, 11,738 states",
-    "ElectionRounds          rejoin, sync          violated, unbounded  exhaustive search, 11,738 states",
+    "Safety (10 invariants)  rejoin, sync          holds                exhaustive search, 16,032 states",
+    "EventuallyStableLeader  rejoin, sync          violated             exhaustive search, 9,419 states",
+    "ElectionRounds          rejoin, sync          violated, unbounded  exhaustive search, 9,419 states",
   ]);
   assert.match(counterexample!, /^Counterexample/);
   assert.match(

@@ -40,9 +40,9 @@ test("prints one row per property and scope, and one column per variant", async 
   );
   assert.deepEqual(out.split("\n").slice(0, 4), [
     "Property                Scope         etcd-3.4             etcd-3.5          Method",
-    "Safety (10 invariants)  rejoin, sync  holds                holds             exhaustive search, 2,822 and 4,552 states",
-    "EventuallyStableLeader  rejoin, sync  violated             holds             exhaustive search, 3,215 states | proof",
-    "ElectionRounds          rejoin, sync  violated, unbounded  holds, at most 1  exhaustive search, 3,215 and 4,620 states",
+    "Safety (10 invariants)  rejoin, sync  holds                holds             exhaustive search, 2,623 and 3,433 states",
+    "EventuallyStableLeader  rejoin, sync  violated             holds             exhaustive search, 2,951 states | proof",
+    "ElectionRounds          rejoin, sync  violated, unbounded  holds, at most 1  exhaustive search, 2,951 and 3,674 states",
   ]);
   assert.match(out, /^In etcd-3\.4:\nCounterexample/m);
 });

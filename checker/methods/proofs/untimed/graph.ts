@@ -72,7 +72,7 @@ export async function exploreUntimedModel(
   for (const state of initial) store(state);
   for (let next = unexpanded.pop(); next !== undefined; next = unexpanded.pop()) {
     if (orders.length > maxMapSize) throw new ProofFailure("there are too many states");
-    if (count % statesPerPoll === 0) await budget.pollOrThrow(orders.length);
+    await budget.pollOrThrow(orders.length);
     const { id, state } = next;
     while (numbersById.length <= id) numbersById.push(-1);
     numbersById[id] = count;
@@ -102,9 +102,6 @@ const selectMembers = (
   { members }: UntimedState,
   isSelected: (member: UntimedMember) => boolean,
 ): number => members.reduce((bits, member, i) => bits | (Number(isSelected(member)) << i), 0);
-
-/** Reading the clock costs a tenth of the time that a state takes. */
-const statesPerPoll = 32;
 
 /** V8 allows 2^24 entries in a Map. */
 const maxMapSize = 16_000_000;

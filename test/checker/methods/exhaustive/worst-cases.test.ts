@@ -279,15 +279,17 @@ test("findWorstCasePath counts from the last reset, and only then omits the fina
   });
 });
 
-test("findWorstCasePath reports the worst cases with no exception and with one", () => {
+test("findWorstCasePath reports the worst cases with no exception and with a few", () => {
   const edges: LabeledEdge[] = [
     [0, 1, campaign],
     [1, 0, campaign | fault],
     [1, 2, fault],
   ];
   const count = (...extraEdges: LabeledEdge[]) =>
-    countLabels(buildGraphFromEdges(3, [...edges, ...extraEdges]), campaign, { exceptions: fault });
-  assertFieldsEqual(count(), { worst: 1, worstWithOneException: 3, path: { states: [0, 1] } });
+    countLabels(buildGraphFromEdges(3, [...edges, ...extraEdges]), campaign, {
+      exceptions: { labels: fault, max: 2 },
+    });
+  assertFieldsEqual(count(), { worst: 1, worstWithExceptions: [3, 5], path: { states: [0, 1] } });
   assertFieldsEqual(count([2, 2, campaign]), { kind: "unbounded" });
 });
 

@@ -167,7 +167,11 @@ test("a check with a delay names the properties that it omits", async () => {
     ...["check", "etcd-3.6", "--delay", "1", "--max-entries", "1", "--members", "2", "--quiet"],
   );
   assert.match(out, /EventuallyStableLeader +any state, delay 1, 2 members +holds/);
-  assert.match(out, /Not\s+checked:\s+ElectionRounds,\s+EventuallyCommitted/);
+  assert.match(
+    out,
+    /ElectionRounds +rejoin, delay 1, 2 members +holds, at most 1 with no collision /,
+  );
+  assert.match(out, /Not\s+checked:\s+EventuallyCommitted/);
 });
 
 test("an undecided delay names the election timeout that the proof needs", async () => {
