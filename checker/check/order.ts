@@ -21,7 +21,7 @@ import type { Property } from "../properties/properties.ts";
 /** Each method is given the properties that those before it have left undecided. */
 export const methodOrder: readonly Method[] = [
   // Most bugs show at once. The whole search runs only if there is no proof.
-  limitEffortBeforeProof(randomSearch, 0.02),
+  limitEffortBeforeProof(randomSearch, 0.015),
   termByTermProof,
   randomSearch,
   absentMemberProof,

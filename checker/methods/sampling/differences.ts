@@ -48,9 +48,18 @@ export const lacksCommittedEntry = (node: NodeState, other: NodeState): boolean 
 export const findMostCommitted = (nodes: readonly NodeState[]): NodeState =>
   nodes.reduce((best, node) => (node.commit > best.commit ? node : best));
 
-/** Classifies a delivery by its type, its relative term, and whether the receiver is a leader. */
-const classifyDelivery = ({ term, role }: NodeState, message: Message): string =>
-  `${message.type} ${Math.sign(message.term - term)} ${role === "leader"}`;
+/** Classifies a delivery by its relative term, and by whether the receiver is a leader. */
+const classifyDelivery = ({ term, role }: NodeState, message: Message): number =>
+  2 * Math.sign(message.term - term) + Number(role === "leader");
+
+/** Tests whether a leader counts on entries that a peer lacks, which never happens in Raft. */
+const hasFalseMatch = (nodes: readonly NodeState[]): boolean =>
+  nodes.some((leader) =>
+    leader.progress.some(({ id, match }) => {
+      const peer = nodes[id - 1]!;
+      return peer.term <= leader.term && match > findLastCommonIndex(leader, peer);
+    }),
+  );
 
 /** Classifies a cluster as one member sees it, by the facts on which Raft's safety depends. */
 function classifySituation(nodes: readonly NodeState[], own: NodeState, sender = own): number {
@@ -59,15 +68,9 @@ function classifySituation(nodes: readonly NodeState[], own: NodeState, sender =
   const behind = nodes.filter((node) => node !== own && findLastCommonIndex(node, own) < ownEnd);
   const leaders = nodes.filter(({ role }) => role === "leader");
   const changes = own.log.runs.filter(({ change, last }) => change && last > own.commit);
-  const overestimatesPeer = (leader: NodeState): boolean =>
-    leader.progress.some(({ id, match }) => {
-      const peer = nodes[id - 1]!;
-      return peer.term <= leader.term && match > findLastCommonIndex(leader, peer);
-    });
   return [
     leaders.length > 0,
     leaders.length > 1,
-    leaders.some(overestimatesPeer),
     changes.length > 0,
     changes.length > 1,
     nodes.some(({ term }) => term > own.term),
@@ -94,7 +97,8 @@ const maxActions = 400;
 export class SavedDifferences {
   /** The groups of each kind of difference, by situation. */
   readonly #kinds = new Map<string, Map<number, Group>>();
-  readonly #deliveries = new Set<string>();
+  /** The classes of delivery that have made a difference, by the type of the message. */
+  readonly #deliveries = new Map<string, Set<number>>();
 
   constructor(readonly dice: Dice) {}
 
@@ -108,14 +112,21 @@ export class SavedDifferences {
     const { nodes, length } = nemesis.execution;
     if (length > maxActions) return;
     const message = input.kind === "deliver" ? input.message : undefined;
-    const cause = message ? classifyDelivery(node, message) : `${input.kind} ${"change" in input}`;
-    if (message) this.#deliveries.add(cause);
+    let cause = `${input.kind} ${"change" in input}`;
+    if (message !== undefined) {
+      const delivery = classifyDelivery(node, message);
+      this.#deliveries.set(
+        message.type,
+        (this.#deliveries.get(message.type) ?? new Set<number>()).add(delivery),
+      );
+      cause = `${message.type} ${delivery}`;
+    }
     const directions = [
       lastIndex(result.node.log) - lastIndex(base.node.log),
       result.node.commit - base.node.commit,
       result.sent.length - base.sent.length,
     ].map(Math.sign);
-    const kind = `${cause} ${node.role} ${listDifferences(result, base).join()} ${directions.join()}`;
+    const kind = `${cause} ${node.role} ${listDifferences(result, base).join()} ${directions.join()} ${hasFalseMatch(nodes)}`;
     const groups = this.#kinds.get(kind) ?? new Map<number, Group>();
     const situation = classifySituation(nodes, result.node, message && nodes[message.from - 1]);
     const group = groups.get(situation) ?? { states: [], hits: 0, resumptions: 0 };
@@ -140,10 +151,14 @@ export class SavedDifferences {
     return dice.pick(group.states);
   }
 
-  /** Lists the delayed messages that are rare, or resemble one whose delivery has made a difference. */
-  listPromisingMessages({ delayed, execution: { nodes } }: Nemesis): Message[] {
-    return delayed.filter(
-      (m) => isRare(m) || this.#deliveries.has(classifyDelivery(nodes[m.to - 1]!, m)),
-    );
+  /** Lists the rare delayed messages, and all that resemble one which has made a difference. */
+  listPromisingMessages({ delayed, delivered, execution: { nodes } }: Nemesis): Message[] {
+    const hasDiffered = (message: Message): boolean =>
+      this.#deliveries.get(message.type)?.has(classifyDelivery(nodes[message.to - 1]!, message)) ===
+      true;
+    return [
+      ...delayed.filter((m) => isRare(m) || hasDiffered(m)),
+      ...delivered.filter(hasDiffered),
+    ];
   }
 }

@@ -9,7 +9,7 @@ import type { Finding, Method } from "../method.ts";
 import { RandomSearch } from "./random-search.ts";
 
 /** The size of a search with the usual effort. */
-const usualSteps = 800_000;
+const usualSteps = 1_000_000;
 
 export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
   name: "random-search",

@@ -6,7 +6,7 @@
  * After each move, the search also tries the continuations that would expose a latent fault.
  */
 
-import { remove } from "es-toolkit";
+import { maxBy, remove } from "es-toolkit";
 
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
@@ -172,15 +172,25 @@ export class RandomSearch {
     new ScheduleRunner(runner.start, checked, this.#undecided).run(execution.schedule);
   };
 
-  /** Tries to elect each member that lacks a committed entry, but has enough supporters. */
+  /**
+   * Tries each election that must not succeed, but has enough supporters: that of a member which
+   * lacks a committed entry, and that of a second leader in a term.
+   */
   #tryElections(nemesis: Nemesis): Nemesis | null {
     const { nodes } = nemesis.execution;
     const best = findMostCommitted(nodes);
+    const leader = maxBy(
+      nodes.filter(({ role }) => role === "leader"),
+      ({ term }) => term,
+    );
+    const unaware = leader === undefined ? [] : nodes.filter(({ term }) => term < leader.term);
     for (const node of nodes) {
-      const supporters = lacksCommittedEntry(node, best) && nemesis.listSupporters(node);
+      const supporters =
+        (lacksCommittedEntry(node, best) && nemesis.listSupporters(node)) ||
+        (unaware.includes(node) && nemesis.listSupporters(node, unaware));
       if (!supporters) continue;
       const trial = nemesis.fork(this.#checkContract);
-      // The first elections may only raise the member's term to that of the commit.
+      // The first elections may only raise the member's term.
       for (let left = 3; left > 0; left -= 1) trial.elect(node.id, supporters);
       if (trial.execution.violated !== null) return trial;
     }
@@ -214,14 +224,14 @@ export class RandomSearch {
     return trial.execution.violated === null ? null : trial;
   }
 
-  /** Tries a few of the delayed messages that may make a difference, each on its own copy. */
+  /** Tries a few of the earlier messages that may make a difference, each on its own copy. */
   #tryLateMessages(nemesis: Nemesis): Nemesis | null {
     const promising = this.#saved.listPromisingMessages(nemesis);
     for (let left = Math.min(3, promising.length); left > 0; left -= 1) {
       const message = this.#dice.take(promising);
       const { differingSteps } = this;
       const trial = nemesis.fork(this.#save);
-      trial.delayed.splice(trial.delayed.indexOf(message), 1);
+      remove(trial.delayed, (delayed) => delayed === message);
       trial.deliver(message);
       const pair = [message.from, message.to];
       // A rare message often has its effect only through those that it causes.

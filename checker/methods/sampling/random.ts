@@ -9,7 +9,7 @@
  * example, no delayed message survives.
  */
 
-import { remove } from "es-toolkit";
+import { countBy, remove } from "es-toolkit";
 
 import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
@@ -19,7 +19,7 @@ import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft
 import { votersOf } from "../../../model/raft/membership.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
-import type { NodeState } from "../../../model/raft/node.ts";
+import type { NodeState, RaftLog } from "../../../model/raft/node.ts";
 import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
 import { Dice } from "./dice.ts";
 import { ScheduleRunner } from "./runner.ts";
@@ -109,6 +109,9 @@ export const isRare = ({ type }: Message): boolean => rareTypes.has(type);
 const voteTypes = new Set(["MsgVote", "MsgVoteResp", "MsgPreVote", "MsgPreVoteResp"]);
 export const isVote = ({ type }: Message): boolean => voteTypes.has(type);
 
+const isAsUpToDate = (log: RaftLog, other: RaftLog): boolean =>
+  isLogAtLeastAsUpToDate(other, lastTerm(log), lastIndex(log));
+
 const isWithin = (group: readonly NodeId[], { from, to }: Message): boolean =>
   group.includes(from) && group.includes(to);
 
@@ -153,8 +156,12 @@ export class Nemesis {
   move(): void {
     const { dice, profile } = this;
     this.delayPending();
-    while (this.delayed.length > maxMessages)
-      this.delayed = this.delayed.filter((m) => dice.happens(isRare(m) ? 90 : isVote(m) ? 40 : 70));
+    // Of two messages, forget the one of the more common type.
+    const counts = countBy(this.delayed, ({ type }) => type);
+    while (this.delayed.length > maxMessages) {
+      const [i, j] = [dice.roll(this.delayed.length), dice.roll(this.delayed.length)];
+      this.delayed.splice(counts[this.delayed[i]!.type] > counts[this.delayed[j]!.type] ? i : j, 1);
+    }
     this.#draw = dice.happens(profile.randomTimeouts) ? dice.roll(2 ** 30) : 0;
     const move = dice.pick(profile.moves);
     if (move === "elect") return this.#electSomeone();
@@ -220,12 +227,12 @@ export class Nemesis {
     if (this.pending.length > 0) this.delayed.push(...this.pending.splice(0));
   }
 
-  /** Lists the voters whose logs allow them to elect a member, or returns null if they cannot. */
-  listSupporters(node: NodeState): NodeId[] | null {
+  /** Lists the `available` voters whose logs let them elect a member, or null if they are too few. */
+  listSupporters(node: NodeState, available = this.execution.nodes): NodeId[] | null {
     const voters = votersOf(node, this.runner.rules);
-    const supporters = voters.filter((id) =>
-      isLogAtLeastAsUpToDate(this.#node(id).log, lastTerm(node.log), lastIndex(node.log)),
-    );
+    const supporters = available
+      .filter(({ id, log }) => voters.includes(id) && isAsUpToDate(node.log, log))
+      .map(({ id }) => id);
     const canWin = supporters.includes(node.id) && supporters.length >= quorumSize(voters.length);
     return canWin ? supporters : null;
   }
@@ -238,8 +245,13 @@ export class Nemesis {
       this.delayPending();
       this.act("timeout", member);
       if (this.pending.length === 0 && attempt > 0) return false;
-      for (let left = maxMessages; left > 0 && this.pending.length > 0 && !isLeader(); left -= 1)
-        this.flush((message) => isVote(message) && isWithin(group, message), 1);
+      for (let left = maxMessages; left > 0 && this.pending.length > 0 && !isLeader(); left -= 1) {
+        const message = this.pending.shift()!;
+        const isReceived = isVote(message) && isWithin(group, message);
+        if (isReceived) this.deliver(message);
+        else this.delayed.push(message);
+        if (isReceived && this.dice.happens(this.profile.duplicate)) this.deliver(message);
+      }
       if (isLeader()) return true;
     }
     return false;
@@ -259,7 +271,12 @@ export class Nemesis {
     const { members } = this.runner.rules;
     const { nodes } = this.execution;
     const eligible = nodes.filter((node) => node.role !== "leader" && this.listSupporters(node));
-    const node = dice.pick(eligible.length === 0 || dice.happens(20) ? nodes : eligible);
+    // A leader that lacks entries will overwrite them.
+    const behind = eligible.filter(({ log }) =>
+      nodes.some((other) => !isAsUpToDate(log, other.log)),
+    );
+    const preferred = dice.pick([behind, behind, behind, eligible, nodes]);
+    const node = dice.pick([preferred, eligible, nodes].find(({ length }) => length > 0)!);
     const voters = (dice.happens(85) && this.listSupporters(node)) || members;
     let group = this.#pickQuorum(node.id, voters);
     // Mostly leave the old leader out, so that it does not learn of its successor.
