@@ -69,7 +69,8 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
 export function hasExpectedVerdict(result: PropertyResult): boolean {
   const { verdict, expected } = result;
   if (expected !== undefined) return verdict === expected;
-  if (result.optional) return true;
+  // A property goes unchecked only after a violation, and that decides the exit code.
+  if (result.optional ?? (verdict === "unknown" && result.method === undefined)) return true;
   return verdict === "holds" || (verdict === "vacuous" && mayBeVacuous(result));
 }
 

@@ -84,7 +84,7 @@ export function addUncheckedCode(
 ): Finding {
   if (unchecked === null || finding.violation !== null) return finding;
   const { gap, vacuity, note } = unchecked;
-  if (scope.kind === "sample" && gap !== null) return { ...finding, gaps: [gap] };
+  if (scope.kind === "sample" && gap !== null) return { ...finding, gaps: [gap, ...finding.gaps] };
   if (deriveVerdict(finding) !== "holds") return finding;
   return {
     ...finding,

@@ -110,10 +110,7 @@ async function runCheckCommand(
   );
   const checks = variants.map((variant) => resolveQuestions(variant, modelOptions, properties));
   assertDistinctVariantNames(checks.map(([question]) => question!.setup.variant));
-  const names = checks
-    .flat()
-    .filter((question) => question.scope.kind !== "sample")
-    .flatMap((question) => question.properties.map(({ name }) => name));
+  const names = checks.flat().flatMap((question) => question.properties.map(({ name }) => name));
   const expectations = parseExpectedVerdicts(options.expect, names);
 
   const startMs = performance.now();

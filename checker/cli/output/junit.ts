@@ -23,8 +23,9 @@ export function formatJunitReport(report: CheckReport): string {
 function formatTestCase(result: PropertyResult, isExpected: boolean): readonly string[] {
   const { variant, scope, property, verdict, reason } = result;
   const start = `    <testcase classname="${escapeXml(`${variant}.${scope}`)}" name="${escapeXml(property)}"`;
-  if (isExpected && (verdict === "vacuous" || result.optional)) {
-    const why = escapeXml(result.optional ? reason! : verdict);
+  const isUndecided = verdict === "unknown" && result.expected === undefined;
+  if (isExpected && (verdict === "vacuous" || isUndecided)) {
+    const why = escapeXml(isUndecided ? reason! : verdict);
     return [`${start}>`, `      <skipped message="${why}"/>`, "    </testcase>"];
   }
   if (isExpected) return [`${start}/>`];

@@ -3,7 +3,15 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
+import { check as checkQuestions } from "../../../checker/check/check.ts";
+import {
+  attachExpectedVerdicts,
+  computeCheckExitCode,
+} from "../../../checker/check/expectations.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
+import type { Property } from "../../../checker/properties/properties.ts";
 import { checkSmall, writeModule } from "./coverage.support.ts";
 
 test("a check is vacuous if the module changed only its own state and its log", async () => {
@@ -43,4 +51,21 @@ test("neither a probe nor a concurrent check adds to the coverage of a check", a
     [2, 3],
     [2, 4],
   ]);
+});
+
+test("a default check needs no proof, unless an expectation or a property asks for one", async () => {
+  const variant = writeModule();
+  const proveWith = async (properties: readonly Property[]) => {
+    const question = resolveQuestions(variant, {}, properties).find(
+      ({ scope }) => scope.kind === "anyNetwork",
+    )!;
+    const scope = { ...question.scope, effort: 0.01 };
+    return (await checkQuestions([{ ...question, scope }], new Budget({ maxStates: 1 }))).results;
+  };
+  const unasked = await proveWith([]);
+  assert.ok(unasked.every(({ verdict }) => verdict === "unknown"));
+  assert.equal(computeCheckExitCode(unasked), 0);
+  const expected = attachExpectedVerdicts(unasked, new Map([["NoPanic", "holds"]]));
+  assert.equal(computeCheckExitCode(expected), 3);
+  assert.equal(computeCheckExitCode(await proveWith(safetyProperties)), 3);
 });

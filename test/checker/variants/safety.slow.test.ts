@@ -136,7 +136,10 @@ for (const [dependency, variant] of Object.entries(safeModules)) {
 }
 
 const checkAnyNetwork = (name: string, ...options: string[]) =>
-  runQuorate(...["check", resolveModule(name), "--network", "async", "--quiet"], ...options);
+  runQuorate(
+    ...["check", resolveModule(name), "--network", "async", "--property", "safety", "--quiet"],
+    ...options,
+  );
 
 test("a module that holds is reported with the seed and the number of tested steps", async () => {
   const { code, out } = await checkAnyNetwork(

@@ -1,5 +1,5 @@
 /**
- * Runs etcd's Raft library on steps that random schedules rarely or never reach, and on which
+ * Runs etcd's Raft library on steps that random executions rarely or never reach, and on which
  * versions differ. The library's step function throws if its result differs from the model's.
  */
 
