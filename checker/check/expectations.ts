@@ -6,7 +6,7 @@ import { UsageError } from "../usage-error.ts";
 
 export type ExpectedVerdicts = ReadonlyMap<string, Verdict>;
 
-const verdicts: readonly Verdict[] = ["holds", "violated", "unknown", "vacuous"];
+const verdicts: readonly Verdict[] = ["holds", "violated", "unknown", "vacuous", "estimated"];
 
 /**
  * Parses `--expect` values of the form `NAME=VERDICT`.
@@ -63,12 +63,13 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
 
 /**
  * Returns whether a verdict is the expected one. A property without an explicit expectation is
- * expected to hold. A safety invariant may also be vacuous in a scenario, because few scenarios
- * exercise every invariant.
+ * expected to hold, or to be estimated. A safety invariant may also be vacuous in a scenario,
+ * because few scenarios exercise every invariant.
  */
 export function hasExpectedVerdict(result: PropertyResult): boolean {
   const { verdict, expected } = result;
   if (expected !== undefined) return verdict === expected;
+  if (verdict === "estimated") return true;
   // A property goes unchecked only after a violation, and that decides the exit code.
   if (result.optional ?? (verdict === "unknown" && result.method === undefined)) return true;
   return verdict === "holds" || (verdict === "vacuous" && mayBeVacuous(result));
@@ -134,7 +135,7 @@ export function computeCheckExitCode(results: readonly PropertyResult[]): 0 | 1 
 /** Summarizes verdicts, such as "2 violated, 10 hold". */
 export function summarizeVerdicts(results: readonly PropertyResult[]): string {
   const parts: string[] = [];
-  for (const verdict of ["violated", "unknown", "vacuous", "holds"] as const) {
+  for (const verdict of ["violated", "unknown", "vacuous", "estimated", "holds"] as const) {
     const count = results.filter((result) => result.verdict === verdict && !result.optional).length;
     if (count > 0) parts.push(`${count} ${verdict === "holds" && count > 1 ? "hold" : verdict}`);
   }

@@ -10,7 +10,7 @@ import { faultFreeLassoSearch, faultyLassoSearch } from "../methods/exhaustive/l
 import { progressSearch, stricterNetworkSearch } from "../methods/exhaustive/progress-search.ts";
 import { userLivenessSearch } from "../methods/exhaustive/user-liveness.ts";
 import type { Finding, Method, Question } from "../methods/method.ts";
-import { markovChainAnalysis } from "../methods/probability/method.ts";
+import { recoverySimulation } from "../methods/probability/method.ts";
 import { absentMemberProof } from "../methods/proofs/absent-member/method.ts";
 import { termByTermProof } from "../methods/proofs/any-network/method.ts";
 import { anyStateProof } from "../methods/proofs/any-state/method.ts";
@@ -41,7 +41,7 @@ export const methodOrder: readonly Method[] = [
   invariantSearch,
   progressSearch,
   userLivenessSearch,
-  markovChainAnalysis,
+  recoverySimulation,
 ];
 
 /** The names of the methods in reports. */
@@ -57,7 +57,7 @@ export const methodTitles: Readonly<Record<MethodName, string>> = {
   "exact-invariants": "exhaustive search",
   "exact-progress": "exhaustive search",
   "exact-eventually": "exhaustive search",
-  "markov-chain": "Markov chain",
+  simulation: "simulation",
 };
 
 /** Returns a method for the scope "any network" that takes this fraction of its usual sample. */

@@ -6,7 +6,7 @@ import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type {
   MethodKind,
   MethodName,
-  RecoveryTimeOdds,
+  RecoveryTimeEstimate,
   SearchStatistics,
   Trace,
 } from "../../traces/format/documents.ts";
@@ -39,6 +39,8 @@ export type Scope =
       /** Whether another question of the check has a sample that includes such executions. */
       readonly isSampledElsewhere?: true;
     } & Sampling)
+  /** Random executions of `setup`, with no further fault and this mean one-way latency. */
+  | ({ readonly kind: "latency"; readonly latencyMs: number } & Pick<Sampling, "seed" | "effort">)
   /** Random executions of clusters with these sizes. Nothing can hold in such a scope. */
   | ({ readonly kind: "sample"; readonly sizes: readonly number[] } & Sampling);
 
@@ -64,7 +66,7 @@ export interface Method<Decidable extends Property = Property, Kind = Scope["kin
   readonly name: MethodName;
   /**
    * What the method searches:
-   * - "sample": a subset of the scope, so it can only refute a property;
+   * - "sample": a subset of the scope, so it can only refute a property or estimate a statistic;
    * - "exhaustive": all of the scope;
    * - "proof": a superset, so a violation counts only once a real execution confirms it.
    */
@@ -111,7 +113,7 @@ export interface Finding extends Evidence {
    * then covers the executions with no collision.
    */
   readonly largestWithCollisions?: readonly number[];
-  readonly recovery?: RecoveryTimeOdds;
+  readonly recovery?: RecoveryTimeEstimate;
   /** The counterexample, or an execution that attains `largest`. */
   readonly trace?: Trace;
   /** Remarks that do not affect the verdict. */

@@ -13,14 +13,16 @@ export interface Evidence {
   readonly gaps: readonly string[];
   /** The reason why no execution that was covered exercises the property, or null if one does. */
   readonly vacuity: string | null;
+  /** Whether the property asks for a statistic, and the sample for it was taken in full. */
+  readonly isEstimate?: boolean;
 }
 
 /** The evidence of a method that covered every execution and found no violation. */
 export const completeEvidence: Evidence = { violation: null, gaps: [], vacuity: null };
 
 /** Derives a verdict from evidence. No other function decides or revises a verdict. */
-export function deriveVerdict({ violation, gaps, vacuity }: Evidence): Verdict {
+export function deriveVerdict({ violation, gaps, vacuity, isEstimate }: Evidence): Verdict {
   if (violation !== null) return "violated";
-  if (gaps.length > 0) return "unknown";
+  if (gaps.length > 0) return isEstimate ? "estimated" : "unknown";
   return vacuity === null ? "holds" : "vacuous";
 }

@@ -35,14 +35,3 @@ export function assertAcceptsAndRejects<Input>(
     { wronglyRejected: [], wronglyAccepted: [] },
   );
 }
-
-/** Works like `assertFieldsEqual`, after rounding all numbers to eight decimal places. */
-export function assertApproximatelyEqual(actual: unknown, expected: unknown): void {
-  const round = (value: unknown): unknown =>
-    JSON.parse(
-      JSON.stringify(value, (_, item: unknown) =>
-        typeof item === "number" ? item.toFixed(8) : item,
-      ),
-    );
-  assert.deepEqual(round(project(actual, expected)), round(expected));
-}

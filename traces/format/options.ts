@@ -55,6 +55,8 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
    * `network`, and also accepts that option's values.
    */
   readonly delay?: number | "sync" | "async";
+  /** The mean one-way latency for `RecoveryTime`, in milliseconds. Default: 10. */
+  readonly latency?: number;
   /** The delivery order on each link. Default: "fifo". */
   readonly order?: "fifo" | "any";
   /** The number of messages that may be lost. Default: 0. */
@@ -99,8 +101,8 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
    */
   readonly maxEntries?: number;
   /**
-   * The seed of the random search in the check of safety on any network. The same seed gives the
-   * same report. Default: 1.
+   * The seed of the random search in the check of safety on any network, and of `RecoveryTime`.
+   * The same seed gives the same report. Default: 1.
    */
   readonly seed?: number;
   /** The reductions to disable. By default, each is used wherever it is sound. */
@@ -121,9 +123,10 @@ export interface OptionDefinition {
   readonly help: string;
   /**
    * The form of the flag's argument. A "switch" has none, and is negated with `--no-`. A
-   * "negation" has only the negated form.
+   * "negation" has only the negated form. A "duration" is in milliseconds, but need not be whole.
    */
-  readonly syntax: "n" | "name" | "list" | "milliseconds" | "seconds" | "switch" | "negation";
+  readonly syntax:
+    "n" | "name" | "list" | "milliseconds" | "duration" | "seconds" | "switch" | "negation";
 }
 
 const positiveInteger = createIntegerSchema("a positive integer", 1);
@@ -188,6 +191,11 @@ const networkOptions = {
       description: 'a number of ticks, "sync" or "async"',
     }),
   ),
+  latency: {
+    schema: Type.Number({ description: "0 to 60000 milliseconds", minimum: 0, maximum: 60_000 }),
+    syntax: "duration",
+    help: "mean one-way latency for RecoveryTime, such as 0.5ms; default: 10ms",
+  },
   order: {
     schema: stringEnum("fifo", "any"),
     syntax: "name",
@@ -252,7 +260,7 @@ const boundOptions = {
     positiveInteger,
   ),
   seed: defineCount(
-    "seed of the random search when checking safety on any network; default: 1",
+    "seed of the random search on any network, and of RecoveryTime; default: 1",
     createIntegerSchema("an integer from 0 to 2147483647", 0, 2 ** 31 - 1),
   ),
   noReduction: {

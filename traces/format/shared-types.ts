@@ -77,9 +77,6 @@ export const nullableCountSchema = orNull<number>("integer", `${countDescription
   minimum: 0,
   maximum: Number.MAX_SAFE_INTEGER,
 });
-export const nullableNumberSchema = orNull<number>("number", "a non-negative number or null", {
-  minimum: 0,
-});
 export const nullableTextSchema = orNull<string>(
   "string",
   `${textDescription}, or null`,
@@ -106,7 +103,7 @@ export const countsByNameSchema = Type.Record(Type.String(), countSchema);
 export const stringEnum = <const Values extends readonly string[]>(...values: Values) =>
   Type.Unsafe<Values[number]>({ enum: values });
 
-export const verdictSchema = stringEnum("holds", "violated", "unknown", "vacuous");
+export const verdictSchema = stringEnum("holds", "violated", "unknown", "vacuous", "estimated");
 
 /**
  * The schema of a report's timing statistics. They are kept in a separate field because they are

@@ -62,18 +62,6 @@ export const formatWithThousandsSeparators = (value: number): string => value.to
 export const formatTimesOccurred = (count: number): string =>
   count === 1 ? "once" : `${count.toLocaleString("en")} times`;
 
-/**
- * Formats a probability as a percentage. Smaller values get more decimal places, and values below
- * one in a million use scientific notation.
- */
-export function formatProbability(probability: number): string {
-  if (probability === 0) return "0 %";
-  if (probability < 1e-6) return `${(100 * probability).toExponential(1)} %`;
-  const value = 100 * probability;
-  const digits = value >= 10 ? 1 : value >= 1 ? 2 : value >= 0.1 ? 3 : 5;
-  return `${value.toFixed(digits)} %`;
-}
-
 /** Quotes a word for a POSIX shell, unless it needs no quotes. */
 export const quoteForShell = (text: string): string =>
   /^[\w+,./:=@-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;

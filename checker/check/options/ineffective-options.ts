@@ -25,7 +25,6 @@ import {
 } from "../../../model/raft/membership.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
-import { listFaultsWithoutProbability } from "../../methods/probability/recovery-time.ts";
 import { UsageError } from "../../usage-error.ts";
 import { toFlagName } from "../../../traces/format/options.ts";
 import type { Property } from "../../properties/properties.ts";
@@ -230,26 +229,33 @@ export function rejectUndecidableProperty(setup: ModelSetup, { kind, name }: Pro
         "Use --network sync or --delay N, without --skew async.",
     );
   }
-  if (kind === "recovery") rejectModelWithoutProbabilities(setup, name);
 }
 
-/** Only timeouts have probabilities in the model. Faults and message delays have none. */
-function rejectModelWithoutProbabilities(
+/**
+ * Throws `UsageError` unless the model can be simulated. Faults and requests may occur at any time,
+ * so they have no probability. The requests that a scenario merely allows are left out.
+ */
+export function rejectModelWithoutProbabilities(
   { scenario, searchConfig: { network, bounds } }: ModelSetup,
+  given: ModelOptions,
   property: string,
 ): void {
   const alternative = "For the worst case, check TimeToStableLeader instead.";
-  const faults = listFaultsWithoutProbability(scenario);
+  const faults = listBudgets("fault", "repair", "request").flatMap(({ name, role, nouns }) =>
+    scenario.budgets[name] && (role !== "request" || name in given) ? [nouns[1]] : [],
+  );
+  if (scenario.unlimitedFaults === true) faults.push("recurring faults");
+  if (scenario.steps !== undefined) faults.push("membership changes");
   if (faults.length > 0) {
     throw new UsageError(
-      `${property}: scenario ${scenario.name} allows ${faults.join(", ")} at arbitrary times, but the model has no probabilities for faults. ` +
+      `${property}: scenario ${scenario.name} allows ${faults.join(", ")} at arbitrary times, for which the model has no probabilities. ` +
         `Use a scenario that starts after the fault, such as rejoin or a scenario file with "condition": "down". ${alternative}`,
     );
   }
   const isDefaultNetwork = isJsonEqual(network, { ...defaultSearchConfig.network, delay: "sync" });
   if (!isDefaultNetwork || !isJsonEqual(bounds, defaultSearchConfig.bounds)) {
     throw new UsageError(
-      `${property} is computed on the synchronous network, without --delay, --order, --loss, --dup, --skew, --capacity or --max-campaigns. ${alternative}`,
+      `${property} is simulated with --latency, and without --delay, --order, --loss, --dup, --skew, --capacity or --max-campaigns. ${alternative}`,
     );
   }
 }

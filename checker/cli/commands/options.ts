@@ -92,6 +92,10 @@ function addFlags(command: Command, flag: string, { syntax, help }: OptionDefini
     }
     case "milliseconds":
       return command.option(`--${flag} <time>`, help, createMillisecondsParser(1));
+    case "duration":
+      return command.option(`--${flag} <time>`, help, (text) =>
+        /^0(\.0+)?(m?s)?$/.test(text) ? 0 : (parseDurationMs(text, "ms") ?? text),
+      );
     case "seconds":
       return command.option(`--${flag} <time>`, help, parseDurationSeconds);
     case "switch":

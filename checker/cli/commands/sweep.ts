@@ -12,7 +12,8 @@ import { partition, sumBy, uniq, without } from "es-toolkit";
 import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import type { SweepReport, SweepCell } from "../../../traces/format/sweep.ts";
-import { formatCountWithNoun, formatProbability } from "../../../traces/util/format.ts";
+import { formatChance, formatEstimate } from "../../../traces/render/estimate.ts";
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { combineVerdicts, computeCheckExitCode, isSafetyResult } from "../../check/expectations.ts";
 import { resolveVariant } from "../../check/options/setup.ts";
 import { createThreadPoolExecutor } from "../sweep/executor.ts";
@@ -270,7 +271,7 @@ function listMeasurements({ results, checks, explorations }: CheckReport): Measu
   };
 }
 
-/** Returns the title and text of each column of a result. An exact value replaces "holds". */
+/** Returns the title and text of each column of a result. A value replaces "holds" or "estimated". */
 function listResultCells({
   property,
   verdict,
@@ -279,14 +280,13 @@ function listResultCells({
 }: PropertyResult): [string, string][] {
   if (typeof worst === "number" && verdict === "violated")
     return [[property, `violated, up to ${worst}`]];
-  if (recovery === undefined) return [[property, String(worst ?? verdict)]];
-  const format = (value: number | null, toText: (value: number) => string): string =>
-    verdict === "holds" && value !== null ? toText(value) : verdict;
-  const toSeconds = (ticks: number): string => ((ticks * recovery.tickMs) / 1000).toFixed(2);
-  const [tail] = recovery.atLeast;
-  if (tail !== undefined) return [[property, format(tail.probability, formatProbability)]];
+  if (recovery !== undefined && recovery.unrecovered.value > 0)
+    return [[property, `${verdict}, ${formatChance(recovery.unrecovered)} do not recover`]];
+  if (verdict !== "estimated") return [[property, String(worst ?? verdict)]];
+  const { atLeast, meanMs, p99Ms } = recovery!;
+  if (atLeast[0] !== undefined) return [[property, formatChance(atLeast[0].chance)]];
   return [
-    ["mean s", format(recovery.meanTicks, toSeconds)],
-    ["p99 s", format(recovery.p99Ticks, toSeconds)],
+    ["mean s", formatEstimate(meanMs!, 1000)],
+    ["p99 s", formatEstimate(p99Ms!, 1000)],
   ];
 }

@@ -156,9 +156,8 @@ function formatVerdictCell(result: PropertyResult): string {
       (result.basis!.kind === "sample" ? "no violation found" : "not proved") +
       describeExpectation(result)
     );
-  // "holds" beside RecoveryTime:3s would read as a guarantee of recovery within 3 s.
-  if (recovery !== undefined && verdict === "holds")
-    return summarizeRecoveryTime(recovery) + describeExpectation(result);
+  if (verdict === "estimated")
+    return summarizeRecoveryTime(recovery!) + describeExpectation(result);
   const { expectation, max = Infinity } = findProgressProperty(property) ?? {};
   const isTime = expectation === "boundedTime";
   // A number within the limit is not the violation, which is the lack of a stable leader.

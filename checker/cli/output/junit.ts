@@ -2,6 +2,7 @@
 
 import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
+import { summarizeRecoveryTime } from "./recovery-time.ts";
 import { listUnexpectedResults } from "../../check/expectations.ts";
 
 export function formatJunitReport(report: CheckReport): string {
@@ -24,8 +25,9 @@ function formatTestCase(result: PropertyResult, isExpected: boolean): readonly s
   const { variant, scope, property, verdict, reason } = result;
   const start = `    <testcase classname="${escapeXml(`${variant}.${scope}`)}" name="${escapeXml(property)}"`;
   const isUndecided = verdict === "unknown" && result.expected === undefined;
-  if (isExpected && (verdict === "vacuous" || isUndecided)) {
-    const why = escapeXml(isUndecided ? reason! : verdict);
+  if (isExpected && (verdict === "vacuous" || verdict === "estimated" || isUndecided)) {
+    const estimate = result.recovery ? `: ${summarizeRecoveryTime(result.recovery)}` : "";
+    const why = escapeXml(isUndecided ? reason! : verdict + estimate);
     return [`${start}>`, `      <skipped message="${why}"/>`, "    </testcase>"];
   }
   if (isExpected) return [`${start}/>`];

@@ -4,21 +4,27 @@
  * given only if the logs leave the question open, show that state, and agree with the results.
  */
 
-import { sumBy, without } from "es-toolkit";
+import { sumBy } from "es-toolkit";
 
 import { quorumSize } from "../../../model/raft/node.ts";
-import type { PropertyResult, ScenarioFile, Trace } from "../../../traces/format/documents.ts";
+import type {
+  PropertyResult,
+  RecoveryTimeEstimate,
+  ScenarioFile,
+  Trace,
+} from "../../../traces/format/documents.ts";
 import type {
   ComparisonCell,
   IncidentImprovement,
   LoggedOutage,
 } from "../../../traces/format/incident.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
+import { formatChance, formatEstimatedTime } from "../../../traces/render/estimate.ts";
 import { formatDuration, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
 import type { Question } from "../../methods/method.ts";
 import { check } from "../../check/check.ts";
 import type { QuestionRunner } from "../../check/check.ts";
-import { resolveQuestions } from "../../check/questions.ts";
+import { defaultLatencyMs, resolveQuestions } from "../../check/questions.ts";
 import type { CheckResult } from "../../check/results.ts";
 import { buildModel, resolveVariant } from "../../check/options/setup.ts";
 import { resolveProperties } from "../../check/options/user-files.ts";
@@ -46,12 +52,11 @@ export interface ImprovementResult {
   readonly improvement: IncidentImprovement;
   /** An execution of the cluster as it was that never reaches a stable leader. */
   readonly livelock?: Trace | undefined;
-  /** The slowest recovery with PreVote. */
+  /** The slowest recovery with PreVote, if messages take no time. */
   readonly worstWithPreVote?: Trace | undefined;
 }
 
 const liveness = "EventuallyStableLeader";
-const preVoteRounds = "PreVoteRounds";
 
 /**
  * The conditions under which a fix is checked again, each as a row label and the options for the
@@ -78,6 +83,9 @@ const harderConditions: readonly {
 const selectDelay = ({ electionTick }: ScenarioFile): number =>
   computeMaxCoveredDelay(electionTick!, 1);
 
+/** The slowest recovery needs the exact search, which takes minutes for more running members. */
+const maxMembersForWorstTime = 3;
+
 /** The share of the time for the checks on which the conclusion depends. */
 const firstShare = 0.7;
 
@@ -90,16 +98,20 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
   });
   const settled = columns.length === 1 ? alreadyOn : concludeFromLogs(request);
   if (settled !== null) return withoutTable(settled);
-  const rows = listRows(request);
   const ask = (variant: string, options: ModelOptions, names: readonly string[]) =>
     resolveQuestions(variant, options, resolveProperties(names));
   const askEachColumn = (options: ModelOptions, names: readonly string[]) =>
     columns.map(({ variant }) => ask(variant, options, names));
 
-  const properties = rows.flatMap((row) => row.properties);
-  const first = (request.isStateKnown ? columns : []).map(({ variant }) => {
-    const hasPreVote = resolveVariant(variant).rules.preVote;
-    return ask(variant, { scenario }, hasPreVote ? properties : without(properties, preVoteRounds));
+  const hasWorstTime = countRunning(scenario) <= maxMembersForWorstTime;
+  const first = (request.isStateKnown ? columns : []).map(({ variant }, i) => {
+    const properties = [liveness, "ElectionRounds"];
+    // The lasso of StepDowns shows a livelock best, because leaders keep stepping down in it.
+    if (i === 0) properties.push("StepDowns");
+    // The worst time is compared with the real outage, and drawn for PreVote.
+    if (hasWorstTime && (i === 0 || i === columns.length - 1))
+      properties.push("TimeToStableLeader");
+    return ask(variant, { scenario }, properties);
   });
   const isRejoin = outage.cause.kind === "higherTerm";
   if (isRejoin)
@@ -122,15 +134,19 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
     const options = getOptions(scenario);
     return options === null ? [] : [{ label, options }];
   });
+  const seconds = Math.max(1, Math.round(outage.durationMs / 100)) / 10;
   const further = await runChecks(
     [
+      ...askEachColumn({ scenario }, [`RecoveryTime:${seconds}s`]).map(halveSamples),
       ...askEachColumn({ scenario }, ["safety"]),
       ...conditions.flatMap(({ options }) => askEachColumn(options, [liveness])),
     ],
     1,
     request,
   );
-  const checked = progress.map((result) => mergeResults(result, further.shift()!));
+  const mergeNext = (result: CheckResult) => mergeResults(result, further.shift()!);
+  const checked = progress.map(mergeNext).map(mergeNext);
+  const fillRow = ({ label, format }: Row) => ({ label, cells: checked.map(format) });
   const harderRows = conditions.map(({ label }) => ({
     label,
     cells: further.splice(0, columns.length).map((result) => formatVerdicts(result, [liveness])),
@@ -141,10 +157,11 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
     improvement: {
       ...drawConclusion(columns, checked, prevention),
       columns,
-      rows: rows.flatMap(({ label, format, properties }) => [
-        { label, cells: checked.map(format) },
-        ...(properties.includes(liveness) ? harderRows : []),
-      ]),
+      rows: [
+        ...[safetyRow, livenessRow].map(fillRow),
+        ...harderRows,
+        ...listRecoveryRows(seconds).map(fillRow),
+      ],
       bounds: describeBounds(scenario, isFixed ? selectDelay(scenario) : 0),
     },
     livelock: asItWas.traces[livelock],
@@ -171,6 +188,13 @@ function listColumns({ variant, release }: ImprovementRequest): IncidentImprovem
     { title: "3.4 + PreVote", variant: "etcd-3.4+prevote" },
   ];
 }
+
+/** The table shows at most two digits, so it makes do with half of the usual sample. */
+const halveSamples = (questions: readonly Question[]): Question[] =>
+  questions.map(({ scope, ...question }) => ({
+    ...question,
+    scope: scope.kind === "latency" ? { ...scope, effort: scope.effort / 2 } : scope,
+  }));
 
 const mergeResults = (first: CheckResult, second: CheckResult): CheckResult => ({
   ...first,
@@ -220,93 +244,49 @@ const countRunning = ({ cluster = [] }: ScenarioFile): number =>
 
 interface Row {
   readonly label: string;
-  /** The properties that are checked for this row. Safety is checked later, on its own. */
-  readonly properties: readonly string[];
   readonly format: (checked: CheckResult) => ComparisonCell;
 }
 
-/** Times need the exact search, which takes minutes for more running members than this. */
-const maxMembersForTimes = 3;
+const safety = safetyProperties.map(({ name }) => name);
 
-function listRows({ scenario, outage }: ImprovementRequest): Row[] {
-  const formatTicks = (ticks: number): string => formatSeconds(ticks * scenario.tickMs!);
-  const safety = safetyProperties.map(({ name }) => name);
-  const rows: Row[] = [
-    {
-      label: `Safety (${safety.length} invariants)`,
-      properties: [],
-      format: (checked) => formatVerdicts(checked, safety),
-    },
-    {
-      label: "Liveness (a stable leader)",
-      // The lasso of StepDowns shows a livelock best, because leaders keep stepping down in it.
-      properties: [liveness, "StepDowns"],
-      format: (checked) => formatVerdicts(checked, [liveness]),
-    },
-    {
-      label: "Election rounds, worst case",
-      properties: ["ElectionRounds"],
-      format: (checked) => formatWorstCase(findResult(checked, "ElectionRounds"), String),
-    },
-  ];
-  if (countRunning(scenario) <= maxMembersForTimes) {
-    const seconds = Math.max(1, Math.round(outage.durationMs / 100)) / 10;
-    rows.push(
-      {
-        label: "Pre-vote rounds, worst case",
-        properties: [preVoteRounds],
-        format: ({ results }) => {
-          const result = results.find(({ property }) => property === preVoteRounds);
-          return result === undefined ? { text: "-" } : formatWorstCase(result, String);
-        },
-      },
-      {
-        label: "Recovery time, worst case",
-        properties: ["TimeToStableLeader"],
-        format: (checked) =>
-          formatWorstCase(findResult(checked, "TimeToStableLeader"), formatTicks),
-      },
-      {
-        label: "Recovery time, mean",
-        properties: [`RecoveryTime:${seconds}s`],
-        format: (checked) => formatIfKnown(findOdds(checked)?.meanTicks, formatTicks),
-      },
-      {
-        label: `Chance of ${seconds} s or more`,
-        properties: [],
-        format: (checked) =>
-          formatIfKnown(findOdds(checked)?.atLeast[0]?.probability, formatChance),
-      },
-    );
-  }
-  rows.push({
-    label: "States explored",
-    properties: [],
-    format: (checked) => ({ text: formatStates(checked) }),
-  });
-  return rows;
-}
+const safetyRow: Row = {
+  label: `Safety (${safety.length} invariants)`,
+  format: (checked) => formatVerdicts(checked, safety),
+};
+
+const livenessRow: Row = {
+  label: "Liveness (a stable leader)",
+  format: (checked) => formatVerdicts(checked, [liveness]),
+};
+
+/** @param seconds - The length of the real outage. */
+const listRecoveryRows = (seconds: number): Row[] => [
+  {
+    label: "Election rounds, worst case",
+    format: (checked) => formatWorstCase(findResult(checked, "ElectionRounds")),
+  },
+  {
+    label: "Recovery time, mean",
+    format: formatIfEstimated(({ meanMs }) => formatEstimatedTime(meanMs, 2)),
+  },
+  {
+    label: "  99th percentile",
+    format: formatIfEstimated(({ p99Ms }) => formatEstimatedTime(p99Ms, 2)),
+  },
+  {
+    label: `Chance of ${seconds} s or more`,
+    format: formatIfEstimated(({ atLeast }) => formatChance(atLeast[0]!.chance)),
+  },
+];
 
 const unknown: ComparisonCell = { text: "unknown", status: "unknown" };
 
-const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
-
-function formatChance(probability: number): string {
-  if (probability === 0) return "never";
-  if (probability >= 0.1) return `${Math.round(100 * probability)} %`;
-  if (probability < 1e-6) return "under 1 in 10^6";
-  return `1 in ${formatWithThousandsSeparators(Number((1 / probability).toPrecision(2)))}`;
-}
-
-const formatStates = ({ explorations }: CheckResult): string =>
-  formatWithThousandsSeparators(
-    sumBy(explorations, ({ method, states }) => (method === "markov-chain" ? 0 : states)),
-  );
-
-const formatIfKnown = (
-  value: number | null | undefined,
-  format: (value: number) => string,
-): ComparisonCell => (value == null ? unknown : { text: format(value) });
+const formatIfEstimated =
+  (format: (estimate: RecoveryTimeEstimate) => string) =>
+  (checked: CheckResult): ComparisonCell => {
+    const estimate = findEstimate(checked);
+    return estimate === undefined ? unknown : { text: format(estimate) };
+  };
 
 function findResult({ results }: CheckResult, property: string): PropertyResult {
   const result = results.find((candidate) => candidate.property === property);
@@ -316,9 +296,9 @@ function findResult({ results }: CheckResult, property: string): PropertyResult 
 
 const verdictOf = (checked: CheckResult) => findResult(checked, liveness).verdict;
 
-/** Returns the distribution of the recovery time, if it was computed exactly. */
-const findOdds = ({ results }: CheckResult): PropertyResult["recovery"] =>
-  results.find(({ verdict, recovery }) => verdict === "holds" && recovery !== undefined)?.recovery;
+/** Returns the recovery time, unless its simulation was stopped or some runs did not recover. */
+const findEstimate = ({ results }: CheckResult): RecoveryTimeEstimate | undefined =>
+  results.find(({ verdict }) => verdict === "estimated")?.recovery;
 
 function formatVerdicts(checked: CheckResult, properties: readonly string[]): ComparisonCell {
   const verdicts = properties.map((property) => findResult(checked, property).verdict);
@@ -330,15 +310,10 @@ function formatVerdicts(checked: CheckResult, properties: readonly string[]): Co
     : unknown;
 }
 
-function formatWorstCase(
-  { worst, upperBound, verdict }: PropertyResult,
-  format: (worst: number) => string,
-): ComparisonCell {
-  if (upperBound !== undefined) return { text: `at most ${format(upperBound)}`, status: "pass" };
+function formatWorstCase({ worst, upperBound, verdict }: PropertyResult): ComparisonCell {
+  if (upperBound !== undefined) return { text: `at most ${upperBound}`, status: "pass" };
   if (worst === undefined || verdict === "unknown") return unknown;
-  return worst === "unbounded"
-    ? { text: worst, status: "fail" }
-    : { text: format(worst), status: "pass" };
+  return { text: String(worst), status: worst === "unbounded" ? "fail" : "pass" };
 }
 
 /** @param delay - The delay of the row for delayed messages, in ticks, or 0 if there is none. */
@@ -351,6 +326,7 @@ function describeBounds(scenario: ScenarioFile, delay = 0): string {
     `${cluster.length} members${down > 0 ? `, ${down} of them down` : ""}, ` +
     `no further faults or writes, ` +
     `synchronous network (worst cases assume no split vote)${delayed}, ` +
+    `times simulated at ${defaultLatencyMs} ms latency, ` +
     `heartbeat ${tickMs} ms, election timeout ${formatDuration(tickMs! * electionTick!)}`
   );
 }
@@ -430,9 +406,9 @@ function drawConclusion(
     const conclusion = "Unknown: a search was incomplete. Raise --max-seconds.";
     return { preVote: "unknown", conclusion };
   }
-  // The recovery times are compared only if both were computed.
-  const [slow, fast] = [findOdds(asItWas)?.meanTicks, findOdds(withPreVote)?.meanTicks];
-  const isFaster = slow != null && fast != null && fast <= helpfulFraction * slow;
+  // The recovery times are compared only if both were estimated.
+  const [slow, fast] = [findEstimate(asItWas)?.meanMs, findEstimate(withPreVote)?.meanMs];
+  const isFaster = slow != null && fast != null && fast.value <= helpfulFraction * slow.value;
   if (before === "holds" && !isFaster)
     return doesNotHelp(
       "with or without it, the cluster needs an election and always ends up with a stable leader.",
@@ -470,12 +446,13 @@ function describePrevention(prevention: CheckResult): string {
   const faults = prevention.results.every(({ method }) => method === "absent-member")
     ? "any number of partitions and reboots of one member"
     : `${partitions} partition, ${restarts} reboot`;
+  const states = sumBy(prevention.explorations, (search) => search.states);
   const conditions =
     network.delay === "sync"
       ? "synchronous network"
       : `${proposals} write, delays up to ${network.delay} tick`;
   return (
     "If PreVote is on beforehand, a rejoin causes no election and no step-down " +
-    `(${scenarioSettings.members} members, ${faults}, ${conditions}; ${formatStates(prevention)} states).`
+    `(${scenarioSettings.members} members, ${faults}, ${conditions}; ${formatWithThousandsSeparators(states)} states).`
   );
 }

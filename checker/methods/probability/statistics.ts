@@ -1,70 +1,110 @@
 /**
- * Statistics of a recovery time distribution. A statistic that cannot be computed exactly is
- * returned as null.
+ * Estimates statistics of the recovery time, with 95 % confidence intervals.
+ *
+ * The copies of a split run are correlated, but batches are independent, so every interval comes
+ * from the spread between batches (the method of batch means). Such intervals are approximate: they
+ * cannot allow for a way to begin a recovery that is too rare to be in any batch.
  */
 
-import { meanBy, sum } from "es-toolkit";
+import { clamp, mean, sumBy } from "es-toolkit";
 
-import { probabilityTolerance } from "./distribution.ts";
-import type { LastElectionDistribution } from "./distribution.ts";
+import type { Estimate, RecoveryTimeEstimate } from "../../../traces/format/documents.ts";
 
-/** Returns the uniform mixture of several distributions. */
-export function averageDistributions(
-  cases: readonly LastElectionDistribution[],
-): LastElectionDistribution {
-  const longest = Math.max(...cases.map(({ distribution }) => distribution.length));
+/** The end of one run. The weights of a batch add up to 1. */
+export interface Sample {
+  /** The time of the stable leader's election, or Infinity if the run did not recover. */
+  readonly ms: number;
+  readonly weight: number;
+  readonly campaigns: number;
+  readonly stepDowns: number;
+}
+
+type Batches = readonly (readonly Sample[])[];
+
+/** Fewer batches say too little about their spread. */
+export const minBatches = 5;
+
+export function summarizeBatches(
+  batches: Batches,
+  tickMs: number,
+  durationsMs: readonly number[],
+): Omit<RecoveryTimeEstimate, "latencyMs" | "horizonMs"> {
+  const sorted = batches.flat().sort((a, b) => a.ms - b.ms || 0);
+  const unrecovered = estimateChance(batches, Infinity);
+  const estimateIfRecovered = (field: keyof Sample): Estimate | null =>
+    unrecovered.value > 0 ? null : estimateMean(batches, (sample) => sample[field]);
+  const byTick = new Map<number, number>();
+  for (const { ms, weight } of sorted) {
+    const ticks = Math.ceil(ms / tickMs);
+    if (ms < Infinity) byTick.set(ticks, (byTick.get(ticks) ?? 0) + weight / batches.length);
+  }
   return {
-    distribution: Array.from({ length: longest }, (_, i) =>
-      meanBy(cases, ({ distribution }) => distribution[i] ?? 0),
-    ),
-    campaigns: meanBy(cases, ({ campaigns }) => campaigns),
-    stepDowns: meanBy(cases, ({ stepDowns }) => stepDowns),
-    neverStableProbability: meanBy(cases, ({ neverStableProbability }) => neverStableProbability),
-    truncatedProbability: meanBy(cases, ({ truncatedProbability }) => truncatedProbability),
+    tickMs,
+    distribution: [...byTick].map(([ticks, probability]) => [ticks, Math.min(1, probability)]),
+    meanMs: estimateIfRecovered("ms"),
+    medianMs: estimateQuantile(batches, sorted, 0.5),
+    p90Ms: estimateQuantile(batches, sorted, 0.9),
+    p99Ms: estimateQuantile(batches, sorted, 0.99),
+    campaigns: estimateIfRecovered("campaigns"),
+    stepDowns: estimateIfRecovered("stepDowns"),
+    atLeast: durationsMs.map((ms) => ({ ms, chance: estimateChance(batches, ms) })),
+    unrecovered,
   };
 }
 
-/** Tests whether, up to rounding, every execution stabilizes and none was truncated. */
-export const isCompleteDistribution = ({
-  neverStableProbability,
-  truncatedProbability,
-}: LastElectionDistribution): boolean =>
-  neverStableProbability <= probabilityTolerance && truncatedProbability <= probabilityTolerance;
+function estimateMean(batches: Batches, measure: (sample: Sample) => number): Estimate {
+  const means = batches.map((batch) => sumBy(batch, (sample) => sample.weight * measure(sample)));
+  const value = mean(means);
+  const freedom = means.length - 1;
+  const variance = sumBy(means, (each) => (each - value) ** 2) / freedom;
+  // This is within 1 % of the quantile of Student's t, from 4 degrees of freedom on.
+  const t = 1.96 + 2.4 / freedom + 3.3 / freedom ** 2;
+  const margin = t * Math.sqrt(variance / means.length);
+  return { value, low: Math.max(0, value - margin), high: value + margin };
+}
 
-/** Returns the mean, or null if some executions never stabilize or were truncated. */
-export const computeMeanTicks = (recovery: LastElectionDistribution): number | null =>
-  isCompleteDistribution(recovery)
-    ? sum(recovery.distribution.map((probability, ticks) => probability * ticks))
-    : null;
+/** An event that n independent runs do not show has a chance of less than this number over n. */
+const maxUnseenRuns = -Math.log(0.025);
 
-/** Returns a quantile in ticks, or null if it is infinite or truncation could change it. */
-export function computeQuantileTicks(
-  { distribution, truncatedProbability }: LastElectionDistribution,
-  quantile: number,
-): number | null {
-  const threshold = quantile - probabilityTolerance;
-  let cumulative = 0;
-  let lowerBound: number | null = null;
-  let upperBound: number | null = null;
-  for (const [ticks, probability] of distribution.entries()) {
-    cumulative += probability;
-    if (cumulative + truncatedProbability >= threshold) lowerBound ??= ticks;
-    if (cumulative >= threshold) upperBound ??= ticks;
-  }
-  const isExact = truncatedProbability <= probabilityTolerance || lowerBound === upperBound;
-  return isExact ? upperBound : null;
+/** Tests whether too few batches have a run that takes `minMs` for their spread to be trusted. */
+export const isRarelyReached = (batches: Batches, minMs: number): boolean =>
+  batches.filter((batch) => batch.some(({ ms }) => ms >= minMs)).length < 0.75 * batches.length;
+
+/**
+ * Estimates the chance that a recovery takes at least `minMs`. Even if all batches agree, they may
+ * have missed a few runs. If the time is rarely reached, those count as runs that were never split:
+ * a rare event early in a run, such as a split vote, may be what leads there.
+ */
+function estimateChance(batches: Batches, minMs: number): Estimate {
+  const { value, high } = estimateMean(batches, ({ ms }) => Number(ms >= minMs));
+  // Runs only get lighter as a batch goes on, so the first one that qualifies is the heaviest.
+  const fromMs = isRarelyReached(batches, minMs) ? 0 : minMs;
+  const weight = Math.max(
+    ...batches.flatMap((batch) => batch.find(({ ms }) => ms >= fromMs)?.weight ?? []),
+  );
+  const margin = Math.hypot(high - value, (maxUnseenRuns * weight) / batches.length);
+  const limit = (chance: number): number => clamp(chance, 0, 1);
+  return { value: limit(value), low: limit(value - margin), high: limit(value + margin) };
 }
 
 /**
- * Returns the probability that recovery takes at least `minTicks` ticks. It includes the executions
- * that never stabilize or were truncated, so it is an upper bound if any were truncated.
+ * Estimates a quantile, by inverting the interval for the chance of exceeding it (Woodruff, 1952).
+ * Returns null if too many runs did not recover.
  */
-export const computeTailProbability = (
-  { distribution, neverStableProbability, truncatedProbability }: LastElectionDistribution,
-  minTicks: number,
-): number =>
-  Math.min(1, sum(distribution.slice(minTicks)) + neverStableProbability + truncatedProbability);
-
-/** Converts seconds to ticks, rounding up. */
-export const secondsToTicks = (seconds: number, tickMs: number): number =>
-  Math.ceil((seconds * 1000) / tickMs - probabilityTolerance);
+function estimateQuantile(
+  batches: Batches,
+  sorted: readonly Sample[],
+  level: number,
+): Estimate | null {
+  const findTime = (share: number): number => {
+    let rest = share * batches.length;
+    return (sorted.find(({ weight }) => (rest -= weight) <= 0) ?? sorted.at(-1)!).ms;
+  };
+  const value = findTime(level);
+  if (value === Infinity) return null;
+  // Many runs can take exactly 0 ms, and they do not exceed it.
+  const longer = estimateChance(batches, value || Number.MIN_VALUE);
+  const margin = longer.high - longer.value;
+  const high = findTime(level + margin);
+  return high === Infinity ? null : { value, low: findTime(level - margin), high };
+}

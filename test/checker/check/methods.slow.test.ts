@@ -13,7 +13,7 @@ import { repositoryRoot } from "../../support/repository.ts";
 import { runQuorate } from "../cli/in-process.ts";
 
 const readme = readFileSync(join(repositoryRoot, "checker/README.md"), "utf8");
-const rows = [...readme.matchAll(/^\| `(\S+)` \|.*\| `(.+)` \| (holds|violated) \|$/gm)];
+const rows = [...readme.matchAll(/^\| `(\S+)` \|.*\| `(.+)` \| (holds|violated|estimated) \|$/gm)];
 
 async function decide(question: string) {
   const args = question

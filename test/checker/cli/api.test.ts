@@ -93,14 +93,14 @@ test("exportTrace renders a trace as log lines", async () => {
   );
 });
 
-test("RecoveryTime gives the mean recovery time of etcd 3.1.4 after a stale member rejoins", async () => {
+test("RecoveryTime estimates the mean recovery time at the given latency", async () => {
   const { results } = await quorate.check(
-    { variant: "etcd-3.1.4" },
-    { properties: ["RecoveryTime:13s"] },
+    { variant: "etcd-3.4+prevote", latency: 0 },
+    { properties: ["RecoveryTime"] },
   );
-  const { meanTicks, tickMs, atLeast } = results[0]!.recovery!;
-  assert.equal(((meanTicks! * tickMs) / 1000).toFixed(2), "3.72");
-  assert.equal(atLeast[0]?.ticks, 44);
+  // The exact mean is 7.5 ticks of 300 ms.
+  const { low, high } = results[0]!.recovery!.meanMs!;
+  assert.ok(low < 2250 && 2250 < high && high - low < 30, `${low} to ${high}`);
 });
 
 test("validate reads logs from a file, and rejects other sources", async () => {

@@ -62,7 +62,7 @@ test("accepts durations with units, and an etcd version as a variant", async () 
       "check",
       variant,
       "--property",
-      "RecoveryTime",
+      "ElectionRounds",
       "--heartbeat-interval",
       "100ms",
       "--election-timeout",

@@ -44,11 +44,9 @@ test("quorate incident prints the results shown in the README and regenerates th
 
   const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8").replaceAll(/ +/g, " ");
   const rows = lines.filter((line) =>
-    /^ +(Safety|Liveness|with five|with one|with delayed|Election|Pre-vote|Recovery|Chance)/.test(
-      line,
-    ),
+    /^ +(Safety|Liveness|with five|with one|with delayed|Election|Recovery|99th|Chance)/.test(line),
   );
-  assert.equal(rows.length, 10);
+  assert.equal(rows.length, 9);
   for (const row of rows)
     assert.ok(readme.includes(`| ${row.trim().replaceAll(/ {2,}/g, " | ")} |`), row);
 

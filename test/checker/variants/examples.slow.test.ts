@@ -23,28 +23,27 @@ async function worstCase(variant: string, scenario: string, options = "--network
 test("the keep-timer variant fixes the livelock, but loser-waits still livelocks when a member is down", async () => {
   const rows = [];
   for (const scenario of ["rejoin", oneDown]) {
-    for (const variant of ["keep-timer", "loser-waits"]) {
+    for (const [variant, exactMeanMs] of Object.entries({
+      "keep-timer": 2153,
+      "loser-waits": 3219,
+    })) {
       const { report, result } = await runCheckAndParseReport(
         variantPath(variant),
-        "--property safety,ElectionRounds,TimeToStableLeader,RecoveryTime --scenario",
+        "--property safety,ElectionRounds,TimeToStableLeader,RecoveryTime --latency 0 --scenario",
         scenario,
       );
       // With a member down, no campaign is ever lost, so the change of loser-waits never runs.
       const safety = variant === "loser-waits" && scenario === oneDown ? "vacuous" : "holds";
       assert.equal(combineVerdicts(report.results.filter(isSafetyResult)), safety);
-      const { meanTicks, tickMs } = result("RecoveryTime").recovery!;
-      const mean = scenario === "rejoin" ? [((meanTicks! * tickMs) / 1000).toFixed(3)] : [];
-      rows.push([
-        variant,
-        result("ElectionRounds").worst,
-        result("TimeToStableLeader").worst,
-        ...mean,
-      ]);
+      const { value, high } = result("RecoveryTime").recovery!.meanMs!;
+      if (scenario === "rejoin")
+        assert.ok(Math.abs(value - exactMeanMs) < 2 * (high - value), `${variant}: ${value} ms`);
+      rows.push([variant, result("ElectionRounds").worst, result("TimeToStableLeader").worst]);
     }
   }
   assert.deepEqual(rows, [
-    ["keep-timer", 4, 10, "2.303"],
-    ["loser-waits", 4, 23, "3.369"],
+    ["keep-timer", 4, 10],
+    ["loser-waits", 4, 23],
     ["keep-timer", 2, 9],
     ["loser-waits", "unbounded", "unbounded"],
   ]);

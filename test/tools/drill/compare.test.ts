@@ -75,12 +75,12 @@ test("does not compare distributions if the sample is small or many runs were ov
   assert.deepEqual(listDifferences(...createRuns({ 10: 400 }), ...overloaded), []);
 });
 
-test("the recovery times recorded on real servers follow the model's distribution", () => {
+test("the recovery times recorded on real servers follow the model's distribution", async () => {
   const text = readFileSync(new URL("../../golden/rejoins.json", import.meta.url), "utf8");
   const { rejoins, ticks } = JSON.parse(text) as { rejoins: number; ticks: Record<number, number> };
   const sample = expandHistogram(ticks);
   assert.equal(sample.length, rejoins);
-  const predicted = predictRecoveryTicks("etcd-3.1.4", 5);
+  const predicted = await predictRecoveryTicks("etcd-3.1.4", 5);
   assert.ok(runKsTest(sample, predicted).passes);
   const slower = sample.map((count) => count + 1);
   assert.ok(!runKsTest(slower, predicted).passes, "a shift of one tick should be detected");

@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import { mean, sumBy } from "es-toolkit";
 
-import { computeRecoveryTimeOdds } from "../../../checker/methods/probability/recovery-time.ts";
+import { simulateRecovery } from "../../checker/methods/probability/simulate.support.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { selectVariantForEtcdVersion } from "../../../traces/logs/history/versions.ts";
 import type { LogValidationReport } from "../../../traces/format/documents.ts";
@@ -47,7 +47,7 @@ export async function compareRejoinsWithModel(
   if (variant === null) throw new Error(`etcd ${binary.version} is not modeled`);
   const distribution = preVote
     ? null
-    : predictRecoveryTicks(variant, Math.floor(electionMs / heartbeatMs));
+    : await predictRecoveryTicks(variant, Math.floor(electionMs / heartbeatMs));
   const runs = batches.flatMap((batch) => batch.runs);
   const comparison = compareRuns(runs, distribution, heartbeatMs);
   comparison.summary.unshift(`Servers: etcd ${binary.version}. Model: ${variant}.`);
@@ -58,9 +58,17 @@ export async function compareRejoinsWithModel(
   return comparison;
 }
 
-/** Computes the distribution of the recovery time in the scenario `rejoin`. */
-export function predictRecoveryTicks(variant: string, electionTick: number): TickDistribution {
-  return computeRecoveryTimeOdds(buildModelSetup(variant, { electionTick })).distribution;
+/**
+ * Estimates the distribution of the recovery time in the scenario `rejoin`, on one machine. Runs are
+ * split for twelve election timeouts, by when a recovery is about as rare as `minProbability`.
+ */
+export async function predictRecoveryTicks(
+  variant: string,
+  electionTick: number,
+): Promise<TickDistribution> {
+  const setup = buildModelSetup(variant, { electionTick });
+  const atLeastMs = 12 * electionTick * setup.scenario.tickMs;
+  return (await simulateRecovery(setup, { runs: 20_000, atLeastMs })).distribution;
 }
 
 /**

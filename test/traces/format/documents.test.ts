@@ -11,7 +11,7 @@ import fc from "fast-check";
 import { replay } from "../../../checker/api.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type {
-  RecoveryTimeOdds,
+  RecoveryTimeEstimate,
   CheckReport,
   VariantFile,
 } from "../../../traces/format/documents.ts";
@@ -29,23 +29,22 @@ const orNull = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | null> => fc.opt
 const amount = fc.double({ min: 0, max: 1e9, noNaN: true });
 const probability = fc.double({ min: 0, max: 1, noNaN: true });
 const counts = fc.dictionary(name, count, { maxKeys: 4 });
-const method = fc.constantFrom("exact-progress", "term-by-term", "markov-chain");
+const method = fc.constantFrom("exact-progress", "term-by-term", "simulation");
 
-const recovery: fc.Arbitrary<RecoveryTimeOdds> = fc.record({
+const estimate = fc.record({ value: amount, low: amount, high: amount });
+const recovery: fc.Arbitrary<RecoveryTimeEstimate> = fc.record({
   tickMs: count,
-  meanTicks: orNull(amount),
+  latencyMs: amount,
   distribution: fc.array(fc.tuple(count, probability), { maxLength: 5 }),
-  medianTicks: orNull(amount),
-  p90Ticks: orNull(amount),
-  p99Ticks: orNull(amount),
-  truncatedProbability: probability,
-  neverStableProbability: probability,
-  expectedCampaigns: orNull(amount),
-  expectedStepDowns: orNull(amount),
-  atLeast: fc.array(fc.record({ seconds: amount, ticks: count, probability }), { maxLength: 2 }),
-  states: count,
-  assumptions: fc.array(name, { maxLength: 2 }),
-  approximations: fc.array(name, { maxLength: 2 }),
+  meanMs: orNull(estimate),
+  medianMs: orNull(estimate),
+  p90Ms: orNull(estimate),
+  p99Ms: orNull(estimate),
+  campaigns: orNull(estimate),
+  stepDowns: orNull(estimate),
+  atLeast: fc.array(fc.record({ ms: amount, chance: estimate }), { maxLength: 2 }),
+  unrecovered: estimate,
+  horizonMs: count,
 });
 
 const result = fc.record(

@@ -31,7 +31,7 @@ export function testOracles({
       ));
   }
 
-  test("the computed recovery time distribution agrees with a simulation", (context) =>
+  test("the simulated recovery times agree with those of a separate sampler", (context) =>
     runComparisonOnGeneratedInputs(
       context,
       arbitraryModelConfig,

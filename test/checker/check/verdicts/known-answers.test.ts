@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import type { ModelConfig, ScenarioFile, Trace } from "../../../../checker/api.ts";
+import type { ModelConfig, ScenarioFile, Trace, UserProperty } from "../../../../checker/api.ts";
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
 import { check } from "../../../support/api.ts";
-import { buildModelSetup, checkRecoveryTime } from "../../../support/model.ts";
+import { buildModelSetup } from "../../../support/model.ts";
 import { createUnreducedStateMachine } from "../../../../checker/methods/exhaustive/concretize.ts";
 import { verifyTrace } from "../../../../checker/check/replay.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
@@ -17,11 +17,7 @@ import type {
   ModelClusterState,
   ClusterStepWithOutputs,
 } from "../../../../traces/format/record.ts";
-import {
-  computeMaxSamplingError,
-  computeKsDistance,
-  sampleRecoveryTicks,
-} from "./sample-recovery.ts";
+import { simulateRecovery } from "../../methods/probability/simulate.support.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 
 type Cluster = NonNullable<ScenarioFile["cluster"]>;
@@ -79,8 +75,26 @@ test("the worst-case time includes the tick in which the election happens", asyn
   const cluster = [member("mn-0"), member("mn-1"), member("sn-2", { condition: "down" })];
   const config = { variant: "etcd-3.5", scenario: scenario({ cluster }), electionTick: 3 };
   assert.deepEqual(await checkAndReplay(config, "TimeToStableLeader"), { TimeToStableLeader: 5 });
-  const { distribution } = await checkRecoveryTime(config);
+  const { distribution } = await simulateRecovery(buildModelSetup(config.variant, config), {
+    runs: 200,
+  });
   assert.equal(distribution.at(-1)?.[0], 5, "the longest possible recovery should take 5 ticks");
+});
+
+test("two survivors can split the vote with a delay of 1, but not of 0", async () => {
+  const cluster = [member("mn-0"), member("mn-1"), member("sn-2", { condition: "down" })];
+  const config = { variant: "etcd-3.6", scenario: scenario({ cluster }), electionTick: 3 };
+  const noSplitVote: UserProperty = {
+    name: "NoSplitVote",
+    description: "At most one member is a candidate.",
+    checkState: ({ members }) =>
+      members.filter(({ role }) => role === "candidate").length > 1 ? "split vote" : null,
+  };
+  for (const [delay, verdict] of ["holds", "violated"].entries()) {
+    const options = { properties: [noSplitVote] };
+    const { results } = await check({ ...config, delay, maxCampaigns: 2 }, options);
+    assert.equal(results[0]?.verdict, verdict);
+  }
 });
 
 test("finds the livelock cycle when a member is permanently down", async () => {
@@ -165,38 +179,6 @@ test("a custom scenario with membership changes stores the initial membership in
   const [{ localStates }] = createCluster(setup).initial;
   const membership = { voters: [1, 2, 3], learners: [] };
   for (const { node } of localStates) assert.deepEqual(node.log.base.membership, membership);
-});
-
-test("RecoveryTime respects per-member election timeouts", async () => {
-  const slow = { electionTick: 6 };
-  const custom = scenario({ electionTick: 2, memberOverrides: { "mn-0": slow, "sn-2": slow } });
-  const { distribution } = await checkRecoveryTime({ variant: "etcd-3.5", scenario: custom });
-  const ticks = sampleRecoveryTicks(buildModelSetup("etcd-3.5", { scenario: custom }), {
-    runs: 60,
-    seed: 1,
-    patience: 2,
-  });
-  assert.ok(computeKsDistance(ticks, distribution) < computeMaxSamplingError(60, 1e6));
-});
-
-test("RecoveryTime treats the leader as stable even if a member that cannot reach it campaigns forever", async () => {
-  const custom = scenario({ extends: "leader-crash", electionTick: 3, broken: ["mn-0--sn-2"] });
-  assert.deepEqual(
-    (await checkRecoveryTime({ variant: "etcd-3.4", scenario: custom, crashes: 0, restarts: 0 }))
-      .distribution,
-    [[0, 1]],
-  );
-});
-
-test("RecoveryTime reports an approximation when a long log is replicated one entry at a time", async () => {
-  const checkWith = (oneEntryPerAppend: boolean) =>
-    checkRecoveryTime({
-      variant: "etcd-3.4",
-      scenario: scenario({ electionTick: 2, oneEntryPerAppend }),
-    });
-  const [singleEntry, batched] = [await checkWith(true), await checkWith(false)];
-  assert.match(singleEntry.approximations.join(), /an append carries all missing entries/);
-  assert.deepEqual({ ...singleEntry, approximations: [] }, batched);
 });
 
 /**

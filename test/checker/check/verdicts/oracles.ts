@@ -5,11 +5,8 @@
 
 import assert from "node:assert/strict";
 
-import { areOddsExact, checkSetup } from "../../../support/model.ts";
-import {
-  computeRecoveryTimeOdds,
-  listFaultsWithoutProbability,
-} from "../../../../checker/methods/probability/recovery-time.ts";
+import { checkSetup } from "../../../support/model.ts";
+import { simulateRecovery } from "../../methods/probability/simulate.support.ts";
 import { verifyTrace } from "../../../../checker/check/replay.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
@@ -124,24 +121,24 @@ export const createReducedVsUnreducedOracle =
   };
 
 /**
- * Creates an oracle that compares the computed distribution of recovery times with a simulation.
- * The sample size is increased until the two either agree or differ significantly.
+ * Creates an oracle that compares the simulated recovery times with those of a separate sampler,
+ * which draws timeouts eagerly and has no cache of steps. The sample size is increased until the two either agree or differ significantly.
  */
 export const createOddsOracle =
   (runs: number): DifferentialTestFunction =>
   async (config) => {
     const resolved = tryResolveModel(config);
     if (resolved === null) return 0;
-    // `computeRecoveryTimeOdds` ignores fault budgets, so remove them for the simulation too.
     const setup = { ...resolved, scenario: { ...resolved.scenario, budgets: zeroFaultBudgets } };
-    if (listFaultsWithoutProbability(setup.scenario).length > 0) return 0;
-    const odds = computeRecoveryTimeOdds(setup, { maxStates: 2000 });
-    if (!areOddsExact(odds)) return 0;
-    const { distribution } = odds;
+    // The separate sampler gives up too early for a cluster that recovers only after a long time.
+    const pilot = await simulateRecovery(setup, { runs: 10 });
+    const maxMs = 12 * setup.scenario.electionTick * setup.scenario.tickMs;
+    if ((pilot.meanMs?.value ?? Infinity) > maxMs / 2) return 0;
     for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
       // The runs of the first sample are short and may end before the last election, so only later
       // samples can fail the test.
       const patience = sample === 1 ? 1 : 5;
+      const { distribution } = await simulateRecovery(setup, { runs: 10 * size, seed: sample });
       const difference = computeKsDistance(
         sampleRecoveryTicks(setup, { runs: size, seed: sample, patience }),
         distribution,
@@ -149,7 +146,5 @@ export const createOddsOracle =
       if (difference <= computeMaxSamplingError(size, 200)) return 1;
       if (patience > 1 && difference > computeMaxSamplingError(size, 1e9)) break;
     }
-    assert.fail(
-      "the computed recovery time distribution differs significantly from the simulated one",
-    );
+    assert.fail("the two samples of recovery times differ significantly");
   };

@@ -16,7 +16,10 @@ test("the README has the table", () => assert.ok(rows.length >= 5));
 for (const [, args = "", verdict] of rows) {
   test(`EventuallyStableLeader of ${args}: ${verdict}`, async () => {
     const options = ["--property", "EventuallyStableLeader", "--max-seconds", "1h", "--quiet"];
-    const { code, out } = await runQuorate("check", ...args.split(" "), ...options);
+    const words = args
+      .split(" ")
+      .map((arg) => (arg.includes("/") ? join(repositoryRoot, arg) : arg));
+    const { code, out } = await runQuorate("check", ...words, ...options);
     assert.equal(code, verdict === "holds" ? 0 : 1, out);
   });
 }

@@ -4,6 +4,9 @@ import test from "node:test";
 
 import { combineVerdicts, isSafetyResult } from "../../../../checker/check/expectations.ts";
 import { etcdVariants } from "../../../../model/cluster/variants.ts";
+import { buildModel } from "../../../../checker/check/options/setup.ts";
+import { formatEstimate } from "../../../../traces/render/estimate.ts";
+import { simulateRecovery } from "../../methods/probability/simulate.support.ts";
 import { check } from "../../../support/api.ts";
 import { assertMatchesGolden } from "../../../traces/golden.ts";
 
@@ -34,9 +37,11 @@ test("the verdicts, worst cases and recovery times of the variants are as review
   for (const model of models) {
     const { results } = await check(
       { ...model, scenario: "rejoin" },
-      { properties: ["safety", ...properties, "RecoveryTime"] },
+      { properties: ["safety", ...properties] },
     );
-    const { meanTicks, p99Ticks, tickMs } = results.at(-1)!.recovery!;
+    const { meanMs, p99Ms } = await simulateRecovery(buildModel(model.variant, model), {
+      runs: 4000,
+    });
     rows.push([
       model.variant,
       model.electionTick,
@@ -47,7 +52,7 @@ test("the verdicts, worst cases and recovery times of the variants are as review
           ({ verdict, worst, upperBound }) =>
             worst ?? (upperBound === undefined ? verdict : `<=${upperBound}`),
         ),
-      ...[meanTicks, p99Ticks].map((ticks) => ((ticks! * tickMs) / 1000).toFixed(2)),
+      ...[meanMs, p99Ms].map((ms) => formatEstimate(ms!, 1000, 2)),
     ]);
   }
   assertMatchesGolden("variants.csv", rows.map((row) => `${row.join()}\n`).join(""));

@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { check } from "../../../support/api.ts";
-import { checkRecoveryTime } from "../../../support/model.ts";
+import { buildModelSetup } from "../../../support/model.ts";
+import { simulateRecovery } from "../../methods/probability/simulate.support.ts";
 
 const versions = ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6"];
 const properties = [
@@ -21,7 +22,9 @@ for (const scenario of ["rejoin", "rejoin-far-behind"]) {
     for (const variant of versions) {
       const setup = { variant, scenario, electionTick: 3, delay: "sync" } as const;
       const { results } = await check(setup, { properties });
-      const { distribution } = await checkRecoveryTime({ variant, scenario, electionTick: 3 });
+      const { distribution } = await simulateRecovery(buildModelSetup(variant, setup), {
+        runs: 200,
+      });
       outcomes.push([results.map(({ verdict, worst }) => [verdict, worst]), distribution]);
     }
     const [first, ...later] = outcomes;

@@ -17,7 +17,7 @@ export const createPlan = (
 
 /** Returns a cheap job, and the report that running it gives. */
 export async function createFinishedJob() {
-  const matrix = { variant: ["etcd-3.5"], electionTick: [2], property: ["RecoveryTime"] };
+  const matrix = { variant: ["etcd-3.5"], electionTick: [2], property: ["ElectionRounds"] };
   const [cell] = expandSweepPlan(createPlan({ matrix }), repositoryRoot);
   const checked = await check(
     { variant: "etcd-3.5", electionTick: 2 },

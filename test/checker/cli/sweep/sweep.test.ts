@@ -133,7 +133,7 @@ test("gives two cells the same ID only if they are equivalent", () => {
   );
   assert.throws(
     () => ids({ property: ["RecoveryTime"], delay: [0] }),
-    /RecoveryTime is computed on the synchronous network/,
+    /RecoveryTime is simulated with --latency/,
   );
 });
 

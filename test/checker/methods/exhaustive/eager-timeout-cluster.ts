@@ -1,7 +1,7 @@
 /**
  * A reference cluster that draws election timeouts at the same points as etcd: at startup and at
  * every timer reset. It has a separate scheduler and calls the protocol rules directly, so it
- * shares no code with the Markov chains under test.
+ * shares no code with the steps under test.
  */
 
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";

@@ -3,12 +3,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import {
-  applyRestartTickAdvance,
-  tickAndDeliverAll,
-} from "../../../../checker/methods/probability/schedule.ts";
-import type { TickOutcome } from "../../../../checker/methods/probability/schedule.ts";
-import { listPermutations } from "../../../../checker/methods/probability/recovery-time.ts";
+import { StepGraph } from "../../../../checker/methods/probability/steps.ts";
+import type { LinkedState, Outcome } from "../../../../checker/methods/probability/steps.ts";
+import type { Message } from "../../../../model/raft/message.ts";
 import { buildModelSetup } from "../../../support/model.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
 import { noIndex } from "../../../../model/raft/ids.ts";
@@ -24,7 +21,7 @@ import {
 } from "./eager-timeout-cluster.ts";
 import type { DrawTimeout, UpfrontTimeoutCluster } from "./eager-timeout-cluster.ts";
 
-export function createRejoinCluster(
+function createRejoinCluster(
   variant: string,
   electionTick: number,
   overrides: SearchConfigOverrides,
@@ -86,7 +83,11 @@ function computeEagerDistributions(
   });
 }
 
-type Members = TickOutcome["members"];
+/** The state of each member, and the messages in flight in the order in which they were sent. */
+interface LazyCluster {
+  readonly states: readonly LinkedState[];
+  readonly queue: readonly Message[];
+}
 
 /**
  * Returns the state distribution after each tick round, branching at each tick on whether a
@@ -97,23 +98,43 @@ function computeLazyDistributions(
   order: readonly number[],
   rounds: number,
 ): readonly Probabilities[] {
-  let current: Weighted<Members> = [[cluster.initial[0].localStates, 1]];
-  const advance = (outcomesOf: (members: Members) => readonly TickOutcome[]): void => {
-    const all = current.flatMap(([state, priorProbability]) =>
-      outcomesOf(state).map((outcome): [Members, number] => [
-        outcome.members,
-        priorProbability * outcome.probability,
-      ]),
-    );
-    current = mergeByKey(all, (members) => members.map(cluster.localStateKey).join("|"));
-  };
+  const graph = new StepGraph(cluster);
+  const members = cluster.initial[0].localStates;
+  const branch = (
+    [{ states, queue }, prior]: Weighted<LazyCluster>[number],
+    i: number,
+    outcomes: readonly Outcome[],
+  ): Weighted<LazyCluster> =>
+    outcomes.map(({ next, messages, probability }) => [
+      {
+        states: states.with(i, next!),
+        queue: [...queue, ...messages.map(({ message }) => message)],
+      },
+      prior * probability,
+    ]);
+  const tick = (all: Weighted<LazyCluster>, i: number): Weighted<LazyCluster> =>
+    all.flatMap((each) => branch(each, i, graph.tick(each[0].states[i]!)));
+  const deliverAll = (all: Weighted<LazyCluster>): Weighted<LazyCluster> =>
+    all.flatMap(([{ states, queue }, prior]) => {
+      const [message, ...rest] = queue;
+      if (message === undefined) return [[{ states, queue }, prior]];
+      const outcomes = graph.deliver(states[message.to - 1]!, message);
+      return deliverAll(branch([{ states, queue: rest }, prior], message.to - 1, outcomes));
+    });
+  const listNodes = ({ states }: LazyCluster) => states.map(({ node }) => node);
+
+  let current: Weighted<LazyCluster> = [
+    [{ states: members.map(({ node }) => graph.intern(node)), queue: [] }, 1],
+  ];
+  for (const [i, { pendingAdvanceTicks }] of members.entries())
+    for (let count = 0; count < pendingAdvanceTicks; count += 1) current = tick(current, i);
+  current = deliverAll(current);
   return Array.from({ length: rounds }, () => {
-    advance((state) => applyRestartTickAdvance(cluster, state));
-    for (const processIndex of order)
-      advance((state) => tickAndDeliverAll(cluster, state, processIndex));
-    return toStateDistribution(
-      current.map(([members, probability]) => [members.map(({ node }) => node), probability]),
-    );
+    for (const i of order)
+      current = mergeByKey(deliverAll(tick(current, i)), (each) =>
+        listNodes(each).map(nodeStateKey).join("|"),
+      );
+    return toStateDistribution(current.map(([each, chance]) => [listNodes(each), chance]));
   });
 }
 
@@ -139,6 +160,10 @@ function assertSameDistribution(
   }
 }
 
+const tickOrders = ["012", "021", "102", "120", "201", "210"].map((order) =>
+  Array.from(order, Number),
+);
+
 export function testLazyAgainstEager(
   cases: readonly (readonly [
     variant: string,
@@ -156,7 +181,7 @@ export function testLazyAgainstEager(
     test(`${variant}: lazy and eager timeouts agree at electionTick ${electionTick}`, () => {
       const cluster = createRejoinCluster(variant, electionTick, { termNormalization: false });
       for (const orderIndex of orders) {
-        const order = listPermutations([0, 1, 2])[orderIndex] ?? [];
+        const order = tickOrders[orderIndex]!;
         const expected = computeEagerDistributions(cluster, order, rounds);
         for (const [round, actual] of computeLazyDistributions(cluster, order, rounds).entries()) {
           assertSameDistribution(

@@ -1,0 +1,100 @@
+/**
+ * Links the states of a member by the model's steps, each with its probability. A simulation follows
+ * millions of these links, but meets few distinct states.
+ */
+
+import { nodeStateKey } from "../../../model/cluster/member.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import type { RaftStepEffects } from "../../../model/cluster/member-transition.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+
+/** The state of a running member, with the steps from it that have been needed so far. */
+export interface LinkedState {
+  readonly node: NodeState;
+  /** The initial member, with this node. */
+  readonly member: Member;
+  tick: readonly Outcome[] | null;
+  readonly deliveries: Map<Message, readonly Outcome[]>;
+}
+
+/** One result of a step. The probabilities of all results of a step add up to 1. */
+export interface Outcome extends Omit<RaftStepEffects, "node" | "isRemoved"> {
+  readonly probability: number;
+  /** It is null if the member has stopped. */
+  readonly next: LinkedState | null;
+  readonly panic: string | null;
+}
+
+export class StepGraph {
+  readonly #states = new Map<string, LinkedState>();
+
+  /** @param stopsIfRemoved - Whether a member stops once it has applied its own removal. */
+  constructor(
+    readonly cluster: ClusterTransitionSystem,
+    readonly stopsIfRemoved = true,
+  ) {}
+
+  get size(): number {
+    return this.#states.size;
+  }
+
+  intern(node: NodeState): LinkedState {
+    const key = nodeStateKey(node);
+    if (!this.#states.has(key)) {
+      const member = { ...this.cluster.initial[0].localStates[node.id - 1]!, node };
+      this.#states.set(key, { node, member, tick: null, deliveries: new Map() });
+    }
+    return this.#states.get(key)!;
+  }
+
+  tick(state: LinkedState): readonly Outcome[] {
+    return (state.tick ??= this.#computeTick(state.node));
+  }
+
+  deliver(state: LinkedState, message: Message): readonly Outcome[] {
+    let outcomes = state.deliveries.get(message);
+    if (outcomes === undefined) {
+      outcomes = this.#step(state.node, { kind: "deliver", message }, 1);
+      state.deliveries.set(message, outcomes);
+    }
+    return outcomes;
+  }
+
+  /**
+   * etcd draws a timeout uniformly from [electionTick, 2 × electionTick) at every reset, whereas the
+   * model keeps only a lower bound b until a tick reaches it. The timeout is then uniform on
+   * [b, 2 × electionTick), so it expires with probability 1 / (2 × electionTick - b). That gives the
+   * same distribution, because draws are independent and nothing but a tick reads the timeout.
+   */
+  #computeTick(node: NodeState): Outcome[] {
+    const { id, role, electionElapsed, timeout, timeoutOpen } = node;
+    const { electionTick } = this.cluster.memberRules[id - 1]!;
+    const reachesBound = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
+    const expiry =
+      this.cluster.steps.expiryProbability(node) ??
+      (reachesBound ? 1 / (2 * electionTick - timeout) : 0);
+    return [
+      ...this.#step(node, { kind: "tick", fires: true }, expiry),
+      ...this.#step(node, { kind: "tick", fires: false }, 1 - expiry),
+    ];
+  }
+
+  #step(before: NodeState, input: InputWithoutTimeoutDraws, chance: number): Outcome[] {
+    if (chance === 0) return [];
+    return this.cluster.steps.outcomes(before, input).map(({ result, step, probability }) => {
+      const { node, messages, campaigns, isElected, isDeposed, isRemoved } = result;
+      return {
+        probability: chance * probability,
+        next: node === null || (isRemoved && this.stopsIfRemoved) ? null : this.intern(node),
+        messages: node === null ? [] : messages,
+        campaigns,
+        isElected,
+        isDeposed,
+        panic: step.panic,
+      };
+    });
+  }
+}

@@ -1,0 +1,103 @@
+/** Tests the options of `RecoveryTime`, and how its estimates are reported. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { formatCheckReport } from "../../../../checker/cli/output/check-report.ts";
+import { formatJunitReport } from "../../../../checker/cli/output/junit.ts";
+import { parseQuorateDocument } from "../../../../traces/format/read.ts";
+import { formatChance, formatEstimate } from "../../../../traces/render/estimate.ts";
+import { runQuorate } from "../../cli/in-process.ts";
+
+const checkRecovery = (options: string) =>
+  runQuorate(
+    "check",
+    "etcd-3.5",
+    "--quiet",
+    "--jobs",
+    "1",
+    "--max-seconds",
+    "1h",
+    ...options.split(" "),
+  );
+
+test("rejects faults and networks that have no probabilities, and a latency without effect", async () => {
+  for (const [options, problem] of [
+    ["RecoveryTime --scenario leader-crash", /crashes/],
+    ["RecoveryTime --scenario partition", /partitions/],
+    ["RecoveryTime --scenario replace-dead-member", /membership changes/],
+    ["RecoveryTime --proposals 1", /client writes/],
+    ["RecoveryTime --loss 1", /without .*--loss/],
+    ["RecoveryTime --delay 0", /with --latency, and without --delay/],
+    ["RecoveryTime --max-campaigns 2", /without .*--max-campaigns/],
+    ["RecoveryTime --latency soon", /--latency.*expected 0 to 60000 milliseconds/],
+    ["ElectionRounds --latency 0", /--latency has no effect/],
+  ] as const) {
+    const { code, err } = await checkRecovery(`--property ${options}`);
+    assert.equal(code, 2);
+    assert.match(err, problem);
+  }
+});
+
+test("an estimate exits with 0, bounds what it did not see, and never says that something holds", async () => {
+  const { code, out } = await checkRecovery(
+    "--property RecoveryTime,RecoveryTime:0.8s,RecoveryTime:1h --scenario bootstrap --crashes 0 " +
+      "--restarts 0 --members 2 --election-tick 3 --heartbeat-interval 300 --latency 0.5ms --seed 7 --format json",
+  );
+  const parsed = parseQuorateDocument("quorate-report", out);
+  assert.ok(parsed.ok && code === 0);
+  const { results, explorations } = parsed.value;
+  assert.deepEqual(new Set(results.map(({ verdict }) => verdict)), new Set(["estimated"]));
+  assert.deepEqual([results[0]?.recovery?.latencyMs, explorations[0]?.seed], [0.5, 7]);
+  const unseen = results[2]!.recovery!.atLeast[0]!.chance;
+  assert.ok(unseen.value === 0 && unseen.high > 0 && unseen.high < 0.001);
+
+  const lines = formatCheckReport(parsed.value, [], false);
+  assert.match(
+    lines[1]!,
+    /latency 0\.5 ms, .* mean 0\.90\d? s, p99 1\.4\d? s +sample, [\d,]+ steps/,
+  );
+  assert.match(lines[2]!, / 6[01] % take 0\.8 s or more/);
+  assert.match(lines[3]!, / < 1 in [\d,]+ take 3600 s or more/);
+  for (const line of lines.slice(4)) assert.ok(line.length <= 80, line);
+  const junit = formatJunitReport(parsed.value);
+  assert.match(junit, /<skipped message="estimated: mean 0\.9/);
+  for (const text of [out, lines.join("\n"), junit]) assert.doesNotMatch(text, /holds|never/);
+});
+
+test("counts the runs that do not recover, and exits with 3", async () => {
+  const { code, out } = await checkRecovery(
+    "--property RecoveryTime --election-tick 2 --broken 1--2,1--3,2--3",
+  );
+  assert.equal(code, 3);
+  assert.match(out, /unknown[^]* ([\d,]+) of \1 runs had no stable leader after 2 min/);
+});
+
+test("reports no estimate if a limit stops the first batches", async () => {
+  const { code, out } = await checkRecovery("--property RecoveryTime --max-states 5 --format json");
+  assert.equal(code, 3);
+  assert.match(out, /the simulation .*--max-states/);
+  assert.doesNotMatch(out, /"recovery"/);
+});
+
+test("shows only significant digits", () => {
+  const around = (value: number, margin: number) => ({
+    value,
+    low: Math.max(0, value - margin),
+    high: value + margin,
+  });
+  assert.deepEqual(
+    [0, 0.015, 0.15, 1.5, 3].map((margin) => formatEstimate(around(3.5849, margin))),
+    ["3.58", "3.58", "3.6", "4", "0 to 7"],
+  );
+  assert.equal(formatEstimate(around(12_345, 1500), 1000), "12");
+  const chances = [
+    [around(0.0142, 0.001), "1.4 %"],
+    [around(1.72e-4, 3e-5), "1 in 6,000"],
+    [around(1e-4, 9e-5), "< 1 in 5,000"],
+    [around(0, 2.1e-5), "< 1 in 40,000"],
+    [around(0, 0.031), "< 4 %"],
+    [{ value: 1, low: 0.9998, high: 1 }, "> 99 %"],
+  ] as const;
+  for (const [chance, text] of chances) assert.equal(formatChance(chance), text);
+});
