@@ -69,9 +69,7 @@ export const validatedLineKinds: ReadonlySet<string> = new Set([
 ]);
 
 /** Lists every member that has a log, is mentioned in a log, or is implied by the cluster size. */
-export function listMembersSeenInLogs(
-  history: Pick<LogHistory, "members" | "absent"> & Partial<Pick<LogHistory, "clusterSize">>,
-): readonly MemberSeenInLogs[] {
+export function listMembersSeenInLogs(history: LogHistory): readonly MemberSeenInLogs[] {
   // Skip members whose ID is unknown, because they have no Raft lines to validate.
   const known = [...history.members, ...history.absent].filter(({ id }) =>
     /^[0-9a-f]{1,16}$/.test(id),

@@ -294,14 +294,10 @@ const fallbackVersions = ["3.5", "3.4", "3.6", "3.3", "3.1"];
  * Infers from settings or votes whether PreVote is enabled. Returns null if the logs do not show
  * it.
  */
-function inferPreVote(members: readonly MemberHistory[]): boolean | null {
+export function inferPreVote(members: readonly MemberHistory[]): boolean | null {
   const configured = members.flatMap(({ settings }) => settings.preVote ?? []);
   const hasPreVotes = members.some(({ raft }) =>
-    raft.some(
-      ({ parsed }) =>
-        parsed.kind === "becamePreCandidate" ||
-        ("type" in parsed.fields && parsed.fields.type.startsWith("MsgPreVote")),
-    ),
+    raft.some(({ parsed: { fields } }) => "type" in fields && fields.type.startsWith("MsgPreVote")),
   );
   if (hasPreVotes || configured.includes(true)) return true;
   const hasCampaigns = members.some(({ raft }) =>

@@ -230,8 +230,8 @@ function listNotes(analysis: LogAnalysis): string[] {
     notes.push(
       `The logs of ${formatList(otherClusterMembers)} belong to another cluster and were ignored.`,
     );
-  for (const { member, reference, offsetMs, skew } of order.clocks.offsets) {
-    if (skew !== "detected" || offsetMs === null || Math.abs(offsetMs) < minNotedOffsetMs) continue;
+  for (const { member, reference, offsetMs, isSkewed } of order.clocks.offsets) {
+    if (!isSkewed || offsetMs === null || Math.abs(offsetMs) < minNotedOffsetMs) continue;
     const offset = `${formatDuration(Math.abs(offsetMs))} ${offsetMs > 0 ? "behind" : "ahead of"}`;
     notes.push(
       `The clock of ${formatNames([member])} is about ${offset} that of ${formatNames([reference])}.`,

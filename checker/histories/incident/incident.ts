@@ -27,6 +27,7 @@ import { createOutageScenario } from "./outage-scenario.ts";
 import { OutageTraceFinder } from "./outage-trace.ts";
 import type { OutageReproduction } from "./outage-trace.ts";
 import { quoteWarnings } from "./warnings.ts";
+import { inferPreVote } from "../conformance/validate.ts";
 import { resolveTimers } from "../reproduction/timers.ts";
 
 export interface IncidentOptions {
@@ -141,7 +142,11 @@ export async function checkIncident(
   if (release === undefined)
     bounds += ` The logs do not state the version; ${trace.variant} is one that matches them.`;
   const improvement = { ...checked.improvement, bounds };
-  if (improvement.preVote === "alreadyOn" && release === undefined && !showsPreVote(history)) {
+  if (
+    improvement.preVote === "alreadyOn" &&
+    release === undefined &&
+    !inferPreVote(history.members)
+  ) {
     improvement.preVote = "unknown";
     improvement.conclusion = "Unknown: the logs do not show whether PreVote is on.";
   }
@@ -155,13 +160,6 @@ function countRounds(outage: LeaderOutage, logs: LogAnalysis): number | null {
   const isComplete = previous?.term != null && next?.term != null;
   return isComplete && (length > 1 || next.term === previous.term + 1) ? Math.max(1, length) : null;
 }
-
-const showsPreVote = ({ members }: LogHistory): boolean =>
-  members.some(
-    ({ settings, raft }) =>
-      settings.preVote === true ||
-      raft.some(({ parsed: { fields } }) => "type" in fields && fields.type === "MsgPreVote"),
-  );
 
 function selectOutage(findings: LogFindings, number: number | undefined): number | null {
   const { outages } = findings;

@@ -15,6 +15,7 @@ import type { SourceLocation } from "../../../traces/logs/history/history.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { formatCountWithNoun, formatList } from "../../../traces/util/format.ts";
+import { groupToMap } from "../../../traces/util/group.ts";
 import { resolveVariant } from "../../check/options/setup.ts";
 import {
   listEpisodeLines,
@@ -57,7 +58,7 @@ export class OutageTraceFinder {
   constructor(analysis: LogAnalysis, timers: TimerSettings) {
     this.#analysis = analysis;
     this.#timers = timers;
-    for (const episode of splitIntoEpisodes(analysis.history))
+    for (const episode of splitIntoEpisodes(analysis))
       for (const { line } of listEpisodeLines(episode)) this.#episodeByLine.set(line, episode);
   }
 
@@ -65,22 +66,16 @@ export class OutageTraceFinder {
   async find(outage: LeaderOutage, budget: Budget): Promise<OutageReproduction> {
     const { next } = outage;
     const missing = (reason: string) => ({ message: `Not reproduced: ${reason}.`, trace: null });
-    const linesByEpisode = new Map<LogEpisode, number>();
     const events = listOutageEvents(outage, this.#analysis);
-    for (const { event } of events) {
-      const episode = this.#episodeByLine.get(event.line);
-      if (episode !== undefined)
-        linesByEpisode.set(episode, (linesByEpisode.get(episode) ?? 0) + 1);
-    }
-    const episodes = [...linesByEpisode.keys()];
+    const byEpisode = groupToMap(events, ({ event }) => this.#episodeByLine.get(event.line));
     const episode =
       (next && this.#episodeByLine.get(next.first.line)) ??
-      maxBy(episodes, (candidate) => linesByEpisode.get(candidate)!);
+      maxBy([...byEpisode], ([key, own]) => (key === undefined ? 0 : own.length))?.[0];
     const campaigns = filterElectionEventsByKind("campaign", events);
     if (episode === undefined) {
       return missing(
         events.some(({ kind }) => kind === "campaign" || kind === "preCampaign")
-          ? "the search does not cover the first election of a new cluster"
+          ? "the search does not cover campaigns that follow a member's first start"
           : "the logs show no election in this outage",
       );
     }

@@ -56,7 +56,7 @@ function placeWarnings({ history, order }: LogAnalysis): PlacedWarning[] {
  * Groups the warnings from around a period by message, the most frequent first. An outage makes every
  * member complain, so what only the previous leader logged precedes the rest. Warnings about the
  * connection to a peer, and those of a member that stops, are routine and come last. What members
- * logged only once per start, before they had a leader, is left out.
+ * logged only once or twice per start, before they had a leader, is left out.
  */
 export function quoteWarnings(
   period: TimeInterval & Pick<LeaderOutage, "previous">,
@@ -86,7 +86,7 @@ export function quoteWarnings(
       endMs: next === null ? (campaigns[0]?.timeMs ?? startMs) : endMs,
     }));
   const isHarmless = (group: readonly PlacedWarning[]): boolean =>
-    countLines(group) <= startups.length && group.every(isDuring(startups));
+    countLines(group) <= 2 * startups.length && group.every(isDuring(startups));
   const isRoutine = (warning: PlacedWarning) => warning.isAboutPeer || isDuring(downtimes)(warning);
   const rank = (group: readonly PlacedWarning[]): number => {
     if (group.every(isRoutine)) return 2;

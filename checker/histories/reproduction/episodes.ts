@@ -5,11 +5,8 @@
  */
 
 import { asNodeId } from "../../../model/raft/ids.ts";
-import type { LogHistory } from "../../../traces/logs/history/history.ts";
-import { computeCausalOrder } from "../../../traces/logs/history/causal-order.ts";
 import type { CausallyOrderedEvents } from "../../../traces/logs/history/causal-order.ts";
-import { createVoterLookup } from "../../../traces/logs/history/membership.ts";
-import type { VoterLookup } from "../../../traces/logs/history/membership.ts";
+import type { LogObservations } from "../../../traces/logs/history/observations.ts";
 import { namesResponder } from "../../../traces/logs/history/versions.ts";
 import {
   electionLineKinds,
@@ -89,8 +86,8 @@ const quietMs = 5000;
 const maxLinesAhead = 6;
 
 /** Returns the episodes in chronological order. The bootstrap of a new cluster is not one. */
-export const splitIntoEpisodes = (history: LogHistory): LogEpisode[] =>
-  new EpisodeSplitter(history)
+export const splitIntoEpisodes = (logs: LogObservations): LogEpisode[] =>
+  new EpisodeSplitter(logs)
     .split()
     .filter((episode) => listEpisodeLines(episode).length > 0 && !isBootstrap(episode));
 
@@ -115,14 +112,12 @@ class EpisodeSplitter {
   readonly #episodes: LogEpisode[] = [];
   readonly #order: CausallyOrderedEvents;
   readonly #cursors: readonly Cursor[];
-  readonly #listVoters: VoterLookup;
   #latestLeader = { id: "", term: 0 };
   #previousPrecededRequest = false;
 
-  constructor(readonly history: LogHistory) {
-    this.#order = computeCausalOrder(history);
-    this.#listVoters = createVoterLookup(history.members, this.#order);
-    this.#cursors = listMembersSeenInLogs(history)
+  constructor(readonly logs: LogObservations) {
+    this.#order = logs.order;
+    this.#cursors = listMembersSeenInLogs(logs.history)
       .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
       .map((member) => ({
         member,
@@ -205,7 +200,7 @@ class EpisodeSplitter {
   #finishEpisode(): void {
     const cursors = this.#cursors;
     const last = Math.max(...cursors.map(({ current }) => current.lines.at(-1)?.position ?? -1));
-    const voters = this.#listVoters(this.#order.all[last]?.timeMs ?? 0);
+    const voters = this.logs.listVoters(this.#order.all[last]?.timeMs ?? 0);
     const members = cursors.map((cursor, i): EpisodeMember => {
       const { member, current, next } = cursor;
       const beginsLater =
@@ -237,7 +232,7 @@ class EpisodeSplitter {
 
   #classifyNextLine({ lines, next }: Cursor): EpisodeMember["followedBy"] {
     if (next === lines.length) return "nothing";
-    return isRestartLine(lines, next, this.history) ? "restart" : "lines";
+    return isRestartLine(lines, next, this.#order) ? "restart" : "lines";
   }
 
   #membersAgreeOnLeader(): boolean {
@@ -346,13 +341,13 @@ const isBootstrap = (episode: LogEpisode): boolean =>
 function isRestartLine(
   lines: readonly LogLineToReproduce[],
   i: number,
-  history: LogHistory,
+  { byMember }: CausallyOrderedEvents,
 ): boolean {
   const expected = lines[i]!;
   if (expected.kind === "newRaft") return true;
   if (expected.kind !== "becameFollower") return false;
   if (lines[i + 1]?.kind === "newRaft") return true;
-  const member = history.members.find(({ id }) => id === getStringLogField(expected, "node"));
+  const member = byMember.get(getStringLogField(expected, "node"))?.[0]?.member;
   return expected.beginsProcess && member?.processes[expected.line.process]?.begins === true;
 }
 

@@ -30,7 +30,7 @@ export interface ClockOffset {
    */
   readonly isContradictory: boolean;
   /** Whether the logs rule out an offset of 0. */
-  readonly skew: "detected" | "notDetected" | "unknown";
+  readonly isSkewed: boolean;
 }
 
 export interface ClockSkewEstimate {
@@ -69,18 +69,9 @@ export function estimateClockSkew(
       const uncertaintyMs = sharedEventToleranceMs;
       const isUsable =
         isSameBasis && minMs - uncertaintyMs < alignedMs && alignedMs < maxMs + uncertaintyMs;
-      if (!isUsable || maxMs - minMs <= 2 * uncertaintyMs) return bounded;
-      if (alignedMs !== 0)
-        return {
-          ...bounded,
-          offsetMs: clamp(alignedMs, minMs, maxMs),
-          uncertaintyMs,
-          skew: "detected",
-        };
-      const isVerified = aligned.has(member) && aligned.has(reference);
-      return isVerified && bounded.skew === "unknown"
-        ? { ...bounded, skew: "notDetected" }
-        : bounded;
+      if (!isUsable || maxMs - minMs <= 2 * uncertaintyMs || alignedMs === 0) return bounded;
+      const offsetMs = clamp(alignedMs, minMs, maxMs);
+      return { ...bounded, offsetMs, uncertaintyMs, isSkewed: true };
     });
   const offsets = new Map(clockOffsets.map(({ member, offsetMs }) => [member, offsetMs]));
   return {
@@ -189,9 +180,9 @@ function chooseOffset(
   const range = {
     uncertaintyMs: bounds.length === 2 ? Math.abs(maxMs - minMs) / 2 : null,
     isContradictory: minMs > maxMs,
+    isSkewed: minMs >= 0 || maxMs <= 0,
   };
-  if (bounds.length === 0) return { ...range, offsetMs: isSameBasis ? 0 : null, skew: "unknown" };
+  if (bounds.length === 0) return { ...range, offsetMs: isSameBasis ? 0 : null };
   const middleMs = (bounds[0]! + bounds.at(-1)!) / 2;
-  if (minMs >= 0 || maxMs <= 0) return { ...range, offsetMs: middleMs, skew: "detected" };
-  return { ...range, offsetMs: isSameBasis ? 0 : middleMs, skew: "notDetected" };
+  return { ...range, offsetMs: isSameBasis && !range.isSkewed ? 0 : middleMs };
 }

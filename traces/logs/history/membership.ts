@@ -38,14 +38,11 @@ export function listLoggedVoters({ id, raft }: MemberHistory): Map<RaftLogLine, 
   return lists;
 }
 
-/** Returns the IDs of the voters at a time, or null if no log lists them. */
-export type VoterLookup = (timeMs: number) => readonly string[] | null;
-
 /** A list of voters holds from the change of membership before it to the one after it. */
 export function createVoterLookup(
   members: readonly MemberHistory[],
   { all }: CausallyOrderedEvents,
-): VoterLookup {
+): (timeMs: number) => string[] | null {
   const byLine = new Map<object, readonly string[]>(
     members.flatMap((m) => [...listLoggedVoters(m)]),
   );

@@ -19,14 +19,14 @@ import type {
   LoggedElectionEvent,
 } from "./member-summary.ts";
 import { createVoterLookup } from "./membership.ts";
-import type { VoterLookup } from "./membership.ts";
 import type { ElectionEvent } from "../../format/election-events.ts";
 
 export interface LogObservations {
   readonly history: LogHistory;
   /** The election timeout in milliseconds, or etcd's default if no log states it. */
   readonly electionMs: number;
-  readonly listVoters: VoterLookup;
+  /** Returns the IDs of the voters at a time, or null if no log lists them. */
+  readonly listVoters: (timeMs: number) => readonly string[] | null;
   /** Tests whether every member that votes at the given time has a log. */
   readonly hasAllLogs: (timeMs: number) => boolean;
   readonly order: CausallyOrderedEvents;

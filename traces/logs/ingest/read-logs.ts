@@ -1,7 +1,8 @@
 /** Builds a {@link LogHistory} from streams of log data. */
 
-import { sumBy } from "es-toolkit";
+import { sortBy, sumBy } from "es-toolkit";
 
+import { groupToMap } from "../../util/group.ts";
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import { formatValueForError } from "../../format/read.ts";
@@ -78,11 +79,9 @@ export async function readHistoryFromStreams(
  * with the same member IDs, but a history describes a single group.
  */
 function selectRaftGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
-  const counts = new Map<string, number>();
-  for (const { group } of logs.flatMap(({ records }) => records))
-    if (group !== null) counts.set(group, (counts.get(group) ?? 0) + 1);
-  if (counts.size < 2) return logs;
-  const [largest, ...others] = sortByCount(counts).map(([name]) => name);
+  const groups = logs.flatMap(({ records }) => records.flatMap(({ group }) => group ?? []));
+  const [largest, ...others] = sortByFrequency(groups);
+  if (others.length === 0) return logs;
   const names = others.slice(0, 5).join(", ") + (others.length > 5 ? ", …" : "");
   const message = `only Raft group ${largest} was analyzed; to analyze another group (${names}), pass only the lines of that group`;
   return logs.map((log) => ({
@@ -92,9 +91,9 @@ function selectRaftGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile
   }));
 }
 
-/** Returns the entries of a map of counts, largest count first. */
-const sortByCount = (counts: ReadonlyMap<string, number>): readonly (readonly [string, number])[] =>
-  [...counts].toSorted(([, a], [, b]) => b - a);
+/** Returns the distinct values, the most frequent first. */
+const sortByFrequency = (values: readonly string[]): string[] =>
+  sortBy([...groupToMap(values, (value) => value)], [([, all]) => -all.length]).map(([key]) => key);
 
 /** Builds the error message for input that contains no supported logs. */
 function describeUnsupportedInput(
@@ -122,7 +121,8 @@ function buildHistory(
   options: LogReadOptions,
 ): LogHistory {
   const { memberLogs: allMemberLogs, unattributed } = groupLogRecordsByMember(logs);
-  const ids = selectLargestMembers(allMemberLogs);
+  const writers = allMemberLogs.flatMap(({ id, records }) => records.map(() => id));
+  const ids = new Set(sortByFrequency(writers).slice(0, maxMembers));
   const memberLogs = allMemberLogs.filter(({ id }) => ids.has(id));
   const names = assignMemberNames(memberLogs, [
     ...listLoggedAliases(unattributed),
@@ -177,17 +177,6 @@ function buildHistory(
  * clusters are far smaller.
  */
 const maxMembers = 200;
-
-/** Returns the IDs of the members with the most lines. */
-function selectLargestMembers(memberLogs: readonly MemberLogRecords[]): ReadonlySet<string> {
-  const counts = new Map<string, number>();
-  for (const { id, records } of memberLogs) counts.set(id, (counts.get(id) ?? 0) + records.length);
-  return new Set(
-    sortByCount(counts)
-      .slice(0, maxMembers)
-      .map(([id]) => id),
-  );
-}
 
 const listLoggedAliases = (records: readonly LogRecord[]): readonly MemberAlias[] =>
   records.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : []));

@@ -9,17 +9,21 @@ import {
 import { reproduceEpisode } from "../../../../checker/histories/reproduction/reproduce.ts";
 import type { EpisodeReproduction } from "../../../../checker/histories/reproduction/reproduce.ts";
 import type { LogHistory } from "../../../../traces/logs/history/history.ts";
+import { collectLogObservations } from "../../../../traces/logs/history/observations.ts";
 import { getVariantByName } from "../helpers.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";
 
-/** Lists the episodes in which the leader changes, as opposed to those of one cut-off member. */
-export const listDisruptions = (history: LogHistory) =>
-  splitIntoEpisodes(history).filter((episode) =>
+/** Lists the episodes in which a leader is elected or, if there are none, all episodes. */
+export function listDisruptions(history: LogHistory) {
+  const episodes = splitIntoEpisodes(collectLogObservations(history));
+  const elections = episodes.filter((episode) =>
     listEpisodeLines(episode).some(
       ({ kind }) => kind === "electedLeader" || kind === "changedLeader",
     ),
   );
+  return elections.length > 0 ? elections : episodes;
+}
 
 export const recording = (name: string): string =>
   fileURLToPath(new URL(`rejoins/${name}`, import.meta.url));
