@@ -113,7 +113,8 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
       properties.push("TimeToStableLeader");
     return ask(variant, { scenario }, properties);
   });
-  const isRejoin = outage.cause.kind === "higherTerm";
+  // Nothing prevents an outage if one of two members is away.
+  const isRejoin = outage.cause.kind === "higherTerm" && scenario.cluster!.length > 2;
   if (isRejoin)
     first.push(
       ask(columns.at(-1)!.variant, createPreventionOptions(scenario), preventionProperties),
@@ -380,7 +381,6 @@ function createPreventionOptions({ cluster, tickMs, electionTick }: ScenarioFile
     heartbeatInterval: tickMs!,
     electionTick: electionTick!,
   };
-  if (cluster!.length === 2) return { ...options, members: 2 };
   return cluster!.length >= 5 ? { ...options, members: 5 } : { ...options, proposals: 1, delay: 1 };
 }
 
