@@ -35,7 +35,7 @@ export function listDifferences(result: RaftStepResult, base: RaftStepResult): s
 }
 
 /** Returns the last index up to which the logs of two members agree. */
-export function findLastCommonIndex({ log: a }: NodeState, { log: b }: NodeState): number {
+function findLastCommonIndex({ log: a }: NodeState, { log: b }: NodeState): number {
   const end = Math.min(lastIndex(a), lastIndex(b));
   return (findFirstLogConflict(a, b, end)?.first ?? end + 1) - 1;
 }

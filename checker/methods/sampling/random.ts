@@ -364,6 +364,8 @@ export class Nemesis {
       case "compact":
       case "restart":
         return this.act(kind, member);
+      default:
+        return;
     }
   }
 
