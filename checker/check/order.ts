@@ -73,6 +73,9 @@ function limitEffortBeforeProof(
   };
 }
 
+/** A search with a wider level seldom ends within the limits above, and shows that much sooner. */
+const maxFrontier = 4000;
+
 /** Returns a method that gives up at a number of states, and then reports only what is final. */
 function limitStates(method: Method, getMaxStates: (question: Question) => number): Method {
   const isFinal = ({ gaps, violation, largest }: Finding): boolean =>
@@ -81,7 +84,7 @@ function limitStates(method: Method, getMaxStates: (question: Question) => numbe
     ...method,
     async run(question, budget) {
       const limit = Math.min(getMaxStates(question), budget.limits.maxStates);
-      const outcome = await method.run(question, budget.with({ maxStates: limit }));
+      const outcome = await method.run(question, budget.with({ maxStates: limit, maxFrontier }));
       if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
       const findings = outcome.findings.filter(isFinal);
       const searches = outcome.searches.map((search) => ({ ...search, stopReason: null }));

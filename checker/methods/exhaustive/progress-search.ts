@@ -162,7 +162,9 @@ export async function searchProgress(
   const mayContinue = explored.stopReason === null || explored.stopReason === "states";
   if (index === -1 || !mayContinue || listRefuted(findings).includes(eventuallyCommitted.name))
     return { findings, searches };
-  const write = await searchClientWrite(search, findings[index]!, budget);
+  // This search is wide even in a small model, because it starts in many states.
+  const wide = budget.with({ maxFrontier: Infinity });
+  const write = await searchClientWrite(search, findings[index]!, wide);
   return {
     findings: findings.toSpliced(index, 1, ...write.findings),
     searches: [...searches, ...write.searches],

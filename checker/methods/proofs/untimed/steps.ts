@@ -5,7 +5,7 @@
 
 import { range, uniq } from "es-toolkit";
 
-import { createNumbering } from "../../../../model/memoize.ts";
+import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import {
   crashMember,
@@ -190,7 +190,7 @@ export class UntimedSteps {
     return reports.flatMap((report) => this.deliver(node, this.internMessage(report)));
   }
 
-  crash(node: UntimedNode): UntimedNode {
+  readonly crash = memoizeByObject((node: UntimedNode): UntimedNode => {
     const crashed = this.intern(crashMember(createMember(node.state)).node);
     this.#onStep(node.state, crashed.state);
     // A module's restart step may read the state from before the crash, which is discarded here.
@@ -199,7 +199,7 @@ export class UntimedSteps {
     if (this.isModule && !this.restart(node).every(isForgotten))
       throw new ProofFailure("a restart depends on volatile state");
     return crashed;
-  }
+  });
 
   /** Returns the node with another vote, and as a follower if its campaign leaves nothing behind. */
   endElection(node: UntimedNode, vote: NodeId): UntimedNode {
