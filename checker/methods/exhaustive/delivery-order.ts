@@ -16,8 +16,11 @@ import type { Member } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
+import { lastIndex } from "../../../model/raft/log.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
 import type { StepSelection } from "../../explore/system.ts";
-import { isRequest, isResponse, keepsEntries } from "../proofs/untimed/steps.ts";
+import { findRaftLogOverlapsUpTo } from "../../properties/invariants.ts";
 
 const coveredFeatures = [
   ...featureGroups.memberFaults,
@@ -62,3 +65,13 @@ export function orderDeliveries(
     },
   };
 }
+
+export const isResponse = ({ type }: Message): boolean => type.endsWith("Resp");
+export const isRequest = (message: Message): boolean =>
+  !isResponse(message) && message.type !== "MsgProp";
+
+export const keepsEntries = (before: NodeState, after: NodeState): boolean =>
+  after.commit >= before.commit &&
+  after.log.base.last === before.log.base.last &&
+  lastIndex(after.log) >= lastIndex(before.log) &&
+  findRaftLogOverlapsUpTo(before.log, after.log, Infinity).every(({ terms: [a, b] }) => a === b);

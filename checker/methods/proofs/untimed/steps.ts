@@ -22,7 +22,6 @@ import { noNode } from "../../../../model/raft/ids.ts";
 import type { NodeId } from "../../../../model/raft/ids.ts";
 import { withTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
-import { lastIndex } from "../../../../model/raft/log.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { countImmediateRestartTicks } from "../../../../model/raft/restart.ts";
@@ -36,8 +35,8 @@ import {
   relabelResult,
 } from "../../../../model/reductions/relabel.ts";
 import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
-import { findRaftLogOverlapsUpTo } from "../../../properties/invariants.ts";
 import { stepResultKey } from "../../../variants/step-call.ts";
+import { isRequest, isResponse, keepsEntries } from "../../exhaustive/delivery-order.ts";
 import { ProofFailure } from "../../method.ts";
 
 /** Thrown when a step depends on member IDs. The proof can be repeated without symmetry. */
@@ -425,18 +424,8 @@ export function stepRenamed(
   return { ...result, sent: result.sent.toSorted((a, b) => a.to - b.to) };
 }
 
-export const isResponse = ({ type }: Message): boolean => type.endsWith("Resp");
-export const isRequest = (message: Message): boolean =>
-  !isResponse(message) && message.type !== "MsgProp";
-
 const hasSameEffect = (a: UntimedStep, b: UntimedStep): boolean =>
   a.node === b.node &&
   a.edgeLabels === b.edgeLabels &&
   a.sent.length === b.sent.length &&
   a.sent.every((message, i) => message === b.sent[i]);
-
-export const keepsEntries = (before: NodeState, after: NodeState): boolean =>
-  after.commit >= before.commit &&
-  after.log.base.last === before.log.base.last &&
-  lastIndex(after.log) >= lastIndex(before.log) &&
-  findRaftLogOverlapsUpTo(before.log, after.log, Infinity).every(({ terms: [a, b] }) => a === b);
