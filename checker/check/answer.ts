@@ -117,6 +117,12 @@ export function findBest(
   return all.findLast(({ finding }) => deriveVerdict(finding) !== "unknown") ?? all.at(-1);
 }
 
+export const holdsEntirely = ({ properties }: Question, runs: readonly MethodRun[]): boolean =>
+  properties.every((property) => {
+    const best = findBest(property, runs);
+    return best !== undefined && deriveVerdict(best.finding) === "holds";
+  });
+
 /**
  * Tests whether the protocol is unsafe, whatever the scenario. Its state space may then be infinite,
  * so further searches might never end.
@@ -124,5 +130,8 @@ export function findBest(
 export const refutesSafety = ({ scope }: Question, runs: readonly MethodRun[]): boolean =>
   scope.kind !== "scenario" &&
   runs.some(({ findings }) =>
-    findings.some(({ property, violation }) => violation !== null && property.kind !== "progress"),
+    findings.some(
+      ({ property, violation }) =>
+        violation !== null && property.kind !== "progress" && property.kind !== "trap",
+    ),
   );

@@ -45,9 +45,7 @@ export function findUncheckedCode(
     )
     .flatMap(({ coverage }) => coverage ?? []);
   const sampled = answers
-    .filter(
-      (runs, i) => questions[i]!.scope.kind === "sample" && !refutesSafety(questions[i]!, runs),
-    )
+    .filter((runs, i) => samplesSafety(questions[i]!) && !refutesSafety(questions[i]!, runs))
     .flatMap((runs) => runs.flatMap(({ coverage }) => coverage ?? []));
   const all = [...complete, ...sampled];
   if (all.length === 0) return null;
@@ -65,6 +63,10 @@ export function findUncheckedCode(
     "check them in a scenario, and exempt them with /* c8 ignore next */";
   return { unreached, gap: unreached.length > 0 ? missed : unchanged, vacuity: null, note };
 }
+
+/** A statement that ran only in the search for traps was not checked against any invariant. */
+const samplesSafety = ({ scope, properties }: Question): boolean =>
+  scope.kind === "sample" && properties.some(({ kind }) => kind === "safety");
 
 /** Lists the lines of a module that have a statement which none of the records contains. */
 function listUnreached(variant: RaftVariant, records: readonly ModuleCoverage[]) {

@@ -15,6 +15,7 @@ import { absentMemberProof } from "../methods/proofs/absent-member/method.ts";
 import { termByTermProof } from "../methods/proofs/any-network/method.ts";
 import { anyStateProof } from "../methods/proofs/any-state/method.ts";
 import { untimedProof } from "../methods/proofs/untimed/method.ts";
+import { trapSearch } from "../methods/recovery/method.ts";
 import { randomSearch } from "../methods/sampling/method.ts";
 import type { Property } from "../properties/properties.ts";
 
@@ -24,6 +25,7 @@ export const methodOrder: readonly Method[] = [
   limitEffortBeforeProof(randomSearch, 0.015),
   termByTermProof,
   randomSearch,
+  trapSearch,
   absentMemberProof,
   anyStateProof,
   // A small model is left to the exhaustive search, which finds shorter lassos than the next two
@@ -47,6 +49,7 @@ export const methodOrder: readonly Method[] = [
 /** The names of the methods in reports. */
 export const methodTitles: Readonly<Record<MethodName, string>> = {
   "random-search": "random search",
+  "trap-search": "search for traps",
   "term-by-term": "term-by-term proof",
   "absent-member": "absent-member proof",
   "any-state": "any-state proof",

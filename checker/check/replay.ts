@@ -43,7 +43,11 @@ import {
   createUnreducedStateMachine,
   listEnabledSteps,
   findFirstViolation,
+  readSetup,
 } from "../methods/exhaustive/concretize.ts";
+import { deriveTrapClaim, withStopOfFaults } from "../methods/recovery/trap.ts";
+import { recoveryGoals } from "../properties/recovery.ts";
+import type { RecoveryGoal } from "../properties/recovery.ts";
 import { findBuiltInVariant } from "./options/user-files.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
@@ -78,15 +82,38 @@ export function verifyTrace(
   const cluster = createClusterForTrace(trace);
   const system =
     property?.kind === "user" ? withFullStateObservation(cluster, cluster.members) : cluster;
-  const replayed = replayTraceSteps(trace, createUnreducedStateMachine(system));
+  const machine = createUnreducedStateMachine(system);
+  const goal = recoveryGoals.find(({ name }) => name === trace.claim.goal);
+  const timeouts = trace.steps.flatMap(({ action }) =>
+    "timeouts" in action ? action.timeouts : [],
+  );
+  const replayed = replayTraceSteps(
+    trace,
+    goal === undefined ? machine : withStopOfFaults(machine, readSetup(trace), goal, timeouts),
+  );
   if (!replayed.ok) return replayed;
-  const found = deriveClaim(trace, system, replayed.states, property);
+  const found =
+    goal === undefined
+      ? deriveClaim(trace, system, replayed.states, property)
+      : verifyTrap(trace, replayed.states, goal);
   if ("problem" in found)
     return { ok: false, step: -1, error: `all steps are valid, but ${found.problem}.` };
   const { propertyFile, ...claim } = trace.claim;
   const difference = describeDifference(claim, found.claim);
   if (difference !== null) return { ok: false, step: -1, error: `claim${difference}` };
   return { ...replayed, reason: found.reason };
+}
+
+/** Repeats the exhaustive search from the state in which the faults of a trace stop. */
+function verifyTrap(
+  trace: Trace,
+  states: readonly ModelClusterState[],
+  goal: RecoveryGoal,
+): Demonstration {
+  const step = trace.steps.findIndex(({ action }) => action.kind === "stopFaults");
+  if (step === -1) return { problem: "faults never stop" };
+  const problem = `the state in which faults stop is not shown to be a trap for "${goal.name}"`;
+  return deriveTrapClaim(readSetup(trace), states[step + 1]!, goal, step) ?? { problem };
 }
 
 /** Derives the claim of a trace anew, from its steps and from the kind and property that it states. */

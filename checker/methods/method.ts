@@ -59,6 +59,8 @@ export interface Question<Asked extends Property = Property, Kind = Scope["kind"
   readonly attempted?: readonly string[];
   /** Under fair timeouts, worst cases are computed for each number of collisions up to this. Default: 0. */
   readonly collisions?: number;
+  /** The `scopeName` of an earlier question. If all of that one holds, this one is left out. */
+  readonly unlessHoldsIn?: string;
 }
 
 /** A way to decide properties. */

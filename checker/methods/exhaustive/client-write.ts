@@ -12,7 +12,7 @@
  * replicates it to each follower independently.
  */
 
-import type { ClusterActionKind } from "../../../model/cluster/actions.ts";
+import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import {
   edgeLabelFlags,
   faultOrRepairLabels,
@@ -102,7 +102,7 @@ export function isNoWritePending({ localStates, shared }: ModelClusterState): bo
 }
 
 /** The steps that occur without a fault or a request. */
-const ordinaryActionKinds: readonly ClusterActionKind[] = [
+const ordinaryActionKinds: readonly ClusterAction["kind"][] = [
   "tick",
   "deliver",
   "reportSnapshot",

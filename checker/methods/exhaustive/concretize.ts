@@ -6,6 +6,7 @@ import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { stepNode } from "../../../model/raft/step.ts";
@@ -239,14 +240,19 @@ function sortedSignatures(
   return JSON.stringify(signatures.sort());
 }
 
+/** Returns the model in which a trace was recorded. */
+export function readSetup(trace: Trace): ModelSetup {
+  const { variant, rules, network, bounds, reductions } = trace;
+  return {
+    variant: { name: variant, rules, description: "" },
+    scenario: readScenario(trace),
+    searchConfig: { network, bounds, reductions },
+  };
+}
+
 /** Creates the transition system in which a trace was recorded. */
 export function createClusterForTrace(trace: Trace): ClusterTransitionSystem {
-  const { variant, rules, network, bounds, reductions } = trace;
-  const recorded = { name: variant, rules, description: "" };
-  ensureVariantModuleLoaded(recorded);
-  const searchConfig = { network, bounds, reductions };
-  return createCluster(
-    { variant: recorded, scenario: readScenario(trace), searchConfig },
-    stepNode,
-  );
+  const setup = readSetup(trace);
+  ensureVariantModuleLoaded(setup.variant);
+  return createCluster(setup, stepNode);
 }

@@ -23,6 +23,11 @@ export class Dice {
     return items[this.roll(items.length)]!;
   }
 
+  shuffle<Item>(items: readonly Item[]): Item[] {
+    const rest = [...items];
+    return items.map(() => this.take(rest));
+  }
+
   /** Removes an item from a list that is not empty, and returns it. */
   take<Item>(items: Item[]): Item {
     return items.splice(this.roll(items.length), 1)[0]!;

@@ -78,9 +78,9 @@ export function recordCounterexamples(
 }
 
 /** Marks the steps of a trace whose results differ from those of `base`. */
-function markDifferences(
+export function markDifferences(
   trace: Trace,
-  steps: readonly ModelStep[],
+  steps: readonly { readonly call?: StepFunctionCall | undefined }[],
   base: VariantSteps["base"],
 ): Trace {
   const marked = trace.steps.map((step, i) => {
@@ -92,8 +92,31 @@ function markDifferences(
   return { ...trace, steps: marked };
 }
 
+/** A schedule as a path of the exact model. */
+export interface FollowedSchedule {
+  readonly setup: ModelSetup;
+  readonly machine: RecordableClusterModel;
+  readonly path: readonly ClusterStepWithOutputs[];
+  readonly steps: readonly ModelStep[];
+}
+
+/** Runs a schedule in the exact model, and then crashes the given members. */
+export function followSchedule(
+  execution: Omit<Counterexample, "property">,
+  step: ConcreteTimeoutStepFunction,
+  crashed: readonly NodeId[],
+): FollowedSchedule {
+  const crashes = crashed.map((member) => ({ kind: "crash", member }) as const);
+  const steps = [...listModelSteps(execution, step), ...crashes];
+  const setup = allowFaults(execution.start.setup, steps);
+  const machine = createUnreducedStateMachine(createCluster(setup, stepNode));
+  const path = followSteps(machine, steps);
+  if (path.length < steps.length) throw new Error(`the model cannot repeat step ${path.length}`);
+  return { setup, machine, path, steps };
+}
+
 function listModelSteps(
-  { start, schedule, property }: Counterexample,
+  { start, schedule, property }: Omit<Counterexample, "property"> & Partial<Counterexample>,
   step: ConcreteTimeoutStepFunction,
 ): ModelStep[] {
   const calls: StepFunctionCall[] = [];
@@ -102,7 +125,7 @@ function listModelSteps(
     calls.push({ node, input, rules, result });
     return result;
   };
-  const runner = new ScheduleRunner(start, recordingStep, [property]);
+  const runner = new ScheduleRunner(start, recordingStep, property ? [property] : []);
   const steps: ModelStep[] = [];
   let execution = runner.initial;
   for (const action of schedule) {

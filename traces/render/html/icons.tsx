@@ -22,6 +22,7 @@ const cross = "M-8 -5L-5 -8L0 -3L5 -8L8 -5L3 0L8 5L5 8L0 3L-5 8L-8 5L-3 0Z";
 /** The icon for each kind of event, in descending order of importance. */
 const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
   violated: { label: "violation", path: triangle, tone: "bad" },
+  stopFaults: { label: "faults stop", path: triangle, tone: "bad" },
   panicked: { label: "panic", path: triangle, tone: "bad" },
   deposed: { label: "step-down", path: down, tone: "bad" },
   lostQuorum: { label: "quorum lost", path: down, tone: "bad" },

@@ -44,7 +44,8 @@ export const untimedProof: Method = {
 /** Returns the finding that a property holds, or null if the proof does not show that. */
 function deriveFinding(property: Property, proof: UntimedProof): Finding | null {
   const holds = { property, ...completeEvidence };
-  if (property.kind === "recovery" || property.kind === "eventually") return null;
+  if (property.kind === "recovery" || property.kind === "eventually" || property.kind === "trap")
+    return null;
   if (property.kind !== "progress") {
     const { bound } = property;
     if (bound === undefined) return proof.invariants.includes(property) ? holds : null;

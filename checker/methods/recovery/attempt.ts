@@ -1,0 +1,139 @@
+/** Runs one random attempt to recover from a state. A failure is only a suspicion; see trap.ts. */
+
+import { createMember } from "../../../model/cluster/member.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
+import type { NodeId } from "../../../model/raft/ids.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+import { isRemovedLeader, mustRecover, recoveryGoals } from "../../properties/recovery.ts";
+import type { RecoveryGoal } from "../../properties/recovery.ts";
+import type { Dice } from "../sampling/dice.ts";
+import type { Execution, ScheduleAction, ScheduleRunner } from "../sampling/runner.ts";
+
+/** How long a cluster may take for all goals, in election timeouts. */
+const maxTimeouts = 16;
+
+/** The limit on deliveries between two ticks, for messages that would circulate without end. */
+const maxDeliveries = 300;
+
+/** Returns the members at the end of an execution, if those in `down` then crash. */
+export const listMembers = ({ nodes, reads }: Execution, down: readonly NodeId[]): Member[] =>
+  nodes.map((node, i) =>
+    Object.assign(createMember(node), {
+      up: !down.includes(node.id),
+      serverReads: reads?.loops[i],
+    }),
+  );
+
+/** Continues an execution. The members in `down` take no step, and get no message. */
+export class RecoveryAttempt {
+  readonly #pending: Message[] = [];
+
+  constructor(
+    readonly runner: ScheduleRunner,
+    readonly dice: Dice,
+    public execution: Execution,
+    public down: readonly NodeId[] = [],
+  ) {}
+
+  /** Most often crashes as many members as the premise allows, and otherwise none. */
+  crashMinority(): this {
+    const { dice } = this;
+    const victims = dice.happens(25) ? [] : dice.shuffle(this.listRunning());
+    const isLeader = ({ role }: NodeState): number => Number(role === "leader");
+    if (dice.happens(50)) victims.sort((a, b) => isLeader(b) - isLeader(a));
+    for (const { id } of victims) {
+      const down = [...this.down, id];
+      if (mustRecover(listMembers(this.execution, down))) this.down = down;
+    }
+    return this;
+  }
+
+  /** May let all timeouts expire together. That splits the vote, which a synchronous network cannot. */
+  collideTimeouts(): void {
+    const lossPercent = this.dice.pick([0, 0, 20]);
+    for (let rounds = this.dice.roll(3); rounds > 0; rounds -= 1) {
+      for (const { id: member, role } of this.listRunning())
+        if (role !== "leader") this.#apply({ kind: "timeout", member, draw: this.#draw() });
+      this.#deliverAll(lossPercent);
+    }
+  }
+
+  /**
+   * Runs the cluster on a synchronous network, with a client that repeats its request on each tick.
+   *
+   * @returns The first goal that was not reached in time, or null.
+   */
+  run(): RecoveryGoal | null {
+    const { rules } = this.runner;
+    const { reads, nodes } = this.execution;
+    // An execution has reads and a changing membership only if its scenario has a budget for them.
+    const goals = new Set(
+      recoveryGoals
+        .filter(({ request }) => request !== "read" || reads !== null)
+        .filter(({ request }) => request !== "change" || nodes[0]!.applied !== undefined),
+    );
+    for (let ticks = 0; ; ticks += 1) {
+      this.down = this.down.concat(
+        this.listRunning()
+          .filter(isRemovedLeader)
+          .map(({ id }) => id),
+      );
+      const before = listMembers(this.execution, this.down);
+      const goal = [...goals].find(({ isMet }) => !isMet?.(before));
+      if (goal === undefined) return null;
+      if (ticks === maxTimeouts * rules.electionTick) return mustRecover(before) ? goal : null;
+      if (goal.request !== undefined) this.#request(goal.request);
+      this.#tickAll();
+      const after = listMembers(this.execution, this.down);
+      if (after.some((member, i) => goal.isServed?.(before[i]!, member))) goals.delete(goal);
+    }
+  }
+
+  #request(kind: NonNullable<RecoveryGoal["request"]>): void {
+    for (const node of this.listRunning().filter(({ role }) => role === "leader")) {
+      const common = { member: node.id, draw: this.#draw() };
+      const changes = listArbitraryChanges(node, this.runner.rules);
+      if (kind !== "change") this.#apply({ kind, ...common });
+      else if (changes.length > 0)
+        this.#apply({ kind, ...common, change: this.dice.pick(changes) });
+    }
+    this.#deliverAll();
+  }
+
+  #tickAll(): void {
+    for (const { id: member, progress } of this.dice.shuffle(this.listRunning())) {
+      for (const { id: to } of progress.filter(({ state }) => state === "snapshot")) {
+        const hasFailed = this.dice.happens(50);
+        this.#apply({ kind: "reportSnapshot", member, to, hasFailed, draw: 0 });
+      }
+      this.#apply({ kind: "tick", member, draw: this.#draw() });
+      this.#deliverAll();
+    }
+  }
+
+  #deliverAll(lossPercent = 0): void {
+    for (let i = 0; i < maxDeliveries && this.#pending.length > 0; i += 1) {
+      const message = this.#pending.shift()!;
+      if (this.down.includes(message.to) || this.dice.happens(lossPercent)) continue;
+      this.#apply({ kind: "deliver", member: message.to, message, draw: this.#draw() });
+    }
+    this.#pending.length = 0;
+  }
+
+  #apply(action: ScheduleAction): void {
+    const next = this.runner.apply(this.execution, action);
+    if (next === null) return;
+    this.execution = next;
+    this.#pending.push(...next.lastSent);
+  }
+
+  listRunning(): NodeState[] {
+    return this.execution.nodes.filter(({ id }) => !this.down.includes(id));
+  }
+
+  #draw(): number {
+    return this.dice.roll(this.runner.rules.electionTick ** 4);
+  }
+}

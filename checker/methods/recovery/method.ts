@@ -1,0 +1,207 @@
+/**
+ * Searches for a trap. It tries to recover from the rarest states of random executions (attempt.ts),
+ * and gives the attempts that fail to an exhaustive search (trap.ts). Only that search can refute
+ * recovery, because a cluster without PreVote may take hundreds of timeouts and still recover.
+ */
+
+import { memoize, sortBy, uniq } from "es-toolkit";
+
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
+import { isPromotable } from "../../../model/raft/membership.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import type { Budget, SearchStopReason } from "../../explore/budget.ts";
+import { eventuallyRecovers, isCaughtUp } from "../../properties/recovery.ts";
+import type { RecoveryGoal, RecoveryProperty } from "../../properties/recovery.ts";
+import { UsageError } from "../../usage-error.ts";
+import { loadVariantSteps } from "../../variants/load.ts";
+import type { ConcreteTimeoutStepFunction, VariantSteps } from "../../variants/step-call.ts";
+import { stopDescriptions } from "../exhaustive/search-gaps.ts";
+import { selectProperties } from "../method.ts";
+import type { Method, MethodOutcome, Question } from "../method.ts";
+import { Dice } from "../sampling/dice.ts";
+import { generateExecutions } from "../sampling/random.ts";
+import { ScheduleRunner } from "../sampling/runner.ts";
+import type { ScheduleAction, ScheduleStart } from "../sampling/runner.ts";
+import { shrinkSchedule } from "../sampling/shrink.ts";
+import { followSchedule } from "../sampling/trace.ts";
+import { listMembers, RecoveryAttempt } from "./attempt.ts";
+import { recordTrap, searchWayOut } from "./trap.ts";
+
+/** The work is done in batches, so that the smallest suspicions can be searched first. */
+const batches = 6;
+const stepsPerBatch = 50_000;
+const searchCostPerBatch = 10_000;
+const attemptsPerExecution = 4;
+
+export const trapSearch: Method<RecoveryProperty, "sample"> = {
+  name: "trap-search",
+  kind: "sample",
+  scopes: ["sample"],
+  plan: (question) => [selectProperties(question, "trap")],
+  run(question, budget) {
+    const steps = loadVariantSteps(question.setup.variant);
+    return searchTraps(question, steps, budget).catch((error: unknown) => {
+      if (error instanceof UsageError || steps.lean === steps.checked) throw error;
+      // A module may have returned a malformed result. Checking every step locates it.
+      return searchTraps(question, { ...steps, lean: steps.checked }, budget);
+    });
+  },
+};
+
+/** An attempt that did not reach a goal. */
+interface Suspicion {
+  readonly attempt: RecoveryAttempt;
+  readonly goal: RecoveryGoal;
+}
+
+async function searchTraps(
+  { setup, scope }: Question<RecoveryProperty, "sample">,
+  variantSteps: VariantSteps,
+  budget: Budget,
+): Promise<MethodOutcome> {
+  const dice = new Dice(scope.seed);
+  let [steps, executions, undecided, searchCredit] = [0, 0, 0, 0];
+  let stopReason: SearchStopReason | null = null;
+  let trace: Trace | null = null;
+  const countedStep: ConcreteTimeoutStepFunction = (node, input, rules) => {
+    steps += 1;
+    return variantSteps.lean(node, input, rules);
+  };
+  // An attempt takes steps in proportion to the timeout, so the shortest one gets more weight.
+  const electionTick = Math.min(...scope.electionTicks);
+  const electionTicks = scope.electionTicks.flatMap((ticks) => [ticks, electionTick]);
+  const sample = generateExecutions({ ...scope, electionTicks, setup }, countedStep);
+  const plain = { ...setup, scenario: { ...setup.scenario, electionTick } };
+  const takeRarest = createRarityFilter();
+
+  for (let batch = 1; batch <= batches && trace === null && stopReason === null; batch += 1) {
+    const suspicions: Suspicion[] = [];
+    while (steps < batch * stepsPerBatch * scope.effort && stopReason === null) {
+      const { runner, states } = sample.next().value;
+      executions += 1;
+      const attempts = states.map((state) =>
+        new RecoveryAttempt(runner, dice, state).crashMinority(),
+      );
+      for (const attempt of takeRarest(attempts)) {
+        attempt.collideTimeouts();
+        const goal = attempt.run();
+        if (goal !== null) suspicions.push({ attempt, goal });
+      }
+      stopReason = await budget.poll(steps);
+    }
+    searchCredit += searchCostPerBatch * scope.effort;
+    undecided += suspicions.length;
+    for (const suspicion of sortBy(suspicions, [estimateStates])) {
+      if (searchCredit <= 0 || trace !== null || budget.isSpent()) break;
+      const { runner, execution, down } = suspicion.attempt;
+      const found = searchWayOut(runner.start.setup, listMembers(execution, down), suspicion.goal);
+      searchCredit -= found.cost;
+      if (found.outcome === "wayOut") undecided -= 1;
+      if (found.outcome === "trap")
+        trace = await shrinkAndRecord(suspicion, plain, variantSteps, budget);
+    }
+    stopReason ??= trace === null ? budget.findStopReason() : null;
+  }
+
+  const gap =
+    stopReason === null
+      ? "a sample cannot show that a property holds"
+      : `the search ${stopDescriptions[stopReason]}`;
+  const doubt = `${formatCountWithNoun(undecided, "attempt")} to recover ran out of time, and no exhaustive search decided whether there is a way out`;
+  const finding = {
+    property: eventuallyRecovers,
+    violation: trace?.reason ?? null,
+    gaps: [gap],
+    vacuity: null,
+    ...(trace === null ? { notes: undecided > 0 ? [doubt] : [] } : { trace }),
+  };
+  return {
+    findings: [finding],
+    searches: [{ states: steps, executions, seed: scope.seed, stopReason }],
+  };
+}
+
+/** The size of a search grows with the combinations of the running members' timers. */
+const estimateStates = ({ attempt: { runner, down } }: Suspicion): number =>
+  (2 * runner.rules.electionTick) ** (runner.rules.members.length - down.length);
+
+/** Returns a function that selects the attempts whose shapes it has selected least often so far. */
+function createRarityFilter(): (attempts: readonly RecoveryAttempt[]) => RecoveryAttempt[] {
+  const counts = new Map<string, number>();
+  return (attempts) => {
+    const shapes = new Map(attempts.map((attempt) => [describeShape(attempt), attempt]));
+    const rarest = sortBy([...shapes], [([shape]) => counts.get(shape) ?? 0]);
+    return rarest.slice(0, attemptsPerExecution).map(([shape, attempt]) => {
+      counts.set(shape, (counts.get(shape) ?? 0) + 1);
+      return attempt;
+    });
+  };
+}
+
+/** Describes which kinds of member are running: their roles, their lag and their unfinished work. */
+function describeShape(attempt: RecoveryAttempt): string {
+  const nodes = attempt.listRunning();
+  const kinds = nodes.map((node) => {
+    const measureLag = (measure: (node: NodeState) => number, max = 1): number =>
+      Math.min(max, Math.max(...nodes.map(measure)) - measure(node));
+    return [
+      node.role === "leader",
+      isPromotable(node, attempt.runner.rules),
+      // A campaign makes up for one term.
+      measureLag(({ term }) => term, 2),
+      measureLag(({ log }) => lastTerm(log)),
+      measureLag(({ log }) => lastIndex(log)),
+      node.log.runs.some(({ change, last }) => change !== undefined && last > node.commit),
+      node.progress.some(({ state }) => state === "snapshot"),
+      node.leadTransferee > 0,
+      node.reads !== undefined,
+      Object.values(node.own ?? {}).map(Boolean),
+    ].join();
+  });
+  return uniq(kinds).sort().join();
+}
+
+/**
+ * Shortens the way into a trap, and records it. While shrinking, a failed attempt stands in for the
+ * search, which costs far more. If that has lost the trap, every candidate is searched.
+ */
+async function shrinkAndRecord(
+  { attempt: { runner, execution, down, dice }, goal }: Suspicion,
+  plain: ModelSetup,
+  variantSteps: VariantSteps,
+  budget: Budget,
+): Promise<Trace | null> {
+  const getRunner = memoize(
+    (start: ScheduleStart) => new ScheduleRunner(start, variantSteps.lean, []),
+  );
+  const original = { start: runner.start, schedule: execution.schedule };
+  for (const searchesAll of [false, true]) {
+    function replay(start: ScheduleStart, schedule: readonly ScheduleAction[], crashed = down) {
+      const end = getRunner(start).run(schedule);
+      // A request is suspected only in a healthy cluster, which has nothing else left to commit.
+      if (goal.request !== undefined && !isCaughtUp(listMembers(end, crashed))) return null;
+      if (new RecoveryAttempt(getRunner(start), dice, end, crashed).run() !== goal) return null;
+      if (!searchesAll) return end;
+      const { outcome } = searchWayOut(start.setup, listMembers(end, crashed), goal);
+      return outcome === "trap" ? end : null;
+    }
+    const shrunk = await shrinkSchedule(original, plain, replay, budget);
+    const timeouts = getRunner(shrunk.start)
+      .run(shrunk.schedule)
+      .nodes.map(({ timeout }) => timeout);
+    const needsCrashes = down.length === 0 || replay(shrunk.start, shrunk.schedule, []) === null;
+    for (const crashed of needsCrashes ? [down] : [[], down]) {
+      const trace = recordTrap(
+        followSchedule(shrunk, variantSteps.checked, crashed),
+        variantSteps,
+        goal,
+        timeouts,
+      );
+      if (trace !== null) return trace;
+    }
+  }
+  return null;
+}

@@ -1,0 +1,235 @@
+/**
+ * Decides by exhaustive search whether a state is a trap, and records and verifies traces to traps.
+ *
+ * The search takes every order of ticks and deliveries and every timeout on the synchronous network,
+ * with the goal's request at any member and time. Whatever leaves a doubt counts as a way out: a state
+ * that breaks the premise, or a goal that is reached only briefly. The only reduction is term
+ * normalization, which ignores the members that are down (see model/reductions/canonical.ts).
+ */
+
+import { omit } from "es-toolkit";
+
+import type { ClusterAction } from "../../../model/cluster/actions.ts";
+import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { resolveSetupRules } from "../../../model/cluster/setup.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { drawOpenTimeout, stopFaults, withoutFaults } from "../../../model/cluster/stop-faults.ts";
+import { withTimeoutDraws } from "../../../model/raft/inputs.ts";
+import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
+import { createCanonicalizer } from "../../../model/reductions/canonical.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
+import type {
+  ClusterStepWithOutputs,
+  ModelClusterState,
+  RecordableClusterModel,
+} from "../../../traces/format/record.ts";
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import { searchBreadthFirst } from "../../explore/bfs.ts";
+import { Search } from "../../explore/search.ts";
+import type { InvariantProperty } from "../../explore/system.ts";
+import { eventuallyRecovers, mustRecover } from "../../properties/recovery.ts";
+import type { RecoveryGoal } from "../../properties/recovery.ts";
+import { TermNormalizationError } from "../../variants/normalization-audit.ts";
+import type { VariantSteps } from "../../variants/step-call.ts";
+import { createUnreducedStateMachine } from "../exhaustive/concretize.ts";
+import { listBoundGaps } from "../exhaustive/search-gaps.ts";
+import { drawTimeouts } from "../sampling/runner.ts";
+import { markDifferences } from "../sampling/trace.ts";
+import type { FollowedSchedule } from "../sampling/trace.ts";
+
+/** A search gives up beyond this cost. Most traps have a few hundred states. */
+const maxCost = 20_000;
+
+/** The cost of a member's state, whose steps must be computed, relative to that of a cluster's. */
+const localStateCost = 15;
+
+export interface TrapSearchResult {
+  readonly outcome: "trap" | "wayOut" | "undecided";
+  readonly states: number;
+  /** A measure of the time that the search took, which is the same on every machine. */
+  readonly cost: number;
+}
+
+/** Searches for an execution that reaches the goal if faults stop in the state of `members`. */
+export function searchWayOut(
+  faulty: Pick<ModelSetup, "variant" | "scenario">,
+  members: readonly Member[],
+  goal: RecoveryGoal,
+  termNormalization = true,
+): TrapSearchResult {
+  const setup = withoutFaults(faulty, goal.budgets ?? {});
+  const searchConfig = overrideSearchConfig(setup.searchConfig, {
+    termNormalization,
+    abstraction: "progress",
+  });
+  // The model would start a member that has applied nothing, because it takes it for a new one.
+  const started = members.map((member) =>
+    member.up ? member : { ...member, node: omit(member.node, ["applied"]) },
+  );
+  const initial = stopFaults(started, setup);
+  const system = {
+    ...createUnreducedCluster({ ...setup, searchConfig }),
+    initial: [initial],
+    canonical: createCanonicalizer(members.length, {
+      normalizesTerms: termNormalization,
+      classes: [],
+      searchConfig,
+      abstracted: "nothing",
+      termsMayDiverge: true,
+      areCrashesPermanent: true,
+      hasClients: initial.shared.clients !== undefined,
+    }),
+    observe: (_: number, member: Member) => withoutTimersAndInbox(member),
+  };
+  try {
+    const search = new Search(system, { properties: [staysTrapped(goal)], keepsGraph: false });
+    const batches = searchBreadthFirst(search);
+    let cost = 0;
+    while (!batches.next().done && search.violations[0] === null && cost <= maxCost)
+      cost = search.states + localStateCost * search.components.count;
+    const { states, expanded, violations } = search;
+    if (violations[0] !== null) return { outcome: "wayOut", states, cost };
+    const boundHits = search.system.boundHits.read();
+    const isComplete = expanded === states && listBoundGaps({ boundHits }).length === 0;
+    if (!boundHits["largeGap"]) return { outcome: isComplete ? "trap" : "undecided", states, cost };
+  } catch (error) {
+    if (!(error instanceof TermNormalizationError)) throw error;
+  }
+  // Normalization is unsound here. The graph is finite without it, unless terms grow in the trap.
+  return searchWayOut(faulty, members, goal, false);
+}
+
+const withoutTimersAndInbox = (member: Member): Member => ({
+  ...member,
+  node: { ...member.node, electionElapsed: 0, timeout: 0, timeoutOpen: false },
+  inbox: [],
+});
+
+/** Returns the invariant that a way out violates. */
+const staysTrapped = (goal: RecoveryGoal): InvariantProperty<Member, unknown> => ({
+  ...eventuallyRecovers,
+  source: goal.name,
+  checkState: ({ localStates }) =>
+    goal.isMet?.(localStates) === true || !mustRecover(localStates) ? goal.task : null,
+  checkTransition: (before, after) => (goal.isServed?.(before, after) ? goal.task : null),
+  relevant: () => true,
+});
+
+/**
+ * Searches from the state in which faults have stopped.
+ *
+ * @param step - The index of the step "stopFaults".
+ * @returns The claim of a trace and its wording, or null unless the state is a trap.
+ */
+export function deriveTrapClaim(
+  setup: Pick<ModelSetup, "variant" | "scenario">,
+  { localStates }: ModelClusterState,
+  goal: RecoveryGoal,
+  step: number,
+): Pick<Trace, "claim" | "reason"> | null {
+  // No change can be requested of a fixed membership, or of fewer than three members.
+  const canChange = localStates.length > 2 && localStates[0]!.node.applied !== undefined;
+  if (goal.request === "change" && !canChange) return null;
+  const { outcome, states } = searchWayOut(setup, localStates, goal);
+  if (outcome !== "trap") return null;
+  return {
+    claim: { kind: "trap", property: eventuallyRecovers.name, step, goal: goal.name },
+    reason:
+      `after faults stop with a majority connected, the cluster can never ${goal.task} ` +
+      `(exhaustive search, ${formatCountWithNoun(states, "state")})`,
+  };
+}
+
+/**
+ * Extends a model with the step "stopFaults", and with the synchronous model after that step.
+ *
+ * @param timeouts - The members' election timeouts at that step. A trap can depend on them, because a
+ *   pre-candidate does not draw a new one.
+ */
+export function withStopOfFaults(
+  machine: RecordableClusterModel,
+  faulty: Pick<ModelSetup, "variant" | "scenario">,
+  goal: RecoveryGoal,
+  timeouts: readonly number[],
+): RecordableClusterModel {
+  const setup = withoutFaults(faulty, goal.budgets ?? {});
+  const synchronous = createUnreducedStateMachine(createUnreducedCluster(setup));
+  const statesAfterStop = new WeakSet<ModelClusterState>();
+  function stop({ localStates }: ModelClusterState): ClusterStepWithOutputs {
+    const members = localStates.map((member, i) =>
+      drawOpenTimeout(member, Math.trunc(timeouts[i]!) || 0, setup.scenario.electionTick),
+    );
+    // Every step belongs to a member, so this one is attributed to the first that is running.
+    const member = (members.find(({ up }) => up) ?? members[0]!).node.id;
+    const drawn = members.map(({ node }) => node.timeout);
+    const action = { kind: "stopFaults", member, timeouts: drawn } as const;
+    return { action, events: [], sent: [], after: stopFaults(members, setup) };
+  }
+  function successors(state: ModelClusterState): readonly ClusterStepWithOutputs[] {
+    const isAfterStop = statesAfterStop.has(state);
+    const steps = isAfterStop ? synchronous.successors(state) : [stop(state)];
+    for (const { after } of steps) statesAfterStop.add(after);
+    return isAfterStop ? steps : [...steps, ...machine.successors(state)];
+  }
+  return { ...machine, successors };
+}
+
+/** The limit on the steps that illustrate a trap, in which messages may circulate without end. */
+const maxStepsInTrap = 200;
+
+/**
+ * Records a path, the stop of faults, and the longest election timeout of what follows.
+ *
+ * @returns null unless the path ends in a trap.
+ */
+export function recordTrap(
+  { setup, machine: faultyMachine, path, steps: calls }: FollowedSchedule,
+  variantSteps: VariantSteps,
+  goal: RecoveryGoal,
+  timeouts: readonly number[],
+): Trace | null {
+  const machine = withStopOfFaults(faultyMachine, setup, goal, timeouts);
+  const steps = machine.successors(path.at(-1)?.after ?? machine.initial).slice(0, 1);
+  const { after: trap } = steps[0]!;
+  const found = deriveTrapClaim(setup, trap, goal, path.length);
+  if (found === null) return null;
+  let ticks = 2 * setup.scenario.electionTick * trap.localStates.filter(({ up }) => up).length;
+  while (steps.length < maxStepsInTrap) {
+    const enabled = machine.successors(steps.at(-1)!.after);
+    const next =
+      enabled.find(({ action }) => action.kind === "deliver") ??
+      enabled.find(
+        ({ action, after }) =>
+          action.kind === goal.request &&
+          after.localStates[action.member - 1]!.node.role === "leader",
+      ) ??
+      enabled.findLast(({ action }) => action.kind === "tick" || action.kind === "reportSnapshot");
+    if (next === undefined || (next.action.kind === "tick" && ticks-- === 0)) break;
+    steps.push(next);
+  }
+  const trace = recordTrace({ ...setup, ...found }, machine, [...path, ...steps]);
+  const rules = resolveSetupRules(setup);
+  const laterCalls = steps.map(({ action }, i) => {
+    const input = toInput(action);
+    if (input === null) return {};
+    const before = steps[i - 1]!.after.localStates[action.member - 1]!;
+    const fires = action.kind === "tick" && action.fires;
+    const { node } = drawOpenTimeout(before, fires ? 0 : Infinity, rules.electionTick);
+    const drawn = withTimeoutDraws(input, drawTimeouts(0, rules));
+    return {
+      call: { node, input: drawn, rules, result: variantSteps.checked(node, drawn, rules) },
+    };
+  });
+  return markDifferences(trace, [...calls, ...laterCalls], variantSteps.base);
+}
+
+function toInput(action: ClusterAction): InputWithoutTimeoutDraws | null {
+  if ("message" in action) return { kind: "deliver", message: action.message };
+  if ("context" in action) return { kind: "readIndex", context: action.context };
+  if ("change" in action) return { kind: "propose", change: action.change };
+  if (action.kind === "propose") return { kind: "propose" };
+  return action.kind === "tick" ? { kind: "tick", fires: false } : null;
+}

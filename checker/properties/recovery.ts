@@ -1,0 +1,135 @@
+/** Defines what a cluster must be able to do once faults stop, and when that can be asked of it. */
+
+import { isEqual, maxBy } from "es-toolkit";
+
+import type { FaultBudgets } from "../../model/cluster/budgets.ts";
+import type { Member } from "../../model/cluster/member.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import type { RecoveryGoalName } from "../../traces/format/documents.ts";
+import { hasLeaderWithQuorum, lastEntryOf, listMembersLinkedToLeader } from "./invariants.ts";
+
+/** It is violated by a trap: a state from which no execution without faults reaches some goal. */
+export const eventuallyRecovers = {
+  kind: "trap",
+  name: "EventuallyRecovers",
+  description:
+    "Once faults stop with a majority connected, the cluster can elect a leader, catch up, commit a write, answer a read and change its membership.",
+} as const;
+export type RecoveryProperty = typeof eventuallyRecovers;
+
+/** Either a condition on the cluster, or a request that some member must serve. */
+export interface RecoveryGoal {
+  readonly name: RecoveryGoalName;
+  /** Completes the sentence "The cluster can never ...". */
+  readonly task: string;
+  readonly isMet?: (members: readonly Member[]) => boolean;
+  /** The kind of action that makes the request, and the budget that allows it once. */
+  readonly request?: "propose" | "read" | "change";
+  readonly budgets?: Partial<FaultBudgets>;
+  /** Tests whether a member has served the request between two of its states. */
+  readonly isServed?: (before: Member, after: Member) => boolean;
+}
+
+/** Catching up precedes the write, because a write can wake replication that would sleep forever. */
+export const recoveryGoals: readonly RecoveryGoal[] = [
+  { name: "elect", task: "elect a leader with a quorum", isMet: hasLeaderWithQuorum },
+  { name: "catchUp", task: "catch up all running members with a leader", isMet: isCaughtUp },
+  {
+    name: "commit",
+    task: "commit a write",
+    request: "propose",
+    budgets: { proposals: 1 },
+    isServed: (before, after) => after.node.commit > before.node.commit,
+  },
+  {
+    name: "read",
+    task: "answer a read",
+    request: "read",
+    budgets: { reads: 1 },
+    isServed: endsRead,
+  },
+  {
+    name: "change",
+    task: "change its membership",
+    request: "change",
+    budgets: { reconfigurations: 1 },
+    isServed: (before, after) =>
+      !isEqual(listMemberships(before.node)[0], listMemberships(after.node)[0]),
+  },
+];
+
+/** Tests whether the leader's members all follow it, and have committed its entire log. */
+export function isCaughtUp(members: readonly Member[]): boolean {
+  const linked = listMembersLinkedToLeader(members);
+  return linked.some(
+    (leader) =>
+      leader.node.role === "leader" &&
+      linked.every(
+        ({ node }) => node.lead === leader.node.id && node.commit >= lastEntryOf(leader).last,
+      ),
+  );
+}
+
+function endsRead(before: Member, after: Member): boolean {
+  const { count = 0, waiting = [] } = before.serverReads ?? {};
+  if (after.serverReads === undefined || after.serverReads.waiting.length > 0) return false;
+  return waiting.length > 0 || after.serverReads.count > count;
+}
+
+/**
+ * Tests the premise of recovery, on the members that are running:
+ * - They are a majority of the committed voters, and of the voters after each pending change.
+ * - One of them can win an election by its own log and applied membership. etcd uses a change only
+ *   once it is applied, so a majority alone does not guarantee that.
+ * - No leader has removed itself. The library relies on the server to stop such a leader.
+ */
+export function mustRecover(members: readonly Member[]): boolean {
+  const running = members.filter(({ up }) => up);
+  const all = members.map(({ node }) => node.id);
+  const newest = maxBy(running, ({ node }) => node.commit)?.node;
+  if (newest === undefined || running.some(({ node }) => isRemovedLeader(node))) return false;
+  const isMajority = (voters: readonly number[], of: readonly Member[]): boolean =>
+    2 * of.filter(({ node }) => voters.includes(node.id)).length > voters.length;
+  const canWin = (candidate: Member): boolean => {
+    const { voters = all } = listMemberships(candidate.node)[0]!;
+    const end = lastEntryOf(candidate);
+    const supporters = running.filter((voter) => {
+      const { term, last } = lastEntryOf(voter);
+      return term < end.term || (term === end.term && last <= end.last);
+    });
+    return voters.includes(candidate.node.id) && isMajority(voters, supporters);
+  };
+  const pending = running.flatMap(({ node }) => listMemberships(node, newest.commit).slice(1));
+  return (
+    [listMemberships(newest)[0]!, ...pending].every(({ voters = all }) =>
+      isMajority(voters, running),
+    ) && running.some(canWin)
+  );
+}
+
+export const isRemovedLeader = ({ id, role, progress }: NodeState): boolean =>
+  role === "leader" && !progress.some((peer) => peer.id === id);
+
+/**
+ * Lists a member's membership at an index, and then after each later change in its log. A fixed
+ * membership is given as an empty object.
+ */
+function listMemberships({ log, applied }: NodeState, index: number = applied ?? 0) {
+  const memberships: { voters?: readonly number[]; learners?: readonly number[] }[] = [
+    log.base.membership ?? {},
+  ];
+  for (const { change, last } of log.runs) {
+    if (change === undefined) continue;
+    const { voters = [], learners = [] } = last <= index ? memberships.pop()! : memberships.at(-1)!;
+    const update = (ids: readonly number[], kind: string): number[] =>
+      [
+        ...ids.filter((id) => id !== change.member),
+        ...(change.kind === kind ? [change.member] : []),
+      ].sort();
+    memberships.push({
+      voters: update(voters, "addVoter"),
+      learners: update(learners, "addLearner"),
+    });
+  }
+  return memberships;
+}

@@ -1,0 +1,59 @@
+/**
+ * The step after which the network is synchronous: the global stabilization time of Dwork, Lynch and
+ * Stockmeyer (1988). It concerns all members at once, so no search takes it. It joins an execution
+ * with faults to the model of what follows.
+ */
+
+import { clamp } from "es-toolkit";
+
+import { noIndex, maxIndex } from "../raft/ids.ts";
+import { zeroFaultBudgets } from "./budgets.ts";
+import type { FaultBudgets } from "./budgets.ts";
+import { defaultSearchConfig, overrideSearchConfig } from "./config.ts";
+import { createInitialEnvironment } from "./environment.ts";
+import { createMember } from "./member.ts";
+import type { Member } from "./member.ts";
+import type { ModelSetup } from "./setup.ts";
+import type { ClusterTransitionSystem } from "./system.ts";
+
+/** Returns the model after faults have stopped, in which only the given requests can still occur. */
+export const withoutFaults = (
+  { variant, scenario }: Pick<ModelSetup, "variant" | "scenario">,
+  requests: Partial<FaultBudgets>,
+): ModelSetup => ({
+  variant,
+  scenario: { ...scenario, budgets: { ...zeroFaultBudgets, ...requests } },
+  searchConfig: overrideSearchConfig(defaultSearchConfig, { delay: "sync", capacity: 32 }),
+});
+
+/**
+ * Returns the state in which faults have just stopped. The messages in flight are lost, clients have
+ * given up on their pending reads, and all links work. A member that is down stays down.
+ *
+ * @param setup - The result of {@link withoutFaults}.
+ */
+export function stopFaults(
+  members: readonly Member[],
+  { scenario, searchConfig }: ModelSetup,
+): ClusterTransitionSystem["initial"][0] {
+  const localStates = members.map(({ node, up, serverReads }) => ({
+    ...createMember(node),
+    up,
+    ...(serverReads && { serverReads: { ...serverReads, waiting: [] } }),
+  }));
+  const committed = members.reduce(
+    (highest, { up, node }) => (up ? maxIndex(highest, node.commit) : highest),
+    noIndex,
+  );
+  const isUp = members.map(({ up }) => up);
+  const shared = createInitialEnvironment(isUp, scenario.budgets, searchConfig, committed);
+  return { localStates, shared };
+}
+
+/** Draws an election timeout that is still open: the one in its range that is nearest to `ticks`. */
+export function drawOpenTimeout(member: Member, ticks: number, electionTick: number): Member {
+  const { maxTimeout = 2 * electionTick - 1, ...node } = member.node;
+  if (!node.timeoutOpen) return member;
+  const timeout = clamp(ticks, node.timeout, maxTimeout);
+  return { ...member, node: { ...node, timeout, timeoutOpen: false } };
+}

@@ -1,0 +1,47 @@
+/** Checks that variants which get stuck have a trap, and that etcd has none. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { verifyTrace } from "../../../checker/check/replay.ts";
+import { runCheckAndParseReport } from "../variants/support.ts";
+import { checkRecovery } from "./recovery.support.ts";
+
+const stuck = "test/checker/variants/cases/stuck";
+const unreachableGoals = {
+  [`${stuck}/learner-ignores-votes.variant.mjs`]: "elect",
+  [`${stuck}/no-resume.variant.mjs`]: "catchUp",
+  [`${stuck}/one-read.variant.mjs`]: "read",
+  [`${stuck}/patient.variant.ts`]: "elect",
+  [`${stuck}/stale-change-flag.variant.mjs`]: "change",
+  [`${stuck}/sticky-forever.variant.mjs`]: "elect",
+  [`${stuck}/transfer-never-ends.variant.mjs`]: "commit",
+  "checker/examples/bugs/etcd-8243.json": "elect",
+  "checker/examples/bugs/etcd-8501.json": "elect",
+  "checker/examples/bugs/etcd-10355.json": "elect",
+  "checker/examples/bugs/tikv-16429-fix.variant.ts": "elect",
+  "checker/examples/variants/witness.variant.ts": "elect",
+};
+
+for (const [variant, goal] of Object.entries(unreachableGoals)) {
+  test(`${variant} has a trap for the goal "${goal}", which replays`, async () => {
+    const { result, trace } = await checkRecovery(variant);
+    assert.deepEqual([result.verdict, trace?.claim.goal], ["violated", goal]);
+    assert.ok(verifyTrace(trace!, null).ok);
+  });
+}
+
+for (const variant of ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6", "etcd-3.7"]) {
+  test(`${variant} recovers in every attempt`, async () => {
+    const { result } = await checkRecovery(variant, 0.2);
+    assert.deepEqual([result.verdict, result.notes], ["unknown", undefined]);
+  });
+}
+
+test("the default check searches for traps only if the proof from any state fails", async () => {
+  const unproved = await runCheckAndParseReport("etcd-3.1.4+prevote", "--election-tick 3");
+  assert.deepEqual([unproved.code, unproved.result("EventuallyRecovers").verdict], [1, "violated"]);
+  const { report } = await runCheckAndParseReport("etcd-3.4+prevote", "--election-tick 3");
+  assert.ok(report.explorations.every(({ method }) => method !== "trap-search"));
+  assert.ok(report.results.every(({ property }) => property !== "EventuallyRecovers"));
+});

@@ -1,0 +1,23 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+
+import { check } from "../../../checker/check/check.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { eventuallyRecovers } from "../../../checker/properties/recovery.ts";
+import { repositoryRoot } from "../../support/repository.ts";
+
+/**
+ * Checks EventuallyRecovers with the default seed, 1.
+ *
+ * @param variant - A built-in variant, or a path from the root of the repository.
+ * @param effort - The size of the sample, as a fraction of its usual size.
+ */
+export async function checkRecovery(variant: string, effort = 1) {
+  const name = variant.includes("/") ? join(repositoryRoot, variant) : variant;
+  const [question] = resolveQuestions(name, {}, [eventuallyRecovers]);
+  assert.ok(question?.scope.kind === "sample");
+  const scope = { ...question.scope, effort };
+  const { results, traces } = await check([{ ...question, scope }], new Budget());
+  return { result: results[0]!, trace: traces[eventuallyRecovers.name] };
+}

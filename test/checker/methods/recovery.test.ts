@@ -1,0 +1,97 @@
+/** Tests the search for traps, and the replay and rendering of its traces. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { once } from "es-toolkit";
+
+import { buildModel } from "../../../checker/check/options/setup.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { verifyTrace } from "../../../checker/check/replay.ts";
+import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
+import { searchWayOut, withStopOfFaults } from "../../../checker/methods/recovery/trap.ts";
+import {
+  eventuallyRecovers,
+  mustRecover,
+  recoveryGoals,
+} from "../../../checker/properties/recovery.ts";
+import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { asLogIndex, asTerm } from "../../../model/raft/ids.ts";
+import type { ConfChange } from "../../../model/raft/node.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
+import { formatCounterexample } from "../../../traces/render/counterexample.ts";
+import { checkRecovery } from "./recovery.support.ts";
+
+const findTrap = once(async () => (await checkRecovery("etcd-3.1.4+prevote", 0.1)).trace!);
+
+test("a trace to a trap has one stop of faults, replays, and says what the cluster cannot do", async () => {
+  const trace = await findTrap();
+  const { kind, step, goal } = trace.claim;
+  assert.deepEqual([kind, goal], ["trap", "elect"]);
+  assert.equal(trace.steps[step!]!.action.kind, "stopFaults");
+  assert.match(trace.reason, /can never elect a leader/);
+  assert.ok(parseQuorateDocument("quorate-trace", JSON.stringify(trace)).ok);
+  assert.ok(verifyTrace(trace, null).ok);
+  assert.match(formatCounterexample(trace).join("\n"), /Faults stop: [^]*Trap \(no way out\)/);
+});
+
+test("a sample without a trap is unknown", async () => {
+  const { result } = await checkRecovery("etcd-3.4", 0.03);
+  assert.deepEqual([result.verdict, result.notes], ["unknown", undefined]);
+});
+
+const setup = buildModel("etcd-3.5", {
+  scenario: "bootstrap",
+  electionTick: 2,
+  reconfigurations: 1,
+});
+const [{ localStates: fresh }] = createUnreducedCluster(setup).initial;
+const crash = (member: Member): Member => ({ ...member, up: false });
+
+test("replay rejects the claim of a trap that has a way out, although every step is valid", async () => {
+  const { claim, reason } = await findTrap();
+  const faulty = createUnreducedStateMachine(createUnreducedCluster(setup));
+  const machine = withStopOfFaults(faulty, setup, recoveryGoals[0]!, []);
+  const stop = machine.successors(machine.initial).slice(0, 1);
+  const forged = recordTrace({ ...setup, claim: { ...claim, step: 0 }, reason }, machine, stop);
+  for (const [steps, problem] of [
+    [forged.steps, /all steps are valid, but .* not shown to be a trap/],
+    [[], /faults never stop/],
+  ] as const) {
+    const replayed = verifyTrace({ ...forged, steps }, null);
+    assert.match(replayed.ok ? "" : replayed.error, problem);
+  }
+});
+
+test("the search finds a way to every goal of a correct cluster, with or without normalization", () => {
+  for (const goal of recoveryGoals) {
+    for (const normalizes of [true, false]) {
+      const { outcome } = searchWayOut(setup, fresh.with(2, crash(fresh[2]!)), goal, normalizes);
+      assert.equal(outcome, "wayOut", goal.name);
+    }
+  }
+});
+
+test("recovery is required only of a majority of the committed and of each pending membership", () => {
+  const [first, second, third] = fresh as [Member, Member, Member];
+  function withPending(member: Member, change: ConfChange): Member {
+    const runs = [{ term: asTerm(1), last: asLogIndex(1), change }];
+    return { ...member, node: { ...member.node, log: { ...member.node.log, runs } } };
+  }
+  const removing = (member: Member) =>
+    withPending(first, { kind: "remove", member: member.node.id });
+  assert.ok(mustRecover([first, second, crash(third)]));
+  assert.ok(!mustRecover([first, crash(second), crash(third)]));
+  assert.ok(mustRecover([removing(third), second, crash(third)]));
+  assert.ok(!mustRecover([removing(second), second, crash(third)]));
+});
+
+test("rejects an option that has no effect on EventuallyRecovers", () => {
+  assert.throws(
+    () => resolveQuestions("etcd-3.5", { scenario: "rejoin" }, [eventuallyRecovers]),
+    /--scenario has no effect: EventuallyRecovers/,
+  );
+  assert.equal(resolveQuestions("etcd-3.5", { seed: 2 }, [eventuallyRecovers]).length, 1);
+});
