@@ -1,4 +1,7 @@
 // Based on the fix of tikv/tikv#16429: a vote or pre-vote request wakes a hibernating follower.
+//
+// It can still get stuck, so it violates EventuallyRecovers: if the leader crashes while all followers
+// hibernate, none of them sends a request. This module has nothing else that wakes them.
 
 import { isMessage, update, type VariantModule } from "quorate";
 

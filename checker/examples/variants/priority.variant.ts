@@ -1,5 +1,8 @@
 // Based on tikv/raft-rs#361: if the logs are equal, a member does not vote for a candidate of lower
 // priority. Here the priority is the member ID.
+//
+// It can get stuck during a membership change: a new voter that has not yet applied its promotion
+// never campaigns, but outranks the only other survivor. EventuallyRecovers seldom samples this.
 
 import { isMessage, lastEntry, type VariantModule } from "quorate";
 

@@ -1,5 +1,8 @@
 // Based on lni/dragonboat#92: member 1 is a witness, which votes and acknowledges entries but never
 // campaigns.
+//
+// It can get stuck, so it violates EventuallyRecovers: if the leader crashes while only the witness
+// has its last entry, the witness refuses its vote to the other survivor forever.
 
 import { ignore, type VariantModule } from "quorate";
 

@@ -41,9 +41,9 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
   assert.match(counterexample!, /^Counterexample/);
   assert.match(
     bounds!.replaceAll("\n  ", " "),
-    /^Scope "any network, 1 entry": 3 members; logs of up to 1 entry;.*\nScope "rejoin, sync": 3 members; synchronous.* 3 ticks of 300 ms; no further faults;.* liveness assumes .*$/,
+    /^Scope "any network, 1 entry": 3 members; logs of up to 1 entry;.*\nScope "rejoin, sync": 3 members; synchronous.* 3 ticks of 300 ms; no further faults;.* liveness assumes .*\nScope "after random faults": a random sample; .*$/,
   );
-  assert.ok(bounds!.split("\n").length <= 6, bounds);
+  assert.ok(bounds!.split("\n").length <= 8, bounds);
   assert.match(out, /initial state +F 151 +F 152 +L 151\n/);
   assert.match(
     out,
