@@ -27,6 +27,8 @@ import {
   listStates,
 } from "./concretize.ts";
 import { orderDeliveries } from "./delivery-order.ts";
+import { markDifferencesOnPath } from "../../variants/differences.ts";
+import { loadVariantSteps } from "../../variants/load.ts";
 import { labelSearch, toMethodSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import type { FinishedSearch } from "./finished-search.ts";
@@ -257,5 +259,10 @@ function recordCounterexample(
   const claim = isUserProperty(property)
     ? { ...found.claim, propertyFile: basename(property.origin) }
     : found.claim;
-  return recordTrace({ ...setup, ...found, claim }, createUnreducedStateMachine(cluster), path);
+  const trace = recordTrace(
+    { ...setup, ...found, claim },
+    createUnreducedStateMachine(cluster),
+    path,
+  );
+  return markDifferencesOnPath(trace, cluster, path, loadVariantSteps(setup.variant));
 }

@@ -16,6 +16,8 @@ import type { StatePathEdge } from "./concretize.ts";
 import { findShortestPath } from "./paths.ts";
 import type { GraphPath } from "./paths.ts";
 import type { WorstCasePathOrLasso } from "./progress-analysis.ts";
+import { markDifferencesOnPath } from "../../variants/differences.ts";
+import { loadVariantSteps } from "../../variants/load.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import { withoutAbstraction } from "./reductions.ts";
 
@@ -71,8 +73,12 @@ export function recordProgressTrace(
     ...setup,
     searchConfig: withoutAbstraction(setup.searchConfig),
   };
-  const header = { ...concreteSetup, reason };
-  const machine = createUnreducedStateMachine(createCluster(concreteSetup, stepNode));
+  const concrete = createCluster(concreteSetup, stepNode);
+  const machine = createUnreducedStateMachine(concrete);
+  const record = (claim: TraceClaim, path: readonly ClusterStepWithOutputs[]): Trace => {
+    const trace = recordTrace({ ...concreteSetup, reason, claim }, machine, path);
+    return markDifferencesOnPath(trace, concrete, path, loadVariantSteps(setup.variant));
+  };
   const concretize = (paths: readonly GraphPath[]): readonly ClusterStepWithOutputs[] | null => {
     const steps = concretizeSearchPath(search, paths);
     return steps && repeatSteps(machine, [...prefix, ...steps]);
@@ -82,7 +88,7 @@ export function recordProgressTrace(
     const kind = subject.count === undefined ? "deadlock" : "witness";
     return steps === null
       ? handleSpuriousPath(noConcretePath)
-      : recordTrace({ ...header, claim: { kind, ...subject } }, machine, steps);
+      : record({ kind, ...subject }, steps);
   }
   const { stem, cycle } = execution.lasso;
   // Values that the abstraction hides may still change during the first iterations of the cycle.
@@ -95,7 +101,7 @@ export function recordProgressTrace(
     const keyAt = (stepCount: number): string =>
       machine.canonicalKey(path[stepCount - 1]?.after ?? machine.initial);
     const claim = { kind: "lasso", ...subject, cycle: { start, end: next } } as const;
-    if (keyAt(start) === keyAt(next)) return recordTrace({ ...header, claim }, machine, path);
+    if (keyAt(start) === keyAt(next)) return record(claim, path);
   }
   return handleSpuriousPath(`the cycle does not close in ${maxWarmUpIterations} iterations`);
 }

@@ -9,15 +9,12 @@
 
 import { omit } from "es-toolkit";
 
-import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { resolveSetupRules } from "../../../model/cluster/setup.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { drawOpenTimeout, stopFaults, withoutFaults } from "../../../model/cluster/stop-faults.ts";
-import { withTimeoutDraws } from "../../../model/raft/inputs.ts";
-import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
 import { createCanonicalizer } from "../../../model/reductions/canonical.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
@@ -36,8 +33,7 @@ import { TermNormalizationError } from "../../variants/normalization-audit.ts";
 import type { VariantSteps } from "../../variants/step-call.ts";
 import { createUnreducedStateMachine } from "../exhaustive/concretize.ts";
 import { listBoundGaps } from "../exhaustive/search-gaps.ts";
-import { drawTimeouts } from "../sampling/runner.ts";
-import { markDifferences } from "../sampling/trace.ts";
+import { listStepCalls, markDifferences } from "../../variants/differences.ts";
 import type { FollowedSchedule } from "../sampling/trace.ts";
 
 /** A search gives up beyond this cost. Most traps have a few hundred states. */
@@ -212,24 +208,7 @@ export function recordTrap(
   }
   const trace = recordTrace({ ...setup, ...found }, machine, [...path, ...steps]);
   const rules = resolveSetupRules(setup);
-  const laterCalls = steps.map(({ action }, i) => {
-    const input = toInput(action);
-    if (input === null) return {};
-    const before = steps[i - 1]!.after.localStates[action.member - 1]!;
-    const fires = action.kind === "tick" && action.fires;
-    const { node } = drawOpenTimeout(before, fires ? 0 : Infinity, rules.electionTick);
-    const drawn = withTimeoutDraws(input, drawTimeouts(0, rules));
-    return {
-      call: { node, input: drawn, rules, result: variantSteps.checked(node, drawn, rules) },
-    };
-  });
+  const memberRules = trap.localStates.map(() => rules);
+  const laterCalls = listStepCalls(trap, steps, memberRules, variantSteps.lean);
   return markDifferences(trace, [...calls, ...laterCalls], variantSteps.base);
-}
-
-function toInput(action: ClusterAction): InputWithoutTimeoutDraws | null {
-  if ("message" in action) return { kind: "deliver", message: action.message };
-  if ("context" in action) return { kind: "readIndex", context: action.context };
-  if ("change" in action) return { kind: "propose", change: action.change };
-  if (action.kind === "propose") return { kind: "propose" };
-  return action.kind === "tick" ? { kind: "tick", fires: false } : null;
 }

@@ -11,28 +11,10 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { findFirstLogConflict } from "../../properties/invariants.ts";
 import type { StepFunctionCall } from "../../variants/step-call.ts";
+import { listDifferences } from "../../variants/differences.ts";
 import type { Dice } from "./dice.ts";
-import { isPlainDataEqual } from "./plain-data.ts";
 import { isRare } from "./random.ts";
 import type { Nemesis } from "./random.ts";
-
-const outputs = ["sent", "readStates", "panic"] as const;
-
-/** The state of a member, except for a module's own, which matters only through its effects. */
-const nodeFields = [
-  ...(["role", "term", "vote", "lead", "commit", "log", "applied", "progress", "votes"] as const),
-  ...(["reads", "pendingConfIndex", "leadTransferee"] as const),
-  ...(["electionElapsed", "heartbeatElapsed", "timeout"] as const),
-];
-
-/** Names the outputs and the fields of the member in which two results differ. */
-export function listDifferences(result: RaftStepResult, base: RaftStepResult): string[] {
-  if (result === base) return [];
-  return [
-    ...outputs.filter((name) => !isPlainDataEqual(result[name], base[name])),
-    ...nodeFields.filter((name) => !isPlainDataEqual(result.node[name], base.node[name])),
-  ];
-}
 
 /** Returns the last index up to which the logs of two members agree. */
 function findLastCommonIndex({ log: a }: NodeState, { log: b }: NodeState): number {

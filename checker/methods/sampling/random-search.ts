@@ -14,6 +14,7 @@ import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { getCurrentCoverage } from "../../variants/coverage.ts";
+import { listDifferences } from "../../variants/differences.ts";
 import { VariantModuleContractError } from "../../variants/step-call.ts";
 import type {
   ConcreteTimeoutStepFunction,
@@ -21,12 +22,7 @@ import type {
   VariantSteps,
 } from "../../variants/step-call.ts";
 import { Dice } from "./dice.ts";
-import {
-  findMostCommitted,
-  lacksCommittedEntry,
-  listDifferences,
-  SavedDifferences,
-} from "./differences.ts";
+import { findMostCommitted, lacksCommittedEntry, SavedDifferences } from "./differences.ts";
 import { drawLength, isRare, isVote, Nemesis } from "./random.ts";
 import { ScheduleRunner } from "./runner.ts";
 import { shrinkCounterexample } from "./shrink.ts";

@@ -24,7 +24,7 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 import { createSnapshotStatusMessage } from "../../../model/raft/step.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../variants/step-call.ts";
-import { isPlainDataEqual } from "./plain-data.ts";
+import { isPlainDataEqual } from "../../variants/plain-data.ts";
 
 /**
  * One action of a schedule. On "timeout" the member ticks until it sends a message or changes its

@@ -6,7 +6,7 @@ import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
 import { VariantModuleContractError } from "../../variants/step-call.ts";
 import type { Budget } from "../../explore/budget.ts";
-import { isPlainDataEqual } from "./plain-data.ts";
+import { isPlainDataEqual } from "../../variants/plain-data.ts";
 import { ScheduleRunner } from "./runner.ts";
 import type { Execution, ScheduleStart } from "./runner.ts";
 import type { Counterexample } from "./trace.ts";

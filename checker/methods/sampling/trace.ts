@@ -29,8 +29,8 @@ import type {
   StepFunctionCall,
   VariantSteps,
 } from "../../variants/step-call.ts";
-import { listDifferences } from "./differences.ts";
-import { isPlainDataEqual } from "./plain-data.ts";
+import { markDifferences } from "../../variants/differences.ts";
+import { isPlainDataEqual } from "../../variants/plain-data.ts";
 import { ScheduleRunner } from "./runner.ts";
 import type { ScheduleAction, ScheduleStart } from "./runner.ts";
 
@@ -75,21 +75,6 @@ export function recordCounterexamples(
     );
   }
   return traces;
-}
-
-/** Marks the steps of a trace whose results differ from those of `base`. */
-export function markDifferences(
-  trace: Trace,
-  steps: readonly { readonly call?: StepFunctionCall | undefined }[],
-  base: VariantSteps["base"],
-): Trace {
-  const marked = trace.steps.map((step, i) => {
-    const call = steps[i]?.call;
-    if (call === undefined || base === null) return step;
-    const differs = listDifferences(call.result, base(call.node, call.input, call.rules));
-    return differs.length === 0 ? step : { ...step, differs };
-  });
-  return { ...trace, steps: marked };
 }
 
 /** A schedule as a path of the exact model. */

@@ -8,7 +8,7 @@ import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 import { safetyProperties as properties } from "../../../checker/properties/properties.ts";
-import { isPlainDataEqual } from "../../../checker/methods/sampling/plain-data.ts";
+import { isPlainDataEqual } from "../../../checker/variants/plain-data.ts";
 import { RandomSearch } from "../../../checker/methods/sampling/random-search.ts";
 import type {
   ConcreteTimeoutStepFunction,

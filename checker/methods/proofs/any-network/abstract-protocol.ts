@@ -22,7 +22,7 @@ import {
 } from "../../../../model/reductions/relabel.ts";
 import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
 import { listSymmetryPermutations } from "../../../../model/reductions/symmetry.ts";
-import { isPlainDataEqual } from "../../sampling/plain-data.ts";
+import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import { drawTimeouts } from "../../sampling/runner.ts";
 import { VariantModuleContractError } from "../../../variants/step-call.ts";
 import type {

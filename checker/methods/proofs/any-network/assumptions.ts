@@ -18,7 +18,7 @@ import {
   relabelResult,
 } from "../../../../model/reductions/relabel.ts";
 import type { MemberPermutation, Relabeling } from "../../../../model/reductions/relabel.ts";
-import { isPlainDataEqual } from "../../sampling/plain-data.ts";
+import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import type { StepFunctionCall } from "../../../variants/step-call.ts";
 import type { AbstractProtocol, Variation } from "./abstract-protocol.ts";
 import {

@@ -6,7 +6,7 @@
 
 import { lastIndex, lastIndexOfEntries } from "../../../../model/raft/log.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
-import { isPlainDataEqual } from "../../sampling/plain-data.ts";
+import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import type { StepFunctionCall } from "../../../variants/step-call.ts";
 import { kindOf } from "./abstract-protocol.ts";
 import { eraseHiddenState, isAssumedAlwaysInFlight, isPossibleAppend } from "./term-model.ts";

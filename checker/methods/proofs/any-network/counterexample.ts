@@ -11,7 +11,7 @@ import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../../../model/raft/ids.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
-import { isPlainDataEqual } from "../../sampling/plain-data.ts";
+import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../../sampling/runner.ts";
 import type { Budget } from "../../../explore/budget.ts";
 import { selectInvariantsAsBitmask } from "./local-closure.ts";

@@ -15,7 +15,7 @@ import type { NodeId } from "../../../../model/raft/ids.ts";
 import { Interner } from "../../../explore/interner.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
-import { isPlainDataEqual } from "../../sampling/plain-data.ts";
+import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import {
   drawTimeouts,
   listViolatedInvariants,

@@ -19,7 +19,7 @@ import type { NodeId, Term } from "../../../../model/raft/ids.ts";
 import { createPeerProgress } from "../../../../model/raft/peer-progress.ts";
 import { createNode } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
-import { isPlainDataEqual } from "../../sampling/plain-data.ts";
+import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 
 /** The state that a member carries from one term into the next. */
 export type LogAndCommitIndex = Pick<NodeState, "log" | "commit">;

@@ -1,0 +1,106 @@
+/** Compares the steps of a variant with those of its base. */
+
+import type { ClusterAction } from "../../model/cluster/actions.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import type { ClusterStepWithOutputs, ModelClusterState } from "../../traces/format/record.ts";
+import { isPlainDataEqual } from "./plain-data.ts";
+import type { ConcreteTimeoutStepFunction, StepFunctionCall, VariantSteps } from "./step-call.ts";
+import { callStepForAllTimeouts } from "./timeouts.ts";
+
+const outputs = ["sent", "readStates", "panic"] as const;
+
+/** The state of a member, except for a module's own, which matters only through its effects. */
+const nodeFields = [
+  ...(["role", "term", "vote", "lead", "commit", "log", "applied", "progress", "votes"] as const),
+  ...(["reads", "pendingConfIndex", "leadTransferee"] as const),
+  ...(["electionElapsed", "heartbeatElapsed", "timeout"] as const),
+];
+
+/** Names the outputs and the fields of the member in which two results differ. */
+export function listDifferences(result: RaftStepResult, base: RaftStepResult): string[] {
+  if (result === base) return [];
+  return [
+    ...outputs.filter((name) => !isPlainDataEqual(result[name], base[name])),
+    ...nodeFields.filter((name) => !isPlainDataEqual(result.node[name], base.node[name])),
+  ];
+}
+
+/** Marks the steps of a trace whose results differ from those of `base`. */
+export function markDifferences(
+  trace: Trace,
+  steps: readonly { readonly call?: StepFunctionCall | undefined }[],
+  base: VariantSteps["base"],
+): Trace {
+  const marked = trace.steps.map((step, i) => {
+    const call = steps[i]?.call;
+    if (call === undefined || base === null) return step;
+    const differs = listDifferences(call.result, base(call.node, call.input, call.rules));
+    return differs.length === 0 ? step : { ...step, differs };
+  });
+  return { ...trace, steps: marked };
+}
+
+/** Marks the trace of a path from the initial state of `cluster`. */
+export function markDifferencesOnPath(
+  trace: Trace,
+  { initial, memberRules }: ClusterTransitionSystem,
+  path: readonly ClusterStepWithOutputs[],
+  { lean, base }: VariantSteps,
+): Trace {
+  if (base === null) return trace;
+  return markDifferences(trace, listStepCalls(initial[0], path, memberRules, lean), base);
+}
+
+/**
+ * Returns the call behind each step of a path. The model leaves timeouts open, so that call has the
+ * first values with which the variant takes the step.
+ */
+export function listStepCalls(
+  start: ModelClusterState,
+  path: readonly ClusterStepWithOutputs[],
+  memberRules: readonly RaftRules[],
+  step: ConcreteTimeoutStepFunction,
+): { call?: StepFunctionCall | undefined }[] {
+  return path.map(({ action, sent, after }, i) => {
+    const input = toNodeInput(action);
+    if (input === null) return {};
+    const index = action.member - 1;
+    const { node } = (path[i - 1]?.after ?? start).localStates[index]!;
+    const { role, term } = after.localStates[index]!.node;
+    const call = callStepForAllTimeouts(step, node, input, memberRules[index]!).find(
+      ({ result }) =>
+        result.node.role === role &&
+        result.node.term === term &&
+        isPlainDataEqual(result.sent, sent),
+    );
+    return { call };
+  });
+}
+
+/** Returns the input that an action gives to its member's step, or null if it has none of its own. */
+function toNodeInput(action: ClusterAction): InputWithoutTimeoutDraws | null {
+  switch (action.kind) {
+    case "tick":
+    case "advance":
+      return { kind: "tick", fires: false };
+    case "deliver":
+    case "duplicate":
+      return { kind: "deliver", message: action.message };
+    case "propose":
+      return { kind: "propose" };
+    case "change":
+      return { kind: "propose", change: action.change };
+    case "transfer":
+      return { kind: "transferLeader", to: action.to };
+    case "read":
+    case "retryRead":
+      return { kind: "readIndex", context: action.context };
+    case "restart":
+      return { kind: "restart", advance: action.advance };
+    default:
+      return null;
+  }
+}

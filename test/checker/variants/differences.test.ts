@@ -1,0 +1,18 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { replay } from "../../../checker/api.ts";
+import { check } from "../../support/api.ts";
+
+test("a trace of the exhaustive search marks exactly the steps that differ from the base", async () => {
+  const variant = "checker/examples/variants/keep-timer.variant.ts";
+  const { traces } = await check({ variant, electionTick: 3 }, { properties: ["ElectionRounds"] });
+  const trace = traces["ElectionRounds"]!;
+  const marked = trace.steps.filter(({ differs }) => differs !== undefined);
+  assert.ok(marked.length > 0);
+  for (const { differs, sent } of marked) {
+    assert.deepEqual(differs, ["electionElapsed"]);
+    assert.ok(sent.some(({ type, reject }) => type === "MsgVoteResp" && reject));
+  }
+  assert.ok(replay(trace).ok);
+});
