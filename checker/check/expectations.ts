@@ -69,9 +69,7 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
 export function hasExpectedVerdict(result: PropertyResult): boolean {
   const { verdict, expected } = result;
   if (expected !== undefined) return verdict === expected;
-  if (verdict === "estimated") return true;
-  // A property goes unchecked only after a violation, and that decides the exit code.
-  if (result.optional ?? (verdict === "unknown" && result.method === undefined)) return true;
+  if (verdict === "estimated" || result.optional) return true;
   return verdict === "holds" || (verdict === "vacuous" && mayBeVacuous(result));
 }
 

@@ -151,9 +151,10 @@ function nameMethod(result: PropertyResult | undefined): string {
 /** Formats a verdict with its worst case, such as "holds, at most 1". */
 function formatVerdictCell(result: PropertyResult): string {
   const { property, verdict, worst, atLeast, upperBound, withCollisions, recovery } = result;
+  if (result.basis === undefined) return `not checked${describeExpectation(result)}`;
   if (result.optional)
     return (
-      (result.basis!.kind === "sample" ? "no violation found" : "not proved") +
+      (result.basis.kind === "sample" ? "no violation found" : "not proved") +
       describeExpectation(result)
     );
   if (verdict === "estimated")
