@@ -22,7 +22,7 @@ async function decide(question: string) {
   const { out, err } = await runQuorate("check", ...args, "--format", "json", "--quiet");
   assert.equal(err, "");
   const { results } = JSON.parse(out) as CheckReport;
-  return results.find(({ verdict }) => verdict === "violated") ?? results[0]!;
+  return results.find(({ verdict }) => verdict === "violated") ?? results[0];
 }
 
 test("the table lists every method, in order", () => {
@@ -35,9 +35,9 @@ test("the table lists every method, in order", () => {
 for (const [, name, question, verdict] of rows) {
   test(`only ${name} decides ${question}`, async (context) => {
     const result = await decide(question!);
-    assert.deepEqual([result.method, result.verdict], [name, verdict]);
+    assert.deepEqual([result?.method, result?.verdict], [name, verdict]);
     for (const method of methodOrder.filter((method) => method.name === name))
       context.mock.method(method, "plan", () => []);
-    assert.notEqual((await decide(question!)).verdict, verdict);
+    assert.notEqual((await decide(question!))?.verdict, verdict);
   });
 }

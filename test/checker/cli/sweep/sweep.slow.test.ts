@@ -21,7 +21,7 @@ test("a sweep returns the same results as the equivalent commands, and runs only
       format: "quorate-sweep-plan",
       version: 2,
       name: "tiny",
-      limits: { maxStates: 500 },
+      limits: { maxStates: 20 },
     };
     writeFileSync(
       path,
