@@ -111,6 +111,7 @@ test("liveness is checked by default only if delay and skew are bounded", () => 
   assert.deepEqual(selectDefaultPropertyNames(buildSearchConfig({ delay: 0 }).network), [
     "safety",
     "EventuallyStableLeader",
+    "ElectionRounds",
   ]);
   assert.deepEqual(selectDefaultPropertyNames(buildSearchConfig({ delay: "sync" }).network), [
     "safety",

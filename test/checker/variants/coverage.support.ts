@@ -3,12 +3,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after } from "node:test";
 
 import { check } from "../../support/api.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-after(() => rmSync(directory, { recursive: true }));
+// Several test files in one process share this directory, so it must outlive each of them.
+process.on("exit", () => rmSync(directory, { recursive: true }));
 let fileCount = 0;
 
 /** Writes a module in which `lines` start at line 2. `r` is the result of the built-in step. */

@@ -3,12 +3,12 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after } from "node:test";
 
 import type { VariantModule } from "../../../checker/api.ts";
 
 export const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-after(() => rmSync(directory, { recursive: true }));
+// Several test files in one process share this directory, so it must outlive each of them.
+process.on("exit", () => rmSync(directory, { recursive: true }));
 let fileCount = 0;
 
 export function writeFile(text: string, name = `m${++fileCount}.variant.mjs`): string {
