@@ -95,7 +95,8 @@ function describeUnrecovered(batches: readonly Sample[][], horizonMs: number): s
   const counts = [sumBy(samples, ({ ms }) => Number(ms === Infinity)), samples.length];
   return (
     `${counts.map(formatWithThousandsSeparators).join(" of ")} runs had no stable leader after ` +
-    `${formatDuration(horizonMs)}; check StableLeaderReachable to see whether the cluster is stuck`
+    `${formatDuration(horizonMs)} (slow runs are sampled more often, so this ratio is not a chance); ` +
+    "unless the latency is too high for the timeout, check StableLeaderReachable to see whether the cluster is stuck"
   );
 }
 
