@@ -59,8 +59,8 @@ export function findUncheckedCode(
     note = "only random executions had steps that differed from the built-in ones";
   if (sampled.length === 0) return { unreached, gap: null, vacuity: unchanged, note };
   const missed =
-    `the statements at ${formatLocations(unreached)} never ran; ` +
-    "check them in a scenario, and exempt them with /* c8 ignore next */";
+    `a statement, branch or operand at ${formatLocations(unreached)} never ran; ` +
+    "check it in a scenario, or exempt its line with /* c8 ignore next */";
   return { unreached, gap: unreached.length > 0 ? missed : unchanged, vacuity: null, note };
 }
 

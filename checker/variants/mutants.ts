@@ -48,7 +48,7 @@ const forgetOnRestart =
   (node, input, rules, base) =>
     base(input.kind === "restart" ? { ...node, ...lost } : node, input, rules);
 
-/** Replaces fields of some messages before the member handles them. */
+/** Replaces fields of some messages before the member handles them. It logs their real fields. */
 const misread =
   (
     types: MessageType[],
@@ -57,7 +57,12 @@ const misread =
   (node, input, rules, base) => {
     if (!isMessage(input, ...types)) return base(node, input, rules);
     const message = { ...input.message, ...edit(node, input.message) };
-    return base(node, { ...input, message }, rules);
+    const result = base(node, { ...input, message }, rules);
+    const { logTerm: messageLogTerm, index: messageIndex } = input.message;
+    const events = result.events.map((event) =>
+      "messageIndex" in event ? { ...event, messageLogTerm, messageIndex } : event,
+    );
+    return { ...result, events };
   };
 
 /** Replaces fields of a follower after it has accepted an append or a heartbeat. */

@@ -46,7 +46,7 @@ test("a no-op module explores as many states as its base variant when only term 
       { ...config, variant: base, noReduction: ["partial-order", "abstraction"] },
       options,
     );
-    assert.equal(actual.explorations[0]!.states, expected.explorations[0]!.states);
+    assert.equal(actual.results[0]!.basis!.states, expected.results[0]!.basis!.states);
     assert.equal(
       actual.traces["ElectionRounds"]!.reason,
       expected.traces["ElectionRounds"]!.reason,

@@ -116,14 +116,14 @@ test("a sample that a limit cuts short is unknown", async () => {
   assert.ok(results.every(({ optional }) => optional === undefined));
 });
 
-test("only a default check of a module has a sample of its own", () => {
+test("only a default check of a module samples safety in a scope of its own", () => {
   const variant = findCase(readLocal);
   for (const questions of [
     resolveQuestions("etcd-3.5", {}),
     resolveQuestions(variant, { scenario: "rejoin" }),
     resolveQuestions(variant, {}, resolveProperties(["safety"])),
   ])
-    assert.ok(!questions.some(({ scope }) => scope.kind === "sample"));
+    assert.ok(!questions.some(({ scopeName }) => scopeName === "random search"));
 });
 
 test("the scope names reads only if the schedules contain them", () => {

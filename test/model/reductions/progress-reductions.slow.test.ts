@@ -131,7 +131,10 @@ async function listViolatedProperties(
     buildSetup(variant, 4, { delay: "sync", ...searchConfig }),
     createMutantStep(mutant),
   );
-  const { violations } = await exploreWithTestDefaults(system, { properties: safetyProperties });
+  // Only a mutant that keeps truncating its log has more states, and it never runs out of them.
+  const options = { properties: safetyProperties, limits: { maxStates: 30_000 } };
+  const { violations, stopReason } = await exploreWithTestDefaults(system, options);
+  assert.ok(stopReason === null || violations.some(Boolean), mutant);
   return safetyProperties.flatMap(({ name }, i) => (violations[i] === null ? [] : [name]));
 }
 
