@@ -45,7 +45,7 @@ test("a default check on worker threads exits with 3 only for a statement that n
   const options = "--election-tick 3 --max-entries 1 --jobs 2";
   const { code, report, result } = await runCheckAndParseReport(file, options);
   assert.equal(code, 3);
-  assert.match(result("NoPanic").reason!, /the statements at .*\.variant\.ts:4 never ran/);
+  assert.match(result("NoPanic").reason!, /operand at .*\.variant\.ts:4 never ran/);
   assert.match(report.results.at(-1)!.notes![0]!, /no exhaustive search or proof .*:3, 4/);
 });
 
