@@ -68,10 +68,7 @@ interface SearchSummary {
   readonly depths: readonly (number | null)[];
 }
 
-async function summarizeSearch(
-  setup: ModelSetup,
-  maxStates: number,
-): Promise<SearchSummary> {
+async function summarizeSearch(setup: ModelSetup, maxStates: number): Promise<SearchSummary> {
   const limits = { maxStates };
   const { states, stopReason, depth, violations } = await exploreWithTestDefaults(
     createCluster(setup),

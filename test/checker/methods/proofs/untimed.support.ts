@@ -240,7 +240,7 @@ export function testAgainstExecutions({
         const [canonical] = renumber?.(state) ?? [state];
         return describeAnonymously(toModelMembers(canonical!), state.budget, setup.variant.rules);
       }
-      const known = new Set([...graph!.quiescent.values()].map(describe));
+      const known = new Set([...graph.quiescent.values()].map(describe));
       const machine = createUnreducedStateMachine(cluster);
       const { seed, numRuns } = createSeededFastCheckOptions(context, walks);
       for (let run = 0; run < Number(process.env["QUORATE_RUNS"] ?? numRuns); run += 1) {

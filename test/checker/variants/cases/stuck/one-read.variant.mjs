@@ -6,6 +6,9 @@ export const variant = {
     if (isRead && node.reads?.pending.length) return { node, sent: [], events: [] };
     const result = base(node, input, rules);
     if (input.kind !== "tick") return result;
-    return { ...result, sent: result.sent.map((m) => (m.type === "MsgHeartbeat" ? { ...m, context: "" } : m)) };
+    return {
+      ...result,
+      sent: result.sent.map((m) => (m.type === "MsgHeartbeat" ? { ...m, context: "" } : m)),
+    };
   },
 };
