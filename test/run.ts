@@ -1,9 +1,9 @@
 /**
  * Runs a test suite: `run.ts fast|slow|integration [--verbose] [PATH_SUBSTRING…]`.
  *
- * Loading the sources takes longer than running most test files, so the fast and the slow suite
- * start one process per core (at most 8) and run several files in each. The integration suite uses
- * one process per file.
+ * Loading the sources takes longer than running most test files, so the fast suite starts one
+ * process per core (at most 8) and runs several files in each. The other suites use one process per
+ * file.
  */
 
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -47,9 +47,7 @@ if (files.length === 0) {
 // Integration tests run one at a time, because real servers miss heartbeats under CPU contention.
 const concurrency = suite === "integration" ? 1 : Math.min(availableParallelism(), files.length, 8);
 const groups =
-  suite === "integration"
-    ? files.map((file) => [file])
-    : Array.from({ length: concurrency }, () => files);
+  suite === "fast" ? Array.from({ length: concurrency }, () => files) : files.map((file) => [file]);
 const directory = mkdtempSync(join(tmpdir(), "quorate-tests-"));
 try {
   const shards = groups.map((group, i) => writeShard(directory, i, group));
