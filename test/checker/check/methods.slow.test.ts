@@ -37,7 +37,7 @@ for (const [, name, question, verdict] of rows) {
     const result = await decide(question!);
     assert.deepEqual([result?.method, result?.verdict], [name, verdict]);
     for (const method of methodOrder.filter((method) => method.name === name))
-      context.mock.method(method, "plan", () => []);
+      context.mock.method(method, "run", async () => ({ findings: [], searches: [] }));
     assert.notEqual((await decide(question!))?.verdict, verdict);
   });
 }
