@@ -20,7 +20,7 @@ import type { IncidentAnalysis, IncidentOptions } from "../../histories/incident
 import {
   buildIncidentReport,
   listIncidentTraces,
-  reportFilePattern,
+  isReportFileName,
   scenarioFileName,
 } from "../../histories/incident/report.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
@@ -177,6 +177,6 @@ async function writeReportFiles(analysis: IncidentAnalysis, directory: string): 
   const files = await renderIncidentFiles(directory, report, page, listIncidentTraces(analysis));
   if (model !== null)
     files.set(scenarioFileName, serializeQuorateDocument(model.scenario, directory));
-  unwrapOrThrowUsageError(replaceReportFiles(directory, reportFilePattern, files));
+  unwrapOrThrowUsageError(replaceReportFiles(directory, isReportFileName, files));
   return directory;
 }

@@ -4,14 +4,14 @@ import { join } from "node:path";
 
 import type { PropertyResult, Trace } from "../../../traces/format/documents.ts";
 import {
-  serializeQuorateDocument,
-  claimFile,
   formatTraceFileName,
-  hashForFileName,
-  writeFileAtomic,
+  replaceReportFiles,
+  serializeQuorateDocument,
 } from "../../../traces/format/write.ts";
 import type { CheckResult } from "../../check/results.ts";
 import { UsageError } from "../../usage-error.ts";
+
+const toPageName = (traceName: string): string => traceName.replace(/\.trace\.json$/, ".html");
 
 /**
  * Saves traces in one directory. A failure does not throw, so that the command can print its
@@ -33,54 +33,44 @@ export class TraceFileSaver {
 
   /**
    * Saves each counterexample as JSON and HTML. If the user chose the directory, worst-case
-   * executions are saved too, as JSON.
+   * executions are saved too, as JSON. A verdict supersedes the files of an earlier run on the same
+   * variant, scenario and property, so that no counterexample outlives its bug.
    *
    * @returns The result, with the names of the files.
    */
   async saveTraces(checked: CheckResult): Promise<CheckResult> {
-    const { results, traces } = checked;
-    const saved: PropertyResult[] = [];
-    for (const result of results) {
-      const trace = result.depth === undefined ? undefined : traces[result.property];
+    const { directory } = this;
+    if (directory === null) return checked;
+    const files = new Map<string, string>();
+    const results: PropertyResult[] = [];
+    for (const result of checked.results) {
+      const trace = result.depth === undefined ? undefined : checked.traces[result.property];
       const isViolated = result.verdict === "violated";
       if (trace === undefined || !(isViolated || this.#savesWorstCases)) {
-        saved.push(result);
+        results.push(result);
         continue;
       }
-      const json = this.#saveJson(trace);
-      const html = isViolated && json !== null ? await this.#saveHtml(trace, json) : null;
-      saved.push({
-        ...result,
-        ...(json !== null && { trace: json }),
-        ...(html !== null && { html }),
-      });
+      const name = formatTraceFileName(trace);
+      files.set(name, serializeQuorateDocument(trace, directory));
+      const page = isViolated ? await this.#renderPage(trace, join(directory, name)) : null;
+      if (page !== null) files.set(toPageName(name), page);
+      results.push({ ...result, trace: name, ...(page !== null && { html: toPageName(name) }) });
     }
-    return { ...checked, results: saved };
+    const superseded = [...files.keys(), ...listDecidedNames(checked)];
+    const names = new Set([...superseded, ...superseded.map(toPageName)]);
+    const written = replaceReportFiles(directory, (name) => names.has(name), files);
+    if (written.ok) return { ...checked, results };
+    this.#error ??= new UsageError(written.error);
+    return checked;
   }
 
-  /**
-   * Saves a trace without replacing another. If its usual name is taken by a different trace, a hash
-   * of its content is added.
-   *
-   * @returns The file name, or null if it was not saved.
-   */
-  #saveJson(trace: Trace): string | null {
-    if (this.directory === null) return null;
-    const text = serializeQuorateDocument(trace, this.directory);
-    const name = formatTraceFileName(trace);
-    if (claimFile(this.directory, name, text)) return name;
-    return this.#save(name.replace(/(?=\.trace\.json$)/, `.${hashForFileName(text)}`), text);
-  }
-
-  /** Saves the HTML report beside the JSON file `name`. Returns its name, or null on failure. */
-  async #saveHtml(trace: Trace, name: string): Promise<string | null> {
-    if (this.directory === null || this.#error !== null) return null;
+  /** Returns the HTML report of a trace, or null on failure. */
+  async #renderPage(trace: Trace, jsonPath: string): Promise<string | null> {
     try {
       const { renderTracePage } = await import("../../../traces/render/html/page.tsx");
-      const html = await renderTracePage(trace, { jsonPath: join(this.directory, name) });
-      return this.#save(name.replace(/\.trace\.json$/, ".html"), html);
+      return await renderTracePage(trace, { jsonPath });
     } catch (error) {
-      this.#error = error as Error;
+      this.#error ??= error as Error;
       return null;
     }
   }
@@ -89,12 +79,14 @@ export class TraceFileSaver {
   throwIfFailed(): void {
     if (this.#error !== null) throw this.#error;
   }
-
-  #save(name: string, text: string): string | null {
-    if (this.directory === null) return null;
-    const written = writeFileAtomic(this.directory, name, text);
-    if (written.ok) return name;
-    this.#error ??= new UsageError(written.error);
-    return null;
-  }
 }
+
+/** Returns the name that a trace would have for each result that no limit left open. */
+const listDecidedNames = ({ results, checks }: CheckResult): string[] =>
+  checks.flatMap(({ variant, scope, scenarioSettings: { name: scenario } }) =>
+    results
+      .filter(
+        (result) => result.scope === scope && (result.verdict !== "unknown" || result.optional),
+      )
+      .map(({ property }) => formatTraceFileName({ variant, scenario, claim: { property } })),
+  );

@@ -8,9 +8,10 @@ import type { IncidentAnalysis } from "./incident.ts";
 
 export const scenarioFileName = "outage.scenario.json";
 
-/** Matches the name of every file that a report may have. */
-export const reportFilePattern =
-  /^((index|logs)\.html|outage\.scenario\.json|(incident|prevote|livelock|outage-\d+)\.(html|trace\.json))$/;
+export const isReportFileName = (name: string): boolean =>
+  /^((index|logs)\.html|outage\.scenario\.json|(incident|prevote|livelock|outage-\d+)\.(html|trace\.json))$/.test(
+    name,
+  );
 
 /** Returns the base name of the files of an outage's trace. */
 const nameTrace = (outage: number, { analyzed }: IncidentAnalysis): string =>

@@ -3,7 +3,7 @@
  */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
@@ -13,6 +13,7 @@ import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { check } from "../../support/api.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
 test("prints and saves the etcd 3.1.4 livelock when run with the defaults", async (context) => {
@@ -108,6 +109,32 @@ test("shows a cycle of failed elections when no stable leader is reachable", asy
   assert.equal(trace?.claim.kind, "lasso");
   assert.ok(replay(trace).ok);
   assert.match(formatCounterexample(trace).join("\n"), /Cycle [^]*requests pre-votes/);
+});
+
+test("a verdict supersedes the earlier files on its property, and no others", async (context) => {
+  const [directory, file] = [
+    createTempDirectory(context),
+    join(createTempDirectory(context), "a.json"),
+  ];
+  const run = async (base: string, property: string, ...flags: string[]) => {
+    const variant = {
+      format: "quorate-variant",
+      version: 2,
+      name: "mine",
+      extends: base,
+      rules: {},
+    };
+    writeFileSync(file, JSON.stringify(variant));
+    const options = ["--scenario", "rejoin", "--election-tick", "3", "--out", directory, ...flags];
+    await runQuorate("check", file, "--property", property, "--quiet", ...options);
+    return readdirSync(directory);
+  };
+  const liveness = "EventuallyStableLeader";
+  const saved = [`mine.rejoin.${liveness}.html`, `mine.rejoin.${liveness}.trace.json`];
+  assert.deepEqual(await run("etcd-3.4", liveness), saved);
+  assert.deepEqual(await run("etcd-3.4+prevote", "ElectionSafety"), saved);
+  assert.deepEqual(await run("etcd-3.4", liveness, "--max-states", "1"), saved);
+  assert.deepEqual(await run("etcd-3.4+prevote", liveness), []);
 });
 
 test("prints the report even if the traces cannot be saved", async () => {
