@@ -28,6 +28,7 @@ import { defaultLatencyMs, resolveQuestions } from "../../check/questions.ts";
 import type { CheckResult } from "../../check/results.ts";
 import { buildModel, resolveVariant } from "../../check/options/setup.ts";
 import { resolveProperties } from "../../check/options/user-files.ts";
+import { stopDescriptions } from "../../methods/exhaustive/search-gaps.ts";
 import { computeMaxCoveredDelay } from "../../methods/proofs/any-state/applicability.ts";
 import { safetyProperties } from "../../properties/properties.ts";
 import type { Budget } from "../../explore/budget.ts";
@@ -403,8 +404,10 @@ function drawConclusion(
     return recommendPreVote(columns, checked, prevention);
   if (after === "violated") return doesNotHelp("with it, a stable leader may never be elected.");
   if (after !== "holds" || prevention !== null) {
-    const conclusion = "Unknown: a search was incomplete. Raise --max-seconds.";
-    return { preVote: "unknown", conclusion };
+    const searches = (prevention ?? withPreVote).explorations;
+    const stop = searches.findLast(({ stopReason }) => stopReason !== null)?.stopReason;
+    const reason = stop == null ? "the checks leave it open" : `a search ${stopDescriptions[stop]}`;
+    return { preVote: "unknown", conclusion: `Unknown: ${reason}.` };
   }
   // The recovery times are compared only if both were estimated.
   const [slow, fast] = [findEstimate(asItWas)?.meanMs, findEstimate(withPreVote)?.meanMs];

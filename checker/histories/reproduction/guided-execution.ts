@@ -43,6 +43,7 @@ export interface GuidedExecutionContext {
 /** A step of an execution. The steps form a list, from the latest to the first. */
 export interface GuidedStep extends Pick<ExecutionTime, "cursors" | "notBefore"> {
   readonly action: ClusterAction;
+  readonly isCampaign: boolean;
   readonly previous: GuidedStep | null;
 }
 
@@ -50,11 +51,11 @@ interface Delivery {
   readonly i: number;
   readonly message: Message;
   readonly transition: ModelMemberTransition;
-  /** The number of lines that the step prints into a log that was provided. */
-  readonly printed: number;
+  /** Whether the step prints into a log that was provided. */
+  readonly printsLines: boolean;
 }
 
-const deliveriesByMember = new WeakMap<Member, readonly Delivery[]>();
+const deliveriesByMember = new WeakMap<Member, Delivery[]>();
 
 export const isRunning = ({ up, paused }: Member): boolean => up && paused === undefined;
 
@@ -159,7 +160,8 @@ export class GuidedExecution {
     this.state = step.after;
     this.time = time;
     const { cursors, notBefore } = time;
-    this.lastStep = { action, cursors, notBefore, previous: this.lastStep };
+    const isCampaign = transition.events.some((event) => event.kind === "becameCandidate");
+    this.lastStep = { action, isCampaign, cursors, notBefore, previous: this.lastStep };
     return true;
   }
 
@@ -197,10 +199,8 @@ export class GuidedExecution {
 
   /** Delivers a message that prints lines, or one that prints none. Returns false if none fits. */
   private deliverOne(mustPrint: boolean): boolean {
-    const deliveries = this.members
-      .flatMap((member, i) => (isRunning(member) ? this.listDeliveries(member, i) : []))
-      .filter(({ printed }) => printed > 0 === mustPrint);
-    for (const { i, message, transition } of deliveries) {
+    for (const { i, message, transition, printsLines } of this.listDeliveries()) {
+      if (printsLines !== mustPrint) continue;
       if (!mustPrint && this.spoilsLaterLine(i, message, transition)) continue;
       if (!this.apply(i, transition)) continue;
       this.stalledLinks = this.stalledLinks.filter((link) => link !== nameLink(message));
@@ -209,29 +209,33 @@ export class GuidedExecution {
     return false;
   }
 
-  /** Lists the deliveries to a member in any order of its messages, as etcd's streams allow. */
-  private listDeliveries(member: Member, i: number): readonly Delivery[] {
-    const known = deliveriesByMember.get(member);
-    if (known !== undefined) return known;
+  /** Yields the deliveries in any order of a member's messages, as etcd's streams allow. */
+  private *listDeliveries(): Generator<Delivery> {
+    for (const [i, member] of this.members.entries()) {
+      if (!isRunning(member)) continue;
+      const known = deliveriesByMember.get(member) ?? [];
+      deliveriesByMember.set(member, known);
+      for (const position of member.inbox.keys())
+        yield (known[position] ??= this.computeDelivery(member, i, position));
+    }
+  }
+
+  private computeDelivery(member: Member, i: number, position: number): Delivery {
     const { cluster, episode } = this.context;
-    const deliveries = member.inbox.map(({ message }, position): Delivery => {
-      const outcome = cluster.steps.outcomes(member.node, { kind: "deliver", message })[0]!;
-      const transition = createTransitionFromRaftStep(
-        { kind: "deliver", member: member.node.id, message, draws: outcome.draws },
-        dequeueMessage(member, position),
-        outcome,
-        {},
-      );
-      const lines = transition.events.filter(({ kind }) => electionLineKinds.has(kind));
-      return {
-        i,
-        message,
-        transition,
-        printed: episode.members[i]!.lines === null ? 0 : lines.length,
-      };
-    });
-    deliveriesByMember.set(member, deliveries);
-    return deliveries;
+    const { message } = member.inbox[position]!;
+    const outcome = cluster.steps.outcomes(member.node, { kind: "deliver", message })[0]!;
+    const action = {
+      kind: "deliver",
+      member: member.node.id,
+      message,
+      draws: outcome.draws,
+    } as const;
+    const after = dequeueMessage(member, position);
+    const transition = createTransitionFromRaftStep(action, after, outcome, {});
+    const printsLines =
+      episode.members[i]!.lines !== null &&
+      transition.events.some(({ kind }) => electionLineKinds.has(kind));
+    return { i, message, transition, printsLines };
   }
 
   /** Tests whether a delivery that prints nothing would make a later line impossible. */

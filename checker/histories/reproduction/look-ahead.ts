@@ -218,7 +218,7 @@ export class LookAhead {
     let urgent = null;
     for (const demand of demands) {
       const spareTicks = this.timing.countTicksUntil(time, i, demand.line).most - demand.ticks;
-      if (urgent === null || spareTicks < urgent.spareTicks) urgent = { ...demand, spareTicks };
+      if (urgent === null || spareTicks < urgent.spareTicks) urgent = { spareTicks, ...demand };
     }
     return urgent;
   }

@@ -11,9 +11,9 @@ import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import { stepNode } from "../../../model/raft/step.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
+import type { Trace, TraceStep } from "../../../traces/format/documents.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
-import { recordTrace } from "../../../traces/format/record.ts";
+import { createStepRecorder, recordTrace } from "../../../traces/format/record.ts";
 import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import type { SourceLocation } from "../../../traces/logs/history/history.ts";
 import {
@@ -27,11 +27,12 @@ import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { applyTransition } from "../../explore/successors.ts";
 import { findInvariant } from "../../properties/properties.ts";
-import type { Budget, SearchStopReason } from "../../explore/budget.ts";
+import { Budget, BudgetSpentError } from "../../explore/budget.ts";
+import type { SearchStopReason } from "../../explore/budget.ts";
 import { listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { createUncachedSteps, guidedSearchConfig, searchForExecution } from "./guided-search.ts";
-import type { GuidedStep } from "./guided-execution.ts";
+import type { GuidedExecution, GuidedStep } from "./guided-execution.ts";
 import { deriveEpisodeInitialState } from "./initial-state.ts";
 import { computeToleranceMs } from "./timing.ts";
 
@@ -79,33 +80,56 @@ export async function reproduceEpisode(
     stopReason,
   };
   if (stopReason !== null) return { match, trace: null };
+  try {
+    // Recording may exceed the limits of the search, but must stop at Ctrl-C.
+    const { isInterrupted } = budget.options;
+    return { match, trace: await recordExecution(best, variant, new Budget({ isInterrupted })) };
+  } catch (error) {
+    if (!(error instanceof BudgetSpentError)) throw error;
+    return { match: { ...match, stopReason: "interrupted" }, trace: null };
+  }
+}
 
+/** Records an execution. One with N > 1 election rounds is a violation of `ElectionRounds:N-1`. */
+async function recordExecution(
+  { context, scenario, time, lastStep, matchedLines }: GuidedExecution,
+  variant: RaftVariant,
+  budget: Budget,
+): Promise<Trace> {
   const steps: GuidedStep[] = [];
-  for (let step = best.lastStep; step !== null; step = step.previous) steps.push(step);
+  for (let step = lastStep; step !== null; step = step.previous) steps.push(step);
   steps.reverse();
+  const rounds = steps.filter(({ isCampaign }) => isCampaign).length;
   const actions = steps.map(({ action }) => action);
-  const { stepTimesMs, clockStartMs } = best.context.timing.solve(best.time, steps);
-  const history = {
-    matchedLines,
-    toleranceMs: computeToleranceMs(timers.tickMs),
-    clockStartMs,
-    lines: locateMatchedLines(episode, steps),
+  const { setup, path } = await findStrictestSetup(variant, scenario, actions, rounds, budget);
+  const cluster = createCluster(setup, stepNode);
+  const machine = createUnreducedStateMachine(cluster);
+  const reason = `the execution matches ${matchedLines} of the ${matchedLines} election lines in the logs`;
+  const found =
+    rounds > 1
+      ? findFirstViolation(
+          cluster,
+          findInvariant(`ElectionRounds:${rounds - 1}`)!,
+          listStates(cluster, path),
+        )
+      : ({ claim: { kind: "walk", property: "MatchesLogs" }, reason } as const);
+  if (found === null) throw new Error(`the model does not count ${rounds} election rounds`);
+
+  const header = recordTrace({ ...setup, ...found }, machine, []);
+  const recordStep = createStepRecorder(header, machine);
+  const { stepTimesMs, clockStartMs } = context.timing.solve(time, steps);
+  const recorded: TraceStep[] = [];
+  for (const [i, step] of path.entries()) {
+    await budget.pollOrThrow(i);
+    recorded.push({ ...recordStep(step, i), timeMs: stepTimesMs[i]! });
+  }
+  const toleranceMs = computeToleranceMs(scenario.tickMs);
+  const lines = locateMatchedLines(context.episode, steps);
+  return {
+    ...header,
+    steps: recorded,
+    history: { matchedLines, toleranceMs, clockStartMs, lines },
   };
-  const { setup, path } = await findStrictestSetup(variant, best.scenario, actions, budget);
-  const electionRounds = path.filter(({ events }) =>
-    events.some(({ kind }) => kind === "becameCandidate"),
-  ).length;
-  const summary = `the execution matches ${matchedLines} of the ${lines.length} election lines in the logs`;
-  const trace =
-    electionRounds > 1
-      ? recordRoundsCounterexample(setup, actions, electionRounds)
-      : recordTrace(
-          { ...setup, claim: { kind: "walk", property: "MatchesLogs" }, reason: summary },
-          createUnreducedStateMachine(createCluster(setup, stepNode)),
-          path,
-        );
-  const timedSteps = trace.steps.map((step, i) => ({ ...step, timeMs: stepTimesMs[i]! }));
-  return { match, trace: { ...trace, steps: timedSteps, history } };
 }
 
 function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSettings): Scenario {
@@ -139,13 +163,13 @@ function locateMatchedLines({ members }: LogEpisode, steps: readonly GuidedStep[
 
 /**
  * Returns the setup with the smallest fault budgets and the strictest network that allows
- * `actions`, together with the steps that the actions produce in that setup. After Ctrl-C, it
- * settles for the strictest network so far.
+ * `actions`, together with the steps that the actions produce in that setup.
  */
 async function findStrictestSetup(
   variant: RaftVariant,
   searchScenario: Scenario,
   actions: readonly ClusterAction[],
+  rounds: number,
   budget: Budget,
 ): Promise<{ setup: ModelSetup; path: ClusterStepWithOutputs[] }> {
   const count = (kind: ClusterAction["kind"]): number =>
@@ -170,16 +194,20 @@ async function findStrictestSetup(
   let searchConfig = overrideSearchConfig(guidedSearchConfig, {
     order: "any",
     loss: count("lose"),
+    // The model counts campaigns only if they are bounded.
+    ...(rounds > 1 && { maxCampaigns: rounds }),
   });
-  let path = takeActions({ variant, scenario, searchConfig }, actions);
+  let path = await takeActions({ variant, scenario, searchConfig }, actions, budget);
   if (path === null) throw new Error("the execution that matches the logs cannot be replayed");
   for (const choices of stricterNetworks) {
     for (const overrides of choices) {
-      await budget.yieldIfDue();
-      if (budget.options.isInterrupted()) break;
       if (overrides.delay === "sync" && scenario.queuesWhileDown === true) continue;
       const stricter = overrideSearchConfig(searchConfig, overrides);
-      const stricterPath = takeActions({ variant, scenario, searchConfig: stricter }, actions);
+      const stricterPath = await takeActions(
+        { variant, scenario, searchConfig: stricter },
+        actions,
+        budget,
+      );
       if (stricterPath === null) continue;
       [searchConfig, path] = [stricter, stricterPath];
       break;
@@ -199,14 +227,16 @@ const stricterNetworks: readonly (readonly SearchConfigOverrides[])[] = [
  * Applies the actions in order from the initial state. Returns the resulting steps, or null if an
  * action is not enabled.
  */
-function takeActions(
+async function takeActions(
   setup: ModelSetup,
   actions: readonly ClusterAction[],
-): ClusterStepWithOutputs[] | null {
+  budget: Budget,
+): Promise<ClusterStepWithOutputs[] | null> {
   const steps = createUncachedSteps(resolveSetupRules(setup));
   const cluster = createUnreducedCluster(setup, { steps });
   const path: ClusterStepWithOutputs[] = [];
   for (const action of actions) {
+    await budget.pollOrThrow(path.length);
     const state = path.at(-1)?.after ?? cluster.initial[0];
     const i = action.member - 1;
     const transition = cluster
@@ -220,26 +250,4 @@ function takeActions(
     path.push({ action, events: transition.events, sent: transition.sent, after: step.after });
   }
   return path;
-}
-
-/**
- * Records an execution with `rounds` election rounds as a violation of `ElectionRounds:<rounds-1>`.
- */
-function recordRoundsCounterexample(
-  baseSetup: ModelSetup,
-  actions: readonly ClusterAction[],
-  rounds: number,
-): Trace {
-  // The model counts campaigns only if `maxCampaigns` is set.
-  const setup = {
-    ...baseSetup,
-    searchConfig: overrideSearchConfig(baseSetup.searchConfig, { maxCampaigns: rounds }),
-  };
-  const property = findInvariant(`ElectionRounds:${rounds - 1}`)!;
-  const cluster = createCluster(setup, stepNode);
-  const machine = createUnreducedStateMachine(cluster);
-  const path = takeActions(setup, actions) ?? [];
-  const found = findFirstViolation(cluster, property, listStates(cluster, path));
-  if (found !== null) return recordTrace({ ...setup, ...found }, machine, path);
-  throw new Error(`an execution with ${rounds} election rounds does not violate ${property.name}`);
 }
