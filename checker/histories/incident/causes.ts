@@ -276,12 +276,15 @@ function findLeaderStalled(
   const stall = findStall(leader, outage.startMs, analysis);
   if (stall === undefined) return null;
   const duration = formatDuration(stall.line.event.durationMs);
+  const hasKeptTerm = outage.next?.leader === leader && outage.next.term === outage.previous?.term;
+  const again = hasKeptTerm ? findStall(leader, stall.timeMs, analysis) : undefined;
+  const sequel = hasKeptTerm ? ` It kept its term${again ? ", but stalled again" : ""}.` : "";
   return {
     kind: "leaderStalled",
     members: [leader],
     clause: `${outage.isClusterWide || outage.witnesses.join() !== leader ? nameOf(leader) : "it"} stalled`,
-    message: `The leader, ${nameOf(leader)}, stalled for ${duration}, as its own warning shows: "${citeLine(stall, analysis).message}".`,
-    lines: [stall],
+    message: `The leader, ${nameOf(leader)}, stalled for ${duration}, as its own warning shows: "${citeLine(stall, analysis).message}".${sequel}`,
+    lines: again ? [stall, again] : [stall],
   };
 }
 
@@ -553,7 +556,12 @@ function describeIgnoredVotes({ events, analysis, nameOf }: OutageContext): Stat
   return statements;
 }
 
-function describeRejectedVotes({ events, analysis, nameOf }: OutageContext): Statement[] {
+function describeRejectedVotes({
+  events,
+  downtimes,
+  analysis,
+  nameOf,
+}: OutageContext): Statement[] {
   const won = collectTerms("elected", events);
   // A rejection in a term that the candidate won decided nothing, and may come long afterwards.
   const rejected = filterElectionEventsByKind("rejected", events).filter(
@@ -585,7 +593,12 @@ function describeRejectedVotes({ events, analysis, nameOf }: OutageContext): Sta
       const message = `${nameOf(candidate)} had already lost ${elections} when its requests reached ${analysis.formatNames(voters)}.`;
       return { message, lines };
     }
-    const isLost = analysis.hasAllLogs(timeMs) || leavesNoQuorum(voters, analysis, timeMs);
+    const down = downtimes.filter((downtime) => containsTime(downtime, timeMs));
+    const isLost = leavesNoQuorum(
+      [...voters, ...down.map(({ member }) => member)],
+      analysis,
+      timeMs,
+    );
     if (hasStaleLog && !isPreVote && isLost) {
       let message = `${nameOf(candidate)} lost ${elections} because of its stale log`;
       if (lines.every((line) => followsNewTerm(line, analysis)))

@@ -311,7 +311,21 @@ function listBlindRestarts(
   return restarts;
 }
 
-/** Returns the gaps between stable tenures, in order. */
+/** Cuts out of a tenure each stall of an election timeout or more that the leader reports. */
+function splitAtStalls(tenure: LeaderTenure, observations: LogObservations): LeaderTenure[] {
+  const parts = [tenure];
+  for (const stall of observations.serverEvents("stalled")) {
+    const { member, ms, timeMs, line } = stall;
+    const isOwn = member.id === tenure.leader && ms !== null && containsTime(tenure, timeMs);
+    if (!isOwn || line.event.durationMs < observations.electionMs) continue;
+    const last = parts.pop()!;
+    const endMs = Math.max(last.startMs, timeMs - line.event.durationMs);
+    parts.push({ ...last, endMs }, { ...tenure, first: stall, startMs: timeMs });
+  }
+  return parts;
+}
+
+/** Returns the gaps between the periods in which a leader served stably, in order. */
 export function findLeaderOutages(
   observations: LogObservations,
   downtimes: readonly MemberDowntime[],
@@ -323,7 +337,7 @@ export function findLeaderOutages(
     firstLoss !== undefined && firstLoss.isStart && beginsWithFirstStart(firstLoss.first.member);
   const outages: LeaderOutage[] = [];
   let previous: LeaderTenure | null = null;
-  for (const next of [...tenures, null]) {
+  for (const next of [...tenures.flatMap((tenure) => splitAtStalls(tenure, observations)), null]) {
     const startMs: number = previous?.endMs ?? firstLoss?.startMs ?? Infinity;
     const endMs = next?.startMs ?? Infinity;
     const isGap =
@@ -418,8 +432,11 @@ function describeOutage(
     leaderless
       .filter((interval) => !interval.endedSilently && intervalsOverlap(interval, period))
       .map(({ member }) => member);
-  const isElectionLogged =
-    observations.hasAllLogs(gap.endMs) && next !== null && next.first.member.id === next.leader;
+  // No other member can have led if the logs show every election, or if the leader kept its term.
+  const hasNoOtherLeader =
+    next !== null &&
+    next.first.member.id === next.leader &&
+    (observations.hasAllLogs(gap.endMs) || next.term === gap.previous?.term);
   // Count only members that had no leader near the start of the outage. If members had no leader at
   // different times, a quorum may still have existed throughout.
   const onset = { startMs, endMs: Math.min(gap.endMs, startMs + staleLogTimeouts * electionMs) };
@@ -431,7 +448,7 @@ function describeOutage(
     ...gap,
     earliestStartMs: findEarliestStart(gap, observations, downtimes),
     witnesses: [...new Set(listLeaderless(gap))],
-    isClusterWide: isElectionLogged || leavesNoQuorum(unavailable, observations, onset.endMs),
+    isClusterWide: hasNoOtherLeader || leavesNoQuorum(unavailable, observations, onset.endMs),
   };
 }
 

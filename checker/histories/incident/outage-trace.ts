@@ -123,7 +123,7 @@ export class OutageTraceFinder {
 
   /**
    * Ends an episode at the first silence after the outage, or returns null if it has no later lines.
-   * A member that was cut off returns much later, when TCP delivers all that was sent meanwhile.
+   * Old messages arrive much later, when a partition heals or a slow disk releases them.
    * Of an episode that is too long for the search, only the first campaigns are kept.
    */
   #shorten(episode: LogEpisode, { endMs }: LeaderOutage): LogEpisode | null {
@@ -134,7 +134,8 @@ export class OutageTraceFinder {
     const events = lines.map(({ position }) => order.all[position]!);
     const later = events.find(
       ({ timeMs }, i) =>
-        i > 0 && timeMs > endMs + 2 * electionMs && timeMs > events[i - 1]!.timeMs + electionMs / 4,
+        timeMs > endMs + (lines[i]!.kind === "lowerTerm" ? 0 : 2 * electionMs) &&
+        timeMs > (events[i - 1]?.timeMs ?? Infinity) + electionMs / 4,
     );
     return later === undefined ? null : truncateEpisode(episode, later.position);
   }

@@ -71,9 +71,14 @@ function gradeLeader({ leader, end }: LogFindings, truth: IncidentGroundTruth): 
 /** Compares the longest reported outage after the bootstrap with the longest measured outage. */
 function gradeDuration({ outages }: LogFindings, truth: IncidentGroundTruth): Grade {
   const toleranceMs = 2 * truth.schedule.electionMs;
+  // By definition, an outage is over only once a leader has served for two election timeouts.
+  const service = truth.service.filter(
+    ({ startMs, endMs }, i, all) =>
+      i === 0 || i === all.length - 1 || endMs - startMs >= 2 * truth.schedule.electionMs,
+  );
   const measuredMs = Math.max(
     0,
-    ...listMeasuredOutages(truth).map(({ startMs, endMs }) => endMs - startMs),
+    ...listMeasuredOutages({ ...truth, service }).map(({ startMs, endMs }) => endMs - startMs),
   );
   const reported = outages.filter(
     ({ previousLeader, clusterWide }) => previousLeader !== null && clusterWide,

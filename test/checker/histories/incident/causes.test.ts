@@ -16,8 +16,10 @@ import {
   checkIncident,
   describeIncident,
 } from "../../../../checker/histories/incident/incident.ts";
+import { OutageTraceFinder } from "../../../../checker/histories/incident/outage-trace.ts";
 import type { LogReadOptions } from "../../../../traces/logs/ingest/read-files.ts";
 import { readHistoryFromTexts, tryReadHistoryFromTexts } from "../../../traces/logs/fixtures.ts";
+import { findRecording } from "./incidents.support.ts";
 
 type LogFiles = Record<string, string>;
 
@@ -102,6 +104,16 @@ test("blames a stalled leader, cites its warning, and finds a trace", async () =
   assert.ok(replay(trace).ok);
 });
 
+test("Ctrl-C also stops the recording of a trace", async () => {
+  const explained = await explain(formatLogs(slowDisks));
+  const finder = () => new OutageTraceFinder(explained.logs, { tickMs: 100, electionTick: 10 });
+  const outage = explained.logs.outages.at(-1)!;
+  let polls = 0;
+  await finder().find(outage, new Budget({ isInterrupted: () => ++polls < 0 }));
+  const stopped = await finder().find(outage, new Budget({ isInterrupted: () => --polls <= 0 }));
+  assert.match(stopped.message, /was interrupted\. The best trace matches (\d+) of \1 /);
+});
+
 test("without a warning that covers the silence, the leader only fell silent", async () => {
   for (const warning of [
     "a 12.000 irrelevant",
@@ -116,6 +128,32 @@ test("without a warning that covers the silence, the leader only fell silent", a
 test("a late heartbeat shows the stall of a paused leader", async () => {
   const { cause } = (await explain(recordings["leader-paused"]!)).outage;
   assert.match(cause.message, /^The leader, kv1, stalled for 5\.9 s.*heartbeat on time/);
+});
+
+test("stalls in a row are one outage, even if the leader keeps its term", async () => {
+  const logs = findRecording(9106).logs.map(({ name, text }) => [name, text] as const);
+  for (const given of [logs, logs.slice(0, 1)]) {
+    const { title, outage } = await explain(Object.fromEntries(given));
+    assert.match(title, /no stable leader for 5\.9 s after kv1 stalled$/);
+    assert.match(outage.cause.message, /It kept its term, but stalled again\.$/);
+  }
+});
+
+test("a stale log explains a lost election only if its rejections leave no quorum", async () => {
+  const { course } = await explain(
+    formatLogs(`
+      a 09.000 raft.node: a elected leader a at term 4
+      b 10.000 b is starting a new election at term 4
+      b 10.000 b became candidate at term 5
+      b 10.000 raft.node: b lost leader a at term 5
+      c 10.000 c is starting a new election at term 4
+      c 10.000 c became candidate at term 5
+      c 10.000 raft.node: c lost leader a at term 5
+      a 10.001 a became follower at term 5
+      a 10.001 a [logterm: 4, index: 12, vote: 0] rejected MsgVote from b [logterm: 4, index: 9] at term 5
+      c 10.001 c [logterm: 4, index: 9, vote: c] rejected MsgVote from b [logterm: 4, index: 9] at term 5`),
+  );
+  assert.match(course, /a rejected 1 vote request from b, whose log was stale\./);
 });
 
 test("a member whose campaign the others heard at once has not rejoined", async () => {
