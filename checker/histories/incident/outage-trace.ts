@@ -87,11 +87,8 @@ export class OutageTraceFinder {
 
     const part = this.#shorten(episode, outage);
     const early = part === null ? null : await this.#reproduce(part, budget.share(1 / 2));
-    const matched = early?.trace == null ? episode : part!;
-    const { match, trace } =
-      matched === part
-        ? early!
-        : (this.#results.get(episode) ?? (await this.#reproduce(episode, budget)));
+    const matched = early !== null && (early.trace !== null || budget.isSpent()) ? part! : episode;
+    const { match, trace } = this.#results.get(matched) ?? (await this.#reproduce(matched, budget));
     if (trace === null) return missing(describeFailure(match));
     const sentences = [
       `Reproduced: a trace of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
