@@ -3,7 +3,8 @@
  *
  * Loading the sources takes longer than running most test files, so the fast suite starts one
  * process per core (at most 8) and runs several files in each. The other suites use one process per
- * file.
+ * file. Those processes occupy every core, so package.json turns off V8's parallel garbage
+ * collection, which then only wastes time.
  */
 
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
