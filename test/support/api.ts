@@ -4,6 +4,7 @@
  */
 
 import * as api from "../../checker/api.ts";
+import type { Question } from "../../checker/methods/method.ts";
 
 /** A time limit that no test reaches, in seconds. */
 const unreachedSeconds = 3600;
@@ -13,3 +14,10 @@ export const check: typeof api.check = (config, options) =>
 
 export const validateHistories: typeof api.validateHistories = (sources, options) =>
   api.validateHistories(sources, { maxSeconds: unreachedSeconds, ...options });
+
+/** Scales the random samples of questions, for tests of something other than what those find. */
+export const scaleSamples = (questions: readonly Question[], factor: number): Question[] =>
+  questions.map(({ scope, ...question }) => ({
+    ...question,
+    scope: "effort" in scope ? { ...scope, effort: factor * scope.effort } : scope,
+  }));

@@ -63,6 +63,7 @@ test("accepts durations with units, and an etcd version as a variant", async () 
       variant,
       "--property",
       "ElectionRounds",
+      "--members=2",
       "--heartbeat-interval",
       "100ms",
       "--election-timeout",

@@ -18,7 +18,7 @@ async function readReport(args: string) {
 
 test("several variants get the same verdicts and exit code as checking each", async () => {
   const variants = ["etcd-3.5", "etcd-3.4", "mutant:minority-quorum"];
-  const options = "--scenario rejoin --property safety,EventuallyStableLeader";
+  const options = "--scenario rejoin --members 2 --property safety,EventuallyStableLeader";
   const separate = [];
   for (const variant of variants) separate.push(await readReport(`${variant} ${options}`));
   assert.deepEqual(

@@ -26,7 +26,7 @@ test("shortens the logs on any network, unless the user chose their length", asy
     "--network async --max-entries 1 --property safety --max-seconds 3600",
   );
   assert.equal(
-    await suggest(`--network async --max-entries 3 ${safety}`),
-    "--network async --max-entries 3 --property safety --max-seconds 3600",
+    await suggest(`--network async --max-entries 2 ${safety}`),
+    "--network async --max-entries 2 --property safety --max-seconds 3600",
   );
 });

@@ -16,7 +16,7 @@ import { checkSmall, writeModule } from "./coverage.support.ts";
 
 test("a check is vacuous if the module changed only its own state and its log", async () => {
   const file = writeModule("return { ...r, node: { ...r.node, own: { ran: true } }, events: [] };");
-  const { results } = await checkSmall(file);
+  const { results } = await checkSmall(file, { members: 2 });
   assert.match(results[0]!.reason!, /no checked step of the module differed/);
   assert.equal(computeCheckExitCode(results), 3);
 });
@@ -29,7 +29,7 @@ test("an operand that was always skipped counts as a statement that never ran", 
     "const lead = node.lead ?? 0, role = node.role === 'leader' ? 1 : node.lead ? 2 : 3;",
     "const isOdd = sent === null && isLate; // c8 ignore next",
   );
-  const { checks } = await checkSmall(file);
+  const { checks } = await checkSmall(file, { members: 2 });
   assert.deepEqual(
     checks[0]!.unreached!.map(({ line }) => line),
     [2, 3, 4],

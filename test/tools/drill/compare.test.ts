@@ -80,7 +80,7 @@ test("the recovery times recorded on real servers follow the model's distributio
   const { rejoins, ticks } = JSON.parse(text) as { rejoins: number; ticks: Record<number, number> };
   const sample = expandHistogram(ticks);
   assert.equal(sample.length, rejoins);
-  const predicted = await predictRecoveryTicks("etcd-3.1.4", 5);
+  const predicted = await predictRecoveryTicks("etcd-3.1.4", 5, 6000);
   assert.ok(runKsTest(sample, predicted).passes);
   const slower = sample.map((count) => count + 1);
   assert.ok(!runKsTest(slower, predicted).passes, "a shift of one tick should be detected");

@@ -65,10 +65,11 @@ export async function compareRejoinsWithModel(
 export async function predictRecoveryTicks(
   variant: string,
   electionTick: number,
+  runs = 20_000,
 ): Promise<TickDistribution> {
   const setup = buildModelSetup(variant, { electionTick });
   const atLeastMs = 12 * electionTick * setup.scenario.tickMs;
-  return (await simulateRecovery(setup, { runs: 20_000, atLeastMs })).distribution;
+  return (await simulateRecovery(setup, { runs, atLeastMs })).distribution;
 }
 
 /**

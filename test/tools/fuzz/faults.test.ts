@@ -45,6 +45,9 @@ const failingCheck = [
   "--out",
 ] as const;
 
+const incompleteCheck =
+  "check etcd-3.4 --scenario rejoin --property NoPanic --max-states 50 --quiet";
+
 const writeErrorPattern = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Choose [^\n]+\.\n$/;
 
 test("reports a full disk and leaves no partial file", (context) => {
@@ -76,14 +79,12 @@ test("reports a partial write to standard output", (context) => {
 test("keeps the exit code when the output pipe is closed", () => {
   const list = bash("$quorate list | head -0; echo ${PIPESTATUS[0]}");
   assert.deepEqual([list.stdout, list.stderr], ["0\n", ""]);
-  const incomplete = bash(
-    "$quorate check etcd-3.4 --max-states 50 --quiet | head -0; echo ${PIPESTATUS[0]}",
-  );
+  const incomplete = bash(`$quorate ${incompleteCheck} | head -0; echo \${PIPESTATUS[0]}`);
   assert.deepEqual([incomplete.stdout, incomplete.stderr], ["3\n", ""]);
 });
 
 test("writes no colors to a pipe, even if CI is set", () => {
-  const { status, stdout } = bash("$quorate check etcd-3.4 --max-states 50 --quiet");
+  const { status, stdout } = bash(`$quorate ${incompleteCheck}`);
   assert.equal(status, 3);
   assert.ok(!stdout.includes("\u001B"), stdout);
 });

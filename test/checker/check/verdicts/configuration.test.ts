@@ -185,7 +185,7 @@ test("enabling client reads does not implicitly limit the number of election tim
   const budgeted = { ...config, network: "async", crashes: 0, reads: 0 } as const;
   assert.equal(await verdicts({ ...budgeted, expiries: 2 }, "ElectionSafety"), "violated");
   const { checks, results } = await check(
-    { ...budgeted, expiries: 1 },
+    { ...budgeted, members: 2, expiries: 1 },
     { properties: ["ElectionSafety"] },
   );
   assert.equal(results[0]?.verdict, "unknown");

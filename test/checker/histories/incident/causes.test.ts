@@ -27,6 +27,9 @@ const recordings = JSON.parse(
   brotliDecompressSync(readFileSync(new URL("samples/causes.json.br", import.meta.url))).toString(),
 ) as Record<string, LogFiles>;
 
+const readRecording = (seed: number): LogFiles =>
+  Object.fromEntries(findRecording(seed).logs.map(({ name, text }) => [name, text]));
+
 async function explain(files: LogFiles, options?: LogReadOptions) {
   const described = describeIncident(await readHistoryFromTexts(files, options), {});
   const outage = described.findings.outages[described.analyzed!]!;
@@ -105,9 +108,9 @@ test("blames a stalled leader, cites its warning, and finds a trace", async () =
 });
 
 test("Ctrl-C also stops the recording of a trace", async () => {
-  const explained = await explain(formatLogs(slowDisks));
+  const explained = await explain(readRecording(1041));
   const finder = () => new OutageTraceFinder(explained.logs, { tickMs: 100, electionTick: 10 });
-  const outage = explained.logs.outages.at(-1)!;
+  const outage = explained.logs.outages[1]!;
   let polls = 0;
   await finder().find(outage, new Budget({ isInterrupted: () => ++polls < 0 }));
   const stopped = await finder().find(outage, new Budget({ isInterrupted: () => --polls <= 0 }));
@@ -131,9 +134,9 @@ test("a late heartbeat shows the stall of a paused leader", async () => {
 });
 
 test("stalls in a row are one outage, even if the leader keeps its term", async () => {
-  const logs = findRecording(9106).logs.map(({ name, text }) => [name, text] as const);
-  for (const given of [logs, logs.slice(0, 1)]) {
-    const { title, outage } = await explain(Object.fromEntries(given));
+  const logs = readRecording(9106);
+  for (const given of [logs, { "kv1.log": logs["kv1.log"]! }]) {
+    const { title, outage } = await explain(given);
     assert.match(title, /no stable leader for 5\.9 s after kv1 stalled$/);
     assert.match(outage.cause.message, /It kept its term, but stalled again\.$/);
   }

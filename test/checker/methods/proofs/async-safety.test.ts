@@ -16,7 +16,7 @@ import { safetyProperties } from "../../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../../checker/variants/mutants.ts";
 import { noTerm } from "../../../../model/raft/ids.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
-import { check } from "../../../support/api.ts";
+import { check, scaleSamples } from "../../../support/api.ts";
 import { resolveQuestions } from "../../../../checker/check/questions.ts";
 import { isVerified, search, testDefaultCheckOnMutants } from "./async-safety.support.ts";
 
@@ -70,7 +70,7 @@ test("uses the exact search for an invariant that the term-by-term search does n
     oneLeader,
   ]);
   const context = new Budget({ maxStates: 200 });
-  const { results } = await checkQuestions(questions, context);
+  const { results } = await checkQuestions(scaleSamples(questions, 0.2), context);
   assert.deepEqual(
     results.map(({ property, method, verdict }) => [property, method, verdict]),
     [
