@@ -16,7 +16,7 @@ import { noIndex, noNode, noTerm } from "../../../model/raft/ids.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import { withTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../model/raft/inputs.ts";
-import { compactNode } from "../../../model/raft/membership.ts";
+import { compactNode, votersOf } from "../../../model/raft/membership.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { ConfChange, NodeState, RaftLog } from "../../../model/raft/node.ts";
 import { countImmediateRestartTicks } from "../../../model/raft/restart.ts";
@@ -283,6 +283,15 @@ function findDeliverable(wanted: Message, history: History | null): Message | un
   return similar.findLast((message) => isPlainDataEqual(message, wanted)) ?? similar[0];
 }
 
+/**
+ * Tests whether a leader has left a single other voter behind. etcd's own rules then serve stale
+ * reads (see examples/bugs), which must not be blamed on a variant that merely leads there.
+ */
+function answersReadsAlone(node: NodeState, rules: RaftRules): boolean {
+  const voters = votersOf(node, rules);
+  return node.role === "leader" && voters.length === 1 && voters[0] !== node.id;
+}
+
 /** Returns the input of an action's Raft steps, or null if the exact model does not enable it. */
 function createInput(
   action: ScheduleAction,
@@ -292,6 +301,9 @@ function createInput(
   const node = nodes[action.member - 1]!;
   // A variant module also gets the requests that the built-in rules would drop or forward.
   const isModule = rules.module !== undefined;
+  const isRead =
+    action.kind === "read" || (action.kind === "deliver" && action.message.type === "MsgReadIndex");
+  if (isRead && answersReadsAlone(node, rules)) return null;
   switch (action.kind) {
     case "deliver":
       // etcd panics if a follower forwards a request for a transfer that was already forwarded.
