@@ -9,6 +9,8 @@ import { searchLimitOptionSchemas, toFlagName } from "../../traces/format/option
 import type { SearchLimitOptions } from "../../traces/format/options.ts";
 import { Budget } from "../explore/budget.ts";
 import type { BudgetLimits, MemoryLimit } from "../explore/budget.ts";
+import type { Question } from "../methods/method.ts";
+import { isLibraryVariant } from "../variants/load.ts";
 import { createOptionsValidator } from "./options/options-validator.ts";
 
 /** Returns its argument, or throws `UsageError` if a limit is malformed. */
@@ -30,6 +32,10 @@ function availableMemoryBytes(): number {
 
 /** The time limit of a check, unless the user sets one. */
 export const defaultMaxSeconds = 60;
+
+/** etcd's library gets more time, because its default check needs most of a minute. */
+export const getDefaultMaxSeconds = (questions: readonly Question[]): number =>
+  (questions.some(({ setup }) => isLibraryVariant(setup.variant)) ? 3 : 1) * defaultMaxSeconds;
 
 /**
  * Starts the budget of a command or a job, with the default time limit and the memory limits of

@@ -8,13 +8,12 @@ import { groupBy, isEqual, uniqWith } from "es-toolkit";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { CheckConfigurationSummary } from "../../traces/format/documents.ts";
 import { deriveVerdict } from "../properties/evidence.ts";
-import { listModuleStatements } from "../variants/load.ts";
+import type { ModuleStatement } from "../variants/instrument.ts";
+import { findLibrary, listModuleStatements } from "../variants/load.ts";
 import type { Finding, Question } from "../methods/method.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
 import { refutesSafety } from "./answer.ts";
 import type { MethodRun } from "./answer.ts";
-
-const unchangedText = "no checked step of the module differed from the built-in one";
 
 /** What a check has left out. */
 interface UncheckedCode {
@@ -24,8 +23,8 @@ interface UncheckedCode {
   readonly gap: string | null;
   /** Why the verdicts of any other check say nothing about the module, or null. */
   readonly vacuity: string | null;
-  /** What the exhaustive searches and the proofs have left out, or null. */
-  readonly note: string | null;
+  /** What the exhaustive searches and the proofs have left out. */
+  readonly notes: readonly string[];
 }
 
 /**
@@ -51,32 +50,65 @@ export function findUncheckedCode(
   if (all.length === 0) return null;
   const { variant } = questions[0]!.setup;
   const [unreached, unsearched] = [listUnreached(variant, all), listUnreached(variant, complete)];
-  const unchanged = all.some(({ differs }) => differs) ? null : unchangedText;
-  let note: string | null = null;
+  const library = findLibrary(variant);
+  const unmodeled = listModuleStatements(variant)!.filter(({ feature }) => feature !== undefined);
+  const missed = describeMissedCode([...unmodeled, ...unreached]);
+  // A module exists to change a step, whereas a patch may be a refactoring.
+  const isRefactoring = library !== null && missed === null;
+  const differs = all.some((coverage) => coverage.differs);
+  const unchanged =
+    differs || isRefactoring
+      ? null
+      : "no checked step of the module differed from the built-in one";
+
+  const notes = (library?.options ?? []).map(
+    (name) => `the new option Config.${name} had its zero value`,
+  );
   if (unsearched.length > 0)
-    note = `no exhaustive search or proof executed the statements at ${formatLocations(unsearched)}`;
-  else if (unchanged === null && !complete.some(({ differs }) => differs))
-    note = "only random executions had steps that differed from the built-in ones";
-  if (sampled.length === 0) return { unreached, gap: null, vacuity: unchanged, note };
-  const missed =
-    `a statement, branch or operand at ${formatLocations(unreached)} never ran; ` +
-    "check it in a scenario, or exempt its line with /* c8 ignore next */";
-  return { unreached, gap: unreached.length > 0 ? missed : unchanged, vacuity: null, note };
+    notes.push(
+      `no exhaustive search or proof executed the statements at ${formatLocations(unsearched)}`,
+    );
+  else if (differs && !complete.some((coverage) => coverage.differs))
+    notes.push("only random executions had steps that differed from the built-in ones");
+  const common = { unreached: toLocations(unreached), notes };
+  if (sampled.length > 0) return { ...common, gap: missed ?? unchanged, vacuity: null };
+  notes.push(...[describeMissedCode(unmodeled) ?? []].flat());
+  return { ...common, gap: null, vacuity: unchanged };
+}
+
+/** Says why no verdict is about these statements, or returns null if there are none. */
+function describeMissedCode(statements: readonly ModuleStatement[]): string | null {
+  const groups = groupBy(statements, ({ feature, isRemoved }) => feature ?? String(isRemoved));
+  const reasons = Object.values(groups).map((group) => {
+    const [{ feature, isRemoved }, locations] = [group[0]!, formatLocations(group)];
+    if (feature !== undefined)
+      return `the change at ${locations} belongs to ${feature}, which the model lacks`;
+    if (isRemoved) return `the removed code at ${locations} never ran in the release`;
+    return (
+      `a statement, branch or operand at ${locations} never ran; ` +
+      "check it in a scenario, or exempt its line with /* c8 ignore next */"
+    );
+  });
+  return reasons.length === 0 ? null : reasons.join("; ");
 }
 
 /** A statement that ran only in the search for traps was not checked against any invariant. */
 const samplesSafety = ({ scope, properties }: Question): boolean =>
   scope.kind === "sample" && properties.some(({ kind }) => kind === "safety");
 
-/** Lists the lines of a module that have a statement which none of the records contains. */
+/** Lists the statements of a module that none of the records contains. */
 function listUnreached(variant: RaftVariant, records: readonly ModuleCoverage[]) {
   const executed = records.reduce((union, { statements }) => union | statements, 0n);
-  const statements = listModuleStatements(variant)!.filter(({ bit }) => (executed & bit) === 0n);
-  return uniqWith(
+  return listModuleStatements(variant)!.filter(({ bit }) => (executed & bit) === 0n);
+}
+
+type Locations = UncheckedCode["unreached"];
+
+const toLocations = (statements: Locations): Locations =>
+  uniqWith(
     statements.map(({ file, line }) => ({ file, line })),
     isEqual,
   );
-}
 
 /** Adds to the finding of a sample, or to one that would hold, what the check has left out. */
 export function addUncheckedCode(
@@ -85,21 +117,18 @@ export function addUncheckedCode(
   unchecked: UncheckedCode | null,
 ): Finding {
   if (unchecked === null || finding.violation !== null) return finding;
-  const { gap, vacuity, note } = unchecked;
+  const { gap, vacuity, notes } = unchecked;
   if (scope.kind === "sample" && gap !== null) return { ...finding, gaps: [gap, ...finding.gaps] };
   if (deriveVerdict(finding) !== "holds") return finding;
-  return {
-    ...finding,
-    vacuity,
-    notes: [...(note === null ? [] : [note]), ...(finding.notes ?? [])],
-  };
+  return { ...finding, vacuity, notes: [...notes, ...(finding.notes ?? [])] };
 }
 
 /** The number of locations that a sentence lists. The JSON report has all of them. */
 const maxListed = 30;
 
 /** Formats locations as in "a.ts:3, 7; b.ts:12". */
-export function formatLocations(locations: CheckConfigurationSummary["unreached"] = []): string {
+export function formatLocations(statements: Locations = []): string {
+  const locations = toLocations(statements);
   const listed = Object.entries(groupBy(locations.slice(0, maxListed), ({ file }) => file))
     .map(([file, group]) => `${file}:${group.map(({ line }) => line).join(", ")}`)
     .join("; ");

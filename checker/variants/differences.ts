@@ -10,7 +10,7 @@ import { isPlainDataEqual } from "./plain-data.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall, VariantSteps } from "./step-call.ts";
 import { callStepForAllTimeouts } from "./timeouts.ts";
 
-const outputs = ["sent", "readStates", "panic"] as const;
+const outputs = ["sent", "readStates", "error", "panic"] as const;
 
 /** The state of a member, except for a module's own, which matters only through its effects. */
 const nodeFields = [

@@ -18,6 +18,10 @@ export interface ModuleStatement {
   readonly line: number;
   /** A power of two that identifies the statement. */
   readonly bit: bigint;
+  /** Marks a statement of etcd's library that a patch removes. It has to run in the release. */
+  readonly isRemoved?: true;
+  /** The part of etcd's library to which the statement belongs, if the model lacks that part. */
+  readonly feature?: string;
 }
 
 /** The function that instrumented code calls with the bit of each statement. It returns nothing. */

@@ -29,6 +29,32 @@ export interface VariantSteps {
   readonly lean: ConcreteTimeoutStepFunction;
   /** The step of the variant's base, or null if there is none with which to compare it. */
   readonly base: ConcreteTimeoutStepFunction | null;
+  /** Returns faster steps for one search, if there are any. */
+  readonly speculate?: () => Speculation;
+}
+
+/** Steps whose results are provisional, and which may throw once an earlier one has proved wrong. */
+export interface Speculation extends Pick<VariantSteps, "lean" | "base"> {
+  /** Tests whether the results since its last call were right. No wrong one is given twice. */
+  readonly confirm: () => boolean;
+}
+
+/** Runs a search with the fastest steps that a variant has, and repeats it if they were not good enough. */
+export async function searchWithFastSteps<Outcome>(
+  steps: VariantSteps,
+  search: (steps: VariantSteps) => Promise<Outcome>,
+): Promise<Outcome> {
+  const { lean, base, confirm } = steps.speculate?.() ?? { ...steps, confirm: () => true };
+  for (;;) {
+    const [outcome] = await Promise.allSettled([
+      search({ ...steps, lean, base: steps.base && base }),
+    ]);
+    if (!confirm()) continue;
+    if (outcome.status === "fulfilled") return outcome.value;
+    if (outcome.reason instanceof UsageError || lean === steps.checked) throw outcome.reason;
+    // A module may have returned a malformed result. Checking every step locates it.
+    return search({ ...steps, lean: steps.checked });
+  }
 }
 
 /** One call of a `ConcreteTimeoutStepFunction` and its result. */

@@ -16,7 +16,7 @@ import {
   computeCheckExitCode,
   parseExpectedVerdicts,
 } from "../../check/expectations.ts";
-import { validateSearchLimits } from "../../check/limits.ts";
+import { getDefaultMaxSeconds, validateSearchLimits } from "../../check/limits.ts";
 import type { Question } from "../../methods/method.ts";
 import { answerQuestion } from "../../check/answer.ts";
 import { resolveQuestions } from "../../check/questions.ts";
@@ -160,7 +160,8 @@ function checkVariants(
     i === 0 && usesMainThread ? answerQuestion : pool.answer,
   );
   const lanes = Math.min(threads, checks.length);
-  return runInterruptibleSearch({ ...limits, quiet: options.quiet }, async (budget) => {
+  const { maxSeconds = getDefaultMaxSeconds(checks.flat()) } = limits;
+  return runInterruptibleSearch({ ...limits, maxSeconds, quiet: options.quiet }, async (budget) => {
     // The variants run in batches of `lanes`, and each batch has an equal part of the time limit.
     const batches = Math.ceil(checks.length / lanes);
     const shares = checks.map((_, i) => budget.share(Math.ceil((i + 1) / lanes) / batches));

@@ -15,8 +15,8 @@ import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import { eventuallyRecovers, isCaughtUp } from "../../properties/recovery.ts";
 import type { RecoveryGoal, RecoveryProperty } from "../../properties/recovery.ts";
-import { UsageError } from "../../usage-error.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
+import { searchWithFastSteps } from "../../variants/step-call.ts";
 import type { ConcreteTimeoutStepFunction, VariantSteps } from "../../variants/step-call.ts";
 import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import { selectProperties } from "../method.ts";
@@ -41,14 +41,10 @@ export const trapSearch: Method<RecoveryProperty, "sample"> = {
   kind: "sample",
   scopes: ["sample"],
   plan: (question) => [selectProperties(question, "trap")],
-  run(question, budget) {
-    const steps = loadVariantSteps(question.setup.variant);
-    return searchTraps(question, steps, budget).catch((error: unknown) => {
-      if (error instanceof UsageError || steps.lean === steps.checked) throw error;
-      // A module may have returned a malformed result. Checking every step locates it.
-      return searchTraps(question, { ...steps, lean: steps.checked }, budget);
-    });
-  },
+  run: (question, budget) =>
+    searchWithFastSteps(loadVariantSteps(question.setup.variant), (steps) =>
+      searchTraps(question, steps, budget),
+    ),
 };
 
 /** An attempt that did not reach a goal. */

@@ -1,8 +1,8 @@
 /** Searches for violations of safety with random executions. */
 
 import type { ClusterInvariant } from "../../properties/invariants.ts";
-import { UsageError } from "../../usage-error.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
+import { searchWithFastSteps } from "../../variants/step-call.ts";
 import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import { selectProperties } from "../method.ts";
 import type { Finding, Method } from "../method.ts";
@@ -25,13 +25,10 @@ export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
   async run({ setup, scope, properties }, budget) {
     const steps = loadVariantSteps(setup.variant);
     const maxSteps = usualSteps * scope.effort;
-    const request = { ...scope, setup, steps, properties, maxSteps };
-    let search = new RandomSearch(request, budget);
-    const stopReason = await search.run().catch((error: unknown) => {
-      if (error instanceof UsageError || steps.lean === steps.checked) throw error;
-      // A malformed result may have escaped the sample of checks. Checking every step locates it.
-      search = new RandomSearch({ ...request, steps: { ...steps, lean: steps.checked } }, budget);
-      return search.run();
+    const request = { ...scope, setup, properties, maxSteps };
+    const { search, stopReason } = await searchWithFastSteps(steps, async (fast) => {
+      const search = new RandomSearch({ ...request, steps: fast }, budget);
+      return { search, stopReason: await search.run() };
     });
     const { counterexamples, executions, differingSteps } = search;
     const size = { states: search.steps, executions, ...(steps.base && { differingSteps }) };

@@ -18,7 +18,7 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { difference, mapValues, omit } from "es-toolkit";
+import { difference, memoize, omit } from "es-toolkit";
 
 import { UsageError } from "../../usage-error.ts";
 import { hashSourceTexts } from "../compile.ts";
@@ -26,25 +26,44 @@ import { listIgnoredLines } from "../instrument.ts";
 import type { ModuleStatement } from "../instrument.ts";
 
 const modulePath = "go.etcd.io/raft/v3";
+/** Stands for the directory of the release in the locations of removed statements. */
+const releaseName = "raft@v3.7.0";
 const driverDirectory = fileURLToPath(new URL("driver", import.meta.url));
 
 /** The texts of a Go module's files, by relative path. */
 type Sources = Readonly<Record<string, string>>;
 
-interface BuiltDriver {
+export interface BuiltDriver {
   readonly binary: string;
-  /** The hash of the library's sources. */
-  readonly hash: string;
-  /** The lines that a patch adds or changes, or null if the sources are those of the release. */
-  readonly patchedLines: string | null;
-  /** The statements and blocks that a patch adds or changes. */
-  readonly statements: readonly ModuleStatement[];
+  /** The statements of this library that the other one lacks, with the numbers of their probes. */
+  readonly statements: readonly (ModuleStatement & { readonly probe: number })[];
 }
 
-/** The changed files with probes, and where each probe is (driver/changes.go). */
-interface InstrumentedPatch {
-  readonly sources: Sources;
-  readonly probes: readonly { file: string; line: number; lastLine: number }[];
+export interface BuiltLibrary {
+  /** The hash of the library's sources. */
+  readonly hash: string;
+  readonly release: BuiltDriver;
+  /** It is null if the sources are those of the release. */
+  readonly patched: BuiltDriver | null;
+  /** The lines that the patch adds or changes. */
+  readonly addedLines: string;
+  /** The fields that the patch adds to `Config`. */
+  readonly options: readonly string[];
+}
+
+/** The output of driver/inspect/main.go. */
+interface Inspection {
+  readonly released: Sources;
+  readonly patched: Sources;
+  readonly added: readonly Site[];
+  readonly removed: readonly Site[];
+  readonly options: readonly string[];
+}
+
+interface Site extends Omit<ModuleStatement, "bit"> {
+  readonly outerLines: readonly number[];
+  readonly probe: number;
+  readonly successor?: Site;
 }
 
 /**
@@ -68,36 +87,63 @@ export function downloadEtcdRaft(): string {
 }
 
 /**
- * Builds the driver, unless it is in the user's cache directory.
+ * Builds the drivers of the release and of a checkout, unless they are in the user's cache directory.
  *
  * @param directory - A checkout or fork of the library, which is not modified.
  * @throws UsageError if Go is missing, if the library has another version or a patch that the
  *   driver does not support, or if it does not compile.
  */
-export function buildEtcdDriver(directory?: string): BuiltDriver {
+export function buildEtcdLibrary(directory?: string): BuiltLibrary {
   const released = readSources(downloadEtcdRaft());
-  const release = { ...compile("etcd-library", released), patchedLines: null, statements: [] };
-  if (directory === undefined) return release;
-
-  assertSupportedVersion(directory);
-  const patched = readSources(directory);
-  if (hashSources(patched) === release.hash) return release;
+  if (directory !== undefined) assertSupportedVersion(directory);
+  const patched = directory === undefined ? released : readSources(directory);
+  const name = directory ?? "etcd-library";
+  const failure = `${name}: unsupported change to ${modulePath} 3.7`;
   const input = JSON.stringify({
     released: omitManifest(released),
     patched: omitManifest(patched),
   });
-  const failure = `${directory}: unsupported change to ${modulePath} 3.7`;
-  const output = run(failure, [release.binary, "limits"], { input });
-  const { sources, probes } = JSON.parse(output) as InstrumentedPatch;
-  const ignoredLines = mapValues(sources, listIgnoredLines);
-  const ignored = probes.filter(({ file, line }) => ignoredLines[file]!.has(line));
-  const statements = probes.flatMap(({ file, line }, i) =>
-    ignored.some((outer) => outer.file === file && outer.line <= line && line <= outer.lastLine)
-      ? []
-      : { file: join(directory, file), line, bit: 1n << BigInt(i) },
-  );
-  const patchedLines = difference(listLines(patched), listLines(released)).join("\n");
-  return { ...compile(directory, patched, sources), patchedLines, statements };
+  const inspection = JSON.parse(run(failure, ["go", "run", "./inspect"], { input })) as Inspection;
+
+  const { added, removed } = omitIgnoredSites(inspection, patched);
+  const toStatement = ({ line, feature, probe }: Site, file: string, i: number) => ({
+    file,
+    line,
+    probe,
+    bit: 1n << BigInt(i),
+    ...(feature !== undefined && { feature }),
+  });
+  const hash = hashSources(patched);
+  return {
+    hash,
+    release: {
+      binary: compile("etcd-library", { ...released, ...inspection.released }),
+      statements: removed.map((site, i) => ({
+        ...toStatement(site, join(releaseName, site.file), added.length + i),
+        isRemoved: true,
+      })),
+    },
+    patched:
+      hash === hashSources(released)
+        ? null
+        : {
+            binary: compile(name, { ...patched, ...inspection.patched }),
+            statements: added.map((site, i) => toStatement(site, join(name, site.file), i)),
+          },
+    addedLines: difference(listLines(patched), listLines(released)).join("\n"),
+    options: inspection.options,
+  };
+}
+
+/** An ignore comment exempts a statement, what that contains, and the removed code in its place. */
+function omitIgnoredSites({ added, removed }: Inspection, patched: Sources) {
+  const getIgnoredLines = memoize((file: string) => listIgnoredLines(patched[file]!));
+  const isIgnored = ({ file, line, outerLines }: Site): boolean =>
+    [line, ...outerLines].some((each) => getIgnoredLines(file).has(each));
+  return {
+    added: added.filter((site) => !isIgnored(site)),
+    removed: removed.filter(({ successor }) => successor === undefined || !isIgnored(successor)),
+  };
 }
 
 /** The library does not state its version, but 3.7 is the first that has replaced gogo/protobuf. */
@@ -113,17 +159,12 @@ function assertSupportedVersion(directory: string): void {
     throw new UsageError(`${directory}: go.mod declares another module; ${expected}.`);
 }
 
-/** Compiles the driver with a temporary copy of a library, and runs its self-test. */
-function compile(
-  name: string,
-  library: Sources,
-  instrumented: Sources = {},
-): Pick<BuiltDriver, "binary" | "hash"> {
+/** Compiles the driver with a temporary copy of a library, runs its self-test, and returns its path. */
+function compile(name: string, library: Sources): string {
   const driver = readSources(driverDirectory);
-  const hash = hashSources(library);
   const cache = resolve(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quorate");
-  const binary = join(cache, "drivers", hashSourceTexts([hash, hashSources(driver)]));
-  if (existsSync(binary)) return { binary, hash };
+  const binary = join(cache, "drivers", hashSourceTexts([library, driver].map(hashSources)));
+  if (existsSync(binary)) return binary;
 
   const cwd = createBuildDirectory(dirname(binary));
   const write = (path: string, text: string): void => {
@@ -131,7 +172,7 @@ function compile(
     writeFileSync(join(cwd, path), text);
   };
   try {
-    for (const [path, text] of Object.entries({ ...library, ...instrumented }))
+    for (const [path, text] of Object.entries(library))
       write(join("raft", path), text.replaceAll(/\bglobalRand\s*\.\s*Intn\b/g, "probeDraw"));
     for (const [path, text] of Object.entries(driver))
       write(path.replace("probe/", "raft/quorate_"), text);
@@ -141,7 +182,7 @@ function compile(
     run(`${name}: the library does not compile with the driver for 3.7`, build, { cwd });
     run(`${name}: the driver cannot save this library's state`, [join(cwd, "driver"), "verify"]);
     renameSync(join(cwd, "driver"), binary);
-    return { binary, hash };
+    return binary;
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }
@@ -154,10 +195,16 @@ function run(
   { cwd = driverDirectory, input = "" } = {},
 ): string {
   const env = { ...process.env, GO111MODULE: "on", GOWORK: "off", GOFLAGS: "", CGO_ENABLED: "0" };
-  const result = spawnSync(program!, args, { cwd, input, env, encoding: "utf8" });
+  const result = spawnSync(program!, args, {
+    cwd,
+    input,
+    env,
+    encoding: "utf8",
+    maxBuffer: Infinity,
+  });
   if (result.status === 0) return result.stdout;
   const lines = (result.error?.message ?? result.stderr).split("\n");
-  const problems = lines.filter((line) => !/^($|#|go: downloading)/.test(line));
+  const problems = lines.filter((line) => !/^($|#|go: downloading|exit status)/.test(line));
   throw new UsageError(`${failure}: ${problems.slice(0, 5).join("; ")}`);
 }
 

@@ -7,29 +7,36 @@ import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { StringDecoder } from "node:string_decoder";
 
+import { pick } from "es-toolkit";
+
+import { memoizeByObject } from "../../../model/memoize.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
+import type { RaftRules } from "../../../model/raft/rules.ts";
+import { addCoverage } from "../coverage.ts";
 import type { StepFunctionCall } from "../step-call.ts";
+import type { BuiltDriver } from "./build.ts";
 
-export type EtcdDriverRequest = Omit<StepFunctionCall, "result">;
+/** A quiet request gets no log lines. */
+export type EtcdDriverRequest = Omit<StepFunctionCall, "result"> & { readonly quiet: boolean };
 
 /** The result of a step, with the library's log lines. After a panic, `node` is meaningless. */
 export type EtcdDriverResult = Omit<RaftStepResult, "events"> & {
-  readonly lines: readonly string[];
-  /** The keys are the numbers of the probes in a patch that the step has passed. */
-  readonly ran?: Readonly<Record<string, true>>;
+  readonly lines?: readonly string[];
 };
 
-/** Computes one step, or says why it cannot. */
-export type EtcdDriver = (
-  request: EtcdDriverRequest,
-) => EtcdDriverResult | { readonly refused: string };
+type EtcdDriverResponse = EtcdDriverResult | { readonly refused: string };
+
+/** Computes each step, or says why it cannot. A step adds to the coverage when its result is taken. */
+export type EtcdDriver = (requests: readonly EtcdDriverRequest[]) => Iterable<EtcdDriverResponse>;
 
 /**
  * Starts the driver and connects to it through named pipes, which Node can read with blocking
  * calls. The driver exits when the current thread ends.
  */
-export function connectToEtcdDriver(binary: string): EtcdDriver {
+export function connectToEtcdDriver({ binary, statements }: BuiltDriver): EtcdDriver {
+  const probes = JSON.stringify(statements.map(({ probe }) => probe));
   const directory = mkdtempSync(join(tmpdir(), "quorate-pipes-"));
   const pipes = [join(directory, "requests"), join(directory, "responses")] as const;
   execFileSync("mkfifo", pipes);
@@ -37,7 +44,7 @@ export function connectToEtcdDriver(binary: string): EtcdDriver {
   // the binary cannot start, so the `openSync` calls below do not block forever. The driver is
   // detached so that it survives Ctrl-C, because an interrupted search still needs it to record
   // traces.
-  spawn("/bin/sh", ["-c", 'exec "$0" 3<"$1" 4>"$2"', binary, ...pipes], {
+  spawn("/bin/sh", ["-c", 'exec "$0" "$1" 3<"$2" 4>"$3"', binary, probes, ...pipes], {
     stdio: ["ignore", "ignore", "inherit"],
     env: { GOMAXPROCS: "1", GOGC: "800" },
     detached: true,
@@ -47,20 +54,41 @@ export function connectToEtcdDriver(binary: string): EtcdDriver {
   rmSync(directory, { recursive: true });
 
   const buffer = Buffer.alloc(1 << 16);
-  const exited = { refused: "the driver has exited" };
-  return (request) => {
+  const decoder = new StringDecoder();
+  /** Returns null if the driver has exited. */
+  function exchange(request: string): string | null {
     try {
-      writeFileSync(requests, `${JSON.stringify(request)}\n`);
+      writeFileSync(requests, request);
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === "EPIPE") return exited;
+      if ((error as NodeJS.ErrnoException).code === "EPIPE") return null;
       throw error;
     }
-    let line = "";
-    while (!line.endsWith("\n")) {
+    for (let line = ""; ;) {
       const length = readSync(responses, buffer);
-      if (length === 0) return exited;
-      line += buffer.toString("utf8", 0, length);
+      if (length === 0) return null;
+      const text = decoder.write(buffer.subarray(0, length));
+      line += text;
+      if (text.endsWith("\n")) return line;
     }
-    return JSON.parse(line) as ReturnType<EtcdDriver>;
+  }
+
+  return function* (batch) {
+    const selected = batch.map((request) => ({ ...request, rules: selectOptions(request.rules) }));
+    const line = exchange(`${JSON.stringify(selected)}\n`);
+    if (line === null) return yield* batch.map(() => ({ refused: "the driver has exited" }));
+    for (const { result, ran } of JSON.parse(line) as {
+      result: EtcdDriverResponse;
+      ran: number[];
+    }[]) {
+      for (const i of ran) addCoverage(statements[i]!.bit);
+      yield result;
+    }
   };
 }
+
+/** Returns the rules that the driver reads (`probeRules` in driver/probe/server.go). */
+const selectOptions = memoizeByObject((rules: RaftRules) => ({
+  members: rules.members.length,
+  ...pick(rules, ["electionTick", "heartbeatTick", "maxInflight", "oneEntryPerAppend"]),
+  ...pick(rules, ["checkQuorum", "preVote", "readOnly"]),
+}));

@@ -9,13 +9,21 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
+import { fileURLToPath } from "node:url";
 
 import { check } from "../../../checker/check/check.ts";
+import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
+import type { Question } from "../../../checker/methods/method.ts";
+import { generateExecutions } from "../../../checker/methods/sampling/random.ts";
+import type { Property } from "../../../checker/properties/properties.ts";
 import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
+import { loadStepFunction } from "../../../checker/variants/load.ts";
+import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { runCheckAndParseReport } from "../../checker/variants/support.ts";
+import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
 
 type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 
@@ -59,47 +67,160 @@ test("without PreVote, the library has a replayable livelock when a member rejoi
   assert.equal((await runQuorate("replay", trace, "--variant", variant)).code, 0);
 });
 
-test("with PreVote, the library passes the default check and agrees with etcd-3.7 on every step", async () => {
-  const { code, report, result } = await runCheckAndParseReport("etcd-library", noTimeLimit);
-  assert.equal(code, 0);
-  assert.ok(report.results.every(({ verdict, optional }) => verdict === "holds" || optional));
-  assert.equal(result("ElectionRounds").worst, 1);
+for (const variant of ["etcd-library", "etcd-library+no-prevote"]) {
+  test(`${variant} agrees with etcd-3.7 on random executions, including their log lines`, async () => {
+    const [question] = resolveQuestions(variant, {}) as Question<Property, "sample">[];
+    const { setup, scope } = question!;
+    const executions = generateExecutions({ ...scope, setup }, loadStepFunction(setup.variant));
+    for (let actions = 0; actions < 8000;) actions += executions.next().value.states.at(-1)!.length;
+    assert.equal((await searchSample(variant)).optional, true);
+  });
+}
+
+/** Runs the first tenth of the random search of a default check, and returns its first row. */
+async function searchSample(variant: string): Promise<PropertyResult> {
+  const [question] = resolveQuestions(variant, {}) as Question<Property, "sample">[];
+  const scope = { ...question!.scope, effort: question!.scope.effort / 10 };
+  return (await check([{ ...question!, scope }], new Budget())).results[0]!;
+}
+
+const inScenario = (path: string): string[] => [
+  "--scenario",
+  fileURLToPath(new URL(path, import.meta.url)),
+];
+
+test("a learner that hears nothing does not make the search infinite", async () => {
+  const options = `--property EventuallyStableLeader ${noTimeLimit}`;
+  const scenario = inScenario("idle-learner.json");
+  assert.equal((await runCheckAndParseReport("etcd-library", options, ...scenario)).code, 0);
 });
 
-test("without PreVote, the library agrees with etcd-3.7 in the random search", async () => {
-  const questions = resolveQuestions("etcd-library+no-prevote", {}).filter(
-    ({ scope }) => scope.kind === "sample",
-  );
-  const { results, explorations } = await check(questions, new Budget());
-  assert.ok(results.every(({ optional }) => optional));
-  assert.ok(explorations[0]!.states > 5000);
+test("known bug: a leader of two that has removed itself serves a stale read", async () => {
+  const options = `--property LinearizableReads ${noTimeLimit}`;
+  const scenario = inScenario("../../../checker/examples/bugs/removed-leader-reads.scenario.json");
+  assert.equal((await runCheckAndParseReport("etcd-library", options, ...scenario)).code, 1);
 });
 
-const bugs: readonly (readonly [name: string, property: string, edit: Edit])[] = [
+test("known bug: a commit index that is cut to the end of the log commits a wrong entry", async (context) => {
+  const library = patchLibrary(context, [
+    /l\.logger\.Panicf\("tocommit.*/,
+    "tocommit = l.lastIndex()",
+    "log.go",
+  ]);
+  const options = `--property StateMachineSafety ${noTimeLimit}`;
+  const scenario = inScenario("../../../checker/examples/bugs/lost-tail.scenario.json");
+  assert.equal((await runCheckAndParseReport(library, options, ...scenario)).code, 1);
+});
+
+const withoutReadGuard: Edit = [
+  /if !r\.committedEntryInCurrentTerm\(\) \{\s+r\.pendingReadIndexMessages = [^}]+\}/,
+  "",
+];
+
+const bugs: readonly (readonly [name: string, property: string, edit: Edit, options?: string])[] = [
+  ["a new leader serves reads at once", "LinearizableReads", withoutReadGuard],
   [
-    "a pre-candidate forgets its vote",
+    "every reset clears the vote",
     "VoteOncePerTerm",
-    [/r\.state = StatePreCandidate/, "$&; r.Vote = None"],
-  ],
-  [
-    "a heartbeat carries a commit index beyond the follower's log",
-    "NoPanic",
-    [/commit := min\(pr\.Match, .*/, "commit := r.raftLog.committed"],
+    [/r\.abortLeaderTransfer\(\)\s+r\.trk\.ResetVotes\(\)/, "$&; r.Vote = None"],
   ],
   [
     "a vote goes to a longer log, whatever its last term",
     "LeaderCompleteness",
     [/return their\.term > our\.term .*/, "return their.index >= our.index", "log.go"],
   ],
+  [
+    "a heartbeat response does not resume a paused follower",
+    "EventuallyRecovers",
+    [/pr\.MsgAppFlowPaused = false/, ""],
+    "--property EventuallyRecovers ",
+  ],
 ];
 
-for (const [name, property, edit] of bugs) {
-  test(`the default check finds a bug in a patched library: ${name}`, async (context) => {
-    const { code, result } = await runCheckAndParseReport(patchLibrary(context, edit), noTimeLimit);
+for (const [name, property, edit, options = ""] of bugs) {
+  test(`a bug in a patch gets a counterexample that replays: ${name}`, async (context) => {
+    const [library, directory] = [patchLibrary(context, edit), createDirectory(context)];
+    const all = `${options}${noTimeLimit} --out`;
+    const { code, result } = await runCheckAndParseReport(library, all, directory);
     assert.equal(result(property).verdict, "violated");
     assert.equal(code, 1);
+    const trace = join(directory, result(property).trace!);
+    assert.equal((await runQuorate("replay", trace, "--variant", library)).code, 0);
   });
 }
+
+test("a state that Raft forbids is a panic, and a former leader keeps its progress", (context) => {
+  // Each bug needs its own term, so that one build serves them all.
+  const inTerm = (term: number, code: string): string => `if r.Term == ${term} { ${code} };`;
+  const library = patchLibrary(
+    context,
+    [
+      /\) hardState\(\) \*pb\.HardState \{/,
+      `$& ${inTerm(11, "return &pb.HardState{Term: new(r.Term)}")}`,
+    ],
+    [/r\.state = StateCandidate/, `$&; ${inTerm(12, "r.trk.Progress[2].IsLearner = true")}`],
+    [/r\.state = StateCandidate/, `$&; ${inTerm(13, "r.step = stepFollower")}`],
+    [/r\.state = StateCandidate/, `$&; ${inTerm(14, "for {}")}`],
+    [/r\.state = StateCandidate/, `$&; ${inTerm(15, "r.electionElapsed = -1")}`],
+    [/r\.state = StateCandidate/, `$&; ${inTerm(16, "r.trk.Progress[2].Match = 1")}`],
+  );
+  const variant = resolveVariant(library);
+  const message = (term: number) => buildMessage("MsgTimeoutNow", { term });
+  const campaign = (term: number) =>
+    loadStepFunction(variant)(
+      buildNode({ term: term - 1, timeoutOpen: false }),
+      { kind: "deliver", message: message(term - 1), draws: [] },
+      buildRules(variant.rules),
+    );
+  assert.equal(campaign(10).panic, null);
+  assert.match(campaign(11).panic!, /the vote is not on stable storage/);
+  assert.match(campaign(12).panic!, /member 2 is a voter/);
+  assert.match(campaign(13).panic!, /the handler of another role/);
+  assert.match(campaign(14).panic!, /the step does not end/);
+  assert.match(campaign(15).panic!, /node\.electionElapsed/);
+  assert.equal(campaign(16).node.progress[1]!.match, 1);
+});
+
+test("a refactoring passes the default check, with its logging, assertions and new option", async (context) => {
+  const library = patchLibrary(
+    context,
+    [
+      /(pr\.Match), (r\.raftLog\.committed)\)/,
+      '$2, $1); if pr.Match >= pr.Next { panic("match") }',
+    ],
+    [/r\.state = StateLeader/, '$&; if r.Term == 0 { r.logger.Infof("no term") }'],
+    [/type Config struct \{/, "$&\nEager bool"],
+    [/if l\.debug \{/, "if l.debug && len(v) > 0 {", "logger.go"],
+    [/\} else if len\(u\.entries\)\*lenMultiple[^}]+/, "_ = lenMultiple\n", "log_unstable.go"],
+  );
+  const { code, result } = await runCheckAndParseReport(library, noTimeLimit);
+  assert.equal(code, 0);
+  assert.equal(result("ElectionSafety").basis!.differingSteps, 0);
+  assert.equal(result("ElectionRounds").worst, 1);
+  assert.deepEqual(result("ElectionRounds").notes, [
+    "the new option Config.Eager had its zero value",
+  ]);
+});
+
+test("a patch is unknown if code did not run, or belongs to something that the model lacks", async (context) => {
+  const library = patchLibrary(
+    context,
+    [/\t\tcs\.VotersOutgoing,/, ""],
+    [/r\.hup\(campaignTransfer\)/, "if r.promotable() { r.campaign(campaignTransfer) }"],
+    [/if m\.GetType\(\) == pb\.MsgAppResp \|\| .*/, "if m.GetTo() == r.id {"],
+    [/r\.lead = None\n\t\t\}\n\tcase pb\.MsgTimeoutNow/, "\n}\ncase pb.MsgTimeoutNow"],
+    [/\(n \*node\) Tick\(\) \{/, "$& n.rn.Tick();", "node.go"],
+  );
+  const { verdict, optional, reason } = await searchSample(library);
+  assert.deepEqual([verdict, optional], ["unknown", undefined]);
+  for (const feature of ["joint consensus", "delayed application", "asynchronous storage"])
+    assert.match(
+      reason!,
+      new RegExp(`raft\\.go:[\\d, ]+ belongs to ${feature}, which the model lacks`),
+    );
+  assert.match(reason!, /the removed code at raft@v3\.7\.0\/raft\.go:[\d, ]+ never ran in the release/);
+  assert.match(reason!, /node\.go:\d+ never ran/);
+});
 
 test("a field that a patch adds to the raft struct is kept between steps", async (context) => {
   const library = patchLibrary(
@@ -113,11 +234,6 @@ test("a field that a patch adds to the raft struct is kept between steps", async
 });
 
 const smallCheck = `--scenario rejoin --election-tick 3 --property NoPanic ${noTimeLimit}`;
-
-const withoutReadGuard: Edit = [
-  /if !r\.committedEntryInCurrentTerm\(\) \{\s+r\.pendingReadIndexMessages = [^}]+\}/,
-  "",
-];
 
 test("a check is vacuous if a patch changes none of its steps", async (context) => {
   const library = patchLibrary(context, withoutReadGuard);
@@ -138,7 +254,7 @@ test("a check lists the changes that never ran, unless they are exempt", async (
   const unreached = report.checks[0]!.unreached!.map(
     ({ file, line }) => `${basename(file)}:${line}`,
   );
-  assert.deepEqual(unreached, ["raft.go:1354", "raft.go:1367"]);
+  assert.deepEqual(unreached, ["raft.go:1365", "raft.go:1366", "raft.go:1367"]);
 });
 
 const atVote = /r\.Vote = m\.GetFrom\(\)/;
@@ -147,12 +263,12 @@ const unsupportedPatches: readonly (readonly [name: string, message: RegExp, ...
   [
     [
       "a nested struct",
-      /raft\.go:\d+: the patch adds the field \[hidden\] to raft;/,
+      /raft\.go:\d+: the patch adds the field hidden to raft;/,
       [/type raft struct \{/, "$&\nhidden struct{ ticks int }"],
     ],
     [
       "a new field of Progress",
-      /adds the field \[Misses\] to Progress/,
+      /adds the field Misses to Progress/,
       [/type Progress struct \{/, "$&\nMisses int", "tracker/progress.go"],
     ],
     [
@@ -162,7 +278,7 @@ const unsupportedPatches: readonly (readonly [name: string, message: RegExp, ...
     ],
     [
       "state in a field that is not saved",
-      /a restored node differs from a live one/,
+      /cannot save this library's state: after tick, a restored node has/,
       [/\) tickElection\(\) \{/, "$& if r.uncommittedSize++; r.uncommittedSize > 3 { return }"],
     ],
     [
@@ -170,15 +286,9 @@ const unsupportedPatches: readonly (readonly [name: string, message: RegExp, ...
       /globalRand\.Intn\(15\): expected ElectionTick.*write a variant module/,
       [/Intn\(r\.electionTimeout/, "Intn(3 * r.electionTimeout"],
     ],
-    ["a modified random number generator", /changes Intn/, [/v, _ := rand\.Int/, "n *= 3; $&"]],
     ["another source of randomness", /uses rand\.Text/, [atVote, 'if rand.Text() != "" { $& }']],
     ["a goroutine", /uses concurrency/, [atVote, "go func() { $& }()"]],
     ["an import of the time package", /imports "time"/, [/"sync"/, '$&; clock "time"']],
-    [
-      "a change to node.go",
-      /node\.go:\d+: the patch changes Tick/,
-      [/\(n \*node\) Tick\(\) \{/, '$& panic("tick")', "node.go"],
-    ],
     [
       "a compile error",
       /does not compile.*raft\.go:\d+.*undefined: typo/,

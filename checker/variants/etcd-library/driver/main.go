@@ -1,9 +1,9 @@
-// The driver computes steps of etcd's raft library. It reads one JSON request per line from file
-// descriptor 3 and writes one response per line to descriptor 4, so that the library's own output
-// cannot corrupt the responses. It keeps no state between requests.
+// The driver computes steps of etcd's raft library. It reads JSON arrays of requests from file
+// descriptor 3 and writes a line of responses for each to descriptor 4, so that the library's own
+// output cannot corrupt them. No request affects a later one. The only argument is a JSON array of
+// the probes to report, or "verify" for the self-test in probe/verify.go.
 //
-// ../build.ts compiles it against a copy of the library to which the files in probe/ are added. It
-// also runs `driver limits` (limits.go) and `driver verify` (probe/verify.go) on a patched library.
+// ../build.ts compiles it against a copy of the library to which the files in probe/ are added.
 package main
 
 import (
@@ -11,29 +11,19 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"time"
 
 	"go.etcd.io/raft/v3"
 	ran "go.etcd.io/raft/v3/quorate_ran"
 )
 
-// maxWait is the time limit of one request. Without it, the client would hang if a patched library
-// entered an infinite loop.
-const maxWait = time.Minute
-
-var watchdog = time.AfterFunc(maxWait, func() {
-	exitOnError(fmt.Errorf("the library did not return within %v", maxWait))
-})
-
 func main() {
-	switch os.Args[len(os.Args)-1] {
-	case "limits":
-		exitOnError(checkLimits(os.Stdin, os.Stdout))
-	case "verify":
+	if os.Args[1] == "verify" {
 		exitOnError(raft.ProbeVerify())
-	default:
-		serve(os.NewFile(3, "requests"), os.NewFile(4, "responses"))
+		return
 	}
+	var probes []int
+	exitOnError(json.Unmarshal([]byte(os.Args[1]), &probes))
+	serve(os.NewFile(3, "requests"), os.NewFile(4, "responses"), probes)
 }
 
 func exitOnError(err error) {
@@ -43,21 +33,27 @@ func exitOnError(err error) {
 	}
 }
 
+type response struct {
+	Result any `json:"result"`
+	// Ran has the positions of the probes that the step has passed.
+	Ran []int `json:"ran"`
+}
+
 // serve answers requests until the client closes either pipe.
-func serve(in io.Reader, out io.Writer) {
+func serve(in io.Reader, out io.Writer, probes []int) {
 	decoder, encoder := json.NewDecoder(in), json.NewEncoder(out)
 	for {
-		watchdog.Stop()
-		var request raft.ProbeRequest
-		err := decoder.Decode(&request)
+		var requests []raft.ProbeRequest
+		err := decoder.Decode(&requests)
 		if err == io.EOF {
 			return
 		}
 		exitOnError(err)
-		watchdog.Reset(maxWait)
-		result := raft.ProbeStep(request)
-		result.Ran = ran.Probes
-		if encoder.Encode(result) != nil {
+		responses := make([]response, len(requests))
+		for i, request := range requests {
+			responses[i] = response{raft.ProbeStep(request), ran.ListPassed(probes)}
+		}
+		if encoder.Encode(responses) != nil {
 			return
 		}
 	}

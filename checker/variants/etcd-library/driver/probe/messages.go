@@ -49,22 +49,26 @@ type probeRun struct {
 
 var probePayload = []byte("x")
 
-func probeDecodeEntry(term, index uint64, change *probeChange) *pb.Entry {
-	if change == nil {
-		return &pb.Entry{Term: &term, Index: &index, Data: probePayload}
-	}
-	data, err := proto.Marshal(change.decode())
-	probeCheck(err)
-	return &pb.Entry{Term: &term, Index: &index, Type: pb.EntryConfChange.Enum(), Data: data}
-}
-
 // probeDecodeEntries expands runs that begin after the given index.
 func probeDecodeEntries(runs []probeRun, after uint64) (entries []*pb.Entry) {
 	for _, run := range runs {
-		for index := after + 1; index < run.Last; index++ {
-			entries = append(entries, probeDecodeEntry(run.Term, index, nil))
+		// A forwarded proposal has one entry, which has no index.
+		first := min(after+1, run.Last)
+		// One allocation for the whole run keeps long logs cheap.
+		slots := make([]struct {
+			entry pb.Entry
+			index uint64
+		}, run.Last-first+1)
+		for i := range slots {
+			entry := &slots[i].entry
+			slots[i].index, entry.Term, entry.Index, entry.Data = first+uint64(i), &run.Term, &slots[i].index, probePayload
+			entries = append(entries, entry)
 		}
-		entries, after = append(entries, probeDecodeEntry(run.Term, run.Last, run.Change)), run.Last
+		if after = run.Last; run.Change != nil {
+			data, err := proto.Marshal(run.Change.decode())
+			probeCheck(err)
+			entries[len(entries)-1].Type, entries[len(entries)-1].Data = pb.EntryConfChange.Enum(), data
+		}
 	}
 	return entries
 }
@@ -84,7 +88,10 @@ func probeEncodeEntries(entries []*pb.Entry) []probeRun {
 }
 
 func (s *probeServer) decodeSnapshot(point probeRun) *pb.Snapshot {
-	conf := &pb.ConfState{Voters: s.rules.Members}
+	conf := &pb.ConfState{}
+	for id := range s.rules.Members {
+		conf.Voters = append(conf.Voters, id+1)
+	}
 	if point.Membership != nil {
 		conf = &pb.ConfState{Voters: point.Membership.Voters, Learners: point.Membership.Learners}
 	}
@@ -146,6 +153,8 @@ func (s *probeServer) encodeMessage(m *pb.Message) probeMessage {
 		Entries: probeEncodeEntries(m.GetEntries()), Context: string(m.GetContext()),
 	}
 	switch m.GetType() {
+	case pb.MsgApp:
+		probeCheckAppend(m)
 	case pb.MsgReadIndex, pb.MsgReadIndexResp:
 		encoded.Context = string(m.GetEntries()[0].GetData())
 	case pb.MsgHeartbeat, pb.MsgHeartbeatResp:

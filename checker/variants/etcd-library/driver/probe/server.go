@@ -16,6 +16,8 @@ type ProbeRequest struct {
 	Node  probeNode
 	Input probeInput
 	Rules probeRules
+	// Quiet omits the log lines, which take half the time of a step.
+	Quiet bool
 }
 
 type probeInput struct {
@@ -28,7 +30,8 @@ type probeInput struct {
 }
 
 type probeRules struct {
-	Members                                  []uint64
+	// Members is the number of members. Their IDs begin at 1.
+	Members                                  uint64
 	ElectionTick, HeartbeatTick, MaxInflight int
 	CheckQuorum, PreVote, OneEntryPerAppend  bool
 	ReadOnly                                 string
@@ -38,12 +41,11 @@ type probeRules struct {
 type probeResult struct {
 	Node       probeNode        `json:"node"`
 	Sent       []probeMessage   `json:"sent"`
-	Lines      []string         `json:"lines"`
+	Lines      []string         `json:"lines,omitempty"`
 	Drawn      int              `json:"drawn"`
 	Error      *string          `json:"error"`
 	Panic      *string          `json:"panic"`
 	ReadStates []map[string]any `json:"readStates,omitempty"`
-	Ran        map[int]bool     `json:"ran,omitempty"`
 	// Refused says why the driver could not compute the step. The other fields are then meaningless.
 	Refused string `json:"refused,omitempty"`
 }
@@ -53,6 +55,7 @@ type probeServer struct {
 	*MemoryStorage
 	raw              *RawNode
 	rules            probeRules
+	isQuiet          bool
 	tracksMembership bool
 	applied          uint64
 	draws            []int
@@ -63,34 +66,38 @@ type probeServer struct {
 var probeCurrent *probeServer
 
 // ProbeStep restores a node and passes one input to it.
-func ProbeStep(request ProbeRequest) (result probeResult) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			result.Refused = fmt.Sprint("cannot restore the node: ", cause)
-		}
-	}()
-	return probeRestore(request.Node, request.Rules).run(request.Input)
+func ProbeStep(request ProbeRequest) probeResult {
+	s := &probeServer{rules: request.Rules, isQuiet: request.Quiet}
+	return s.run(&request.Node, request.Input)
 }
 
-func (s *probeServer) run(input probeInput) (result probeResult) {
-	clear(ran.Probes)
-	probeCurrent, s.draws = s, input.Draws
-	s.result = probeResult{Sent: []probeMessage{}, Lines: []string{}}
+// run passes an input to the server's node, after it has restored that node if one is given.
+func (s *probeServer) run(node *probeNode, input probeInput) (result probeResult) {
+	probeCurrent = s
 	defer func() {
 		if cause := recover(); cause != nil {
 			s.result.Panic, s.result.Sent = new(fmt.Sprint(cause)), []probeMessage{}
 		}
 		result = s.result
 	}()
+	if ran.BeginStep(); node != nil {
+		s.restore(*node)
+	}
+	ran.BeginStep()
+	s.draws, s.result = input.Draws, probeResult{Sent: []probeMessage{}, Refused: s.result.Refused}
 	// The run loop in node.go silently drops responses from unknown peers.
 	if err := s.handle(input); err != nil && err != ErrStepPeerNotFound {
 		s.result.Error = new(err.Error())
 	}
 	for s.raw.HasReady() {
 		ready := s.raw.Ready()
+		s.checkSync(ready)
 		s.store(ready.Snapshot, ready.HardState, ready.Entries)
 		for _, m := range ready.Messages {
-			s.result.Sent = append(s.result.Sent, s.encodeMessage(m))
+			// Like etcd's transport, drop a message that is addressed to nobody.
+			if m.GetTo() != None {
+				s.result.Sent = append(s.result.Sent, s.encodeMessage(m))
+			}
 		}
 		for _, read := range ready.ReadStates {
 			s.result.ReadStates = append(s.result.ReadStates, map[string]any{"context": string(read.RequestCtx), "index": read.Index})
@@ -99,6 +106,8 @@ func (s *probeServer) run(input probeInput) (result probeResult) {
 		s.raw.Advance(ready)
 	}
 	s.result.Node = s.save()
+	s.checkDurability()
+	s.checkRoles(s.result.Node)
 	return
 }
 
@@ -195,8 +204,13 @@ func probeCheck(err error) {
 	}
 }
 
-func (s *probeServer) Info(v ...any)               { s.result.Lines = append(s.result.Lines, fmt.Sprint(v...)) }
-func (s *probeServer) Infof(f string, v ...any)    { s.Info(fmt.Sprintf(f, v...)) }
+func (s *probeServer) Infof(format string, v ...any) {
+	if !s.isQuiet {
+		s.result.Lines = append(s.result.Lines, fmt.Sprintf(format, v...))
+	}
+}
+
+func (s *probeServer) Info(v ...any)               { s.Infof("%s", fmt.Sprint(v...)) }
 func (s *probeServer) Debug(v ...any)              { s.Info(v...) }
 func (s *probeServer) Debugf(f string, v ...any)   { s.Infof(f, v...) }
 func (s *probeServer) Warning(v ...any)            { s.Info(v...) }

@@ -105,7 +105,7 @@ func (s *probeServer) save() probeNode {
 		ElectionElapsed: r.electionElapsed, HeartbeatElapsed: r.heartbeatElapsed, Timeout: r.randomizedElectionTimeout,
 		LeadTransferee: r.leadTransferee, PendingConfIndex: r.pendingConfIndex, Commit: r.raftLog.committed,
 		Log:   probeLog{s.encodeSnapshot(s.snapshot), probeEncodeEntries(r.raftLog.allEntries())},
-		Votes: []probeVote{}, Progress: []probeProgress{}, Reads: probeSaveReads(r), Own: map[string]json.RawMessage{},
+		Votes: []probeVote{}, Progress: []probeProgress{}, Reads: probeSaveReads(r), Own: make(map[string]json.RawMessage, len(probeAddedFields)),
 	}
 	if s.tracksMembership {
 		node.Applied = new(r.raftLog.applied)
@@ -113,7 +113,7 @@ func (s *probeServer) save() probeNode {
 	for _, from := range slices.Sorted(maps.Keys(r.trk.Votes)) {
 		node.Votes = append(node.Votes, probeVote{from, r.trk.Votes[from]})
 	}
-	if r.state == StateLeader {
+	if r.state == StateLeader || probeHasStaleProgress(r) {
 		r.trk.Visit(func(id uint64, pr *tracker.Progress) {
 			node.Progress = append(node.Progress, probeSaveProgress(id, pr))
 		})
@@ -124,13 +124,22 @@ func (s *probeServer) save() probeNode {
 	return node
 }
 
-func probeSaveProgress(id uint64, pr *tracker.Progress) probeProgress {
-	// Inflights does not export its contents, so free a copy one index at a time.
-	window, inflights := pr.Inflights.Clone(), []uint64{}
-	for last := pr.Match; window.Count() > 0; last++ {
-		for window.FreeLE(last); len(inflights)+window.Count() < pr.Inflights.Count(); {
-			inflights = append(inflights, last)
+// probeHasStaleProgress tests whether a former leader still tracks a peer. The release never does.
+func probeHasStaleProgress(r *raft) bool {
+	for id, pr := range r.trk.Progress {
+		if id != r.id && (pr.Match > 0 || pr.State != tracker.StateProbe || pr.MsgAppFlowPaused) {
+			return true
 		}
+	}
+	return false
+}
+
+func probeSaveProgress(id uint64, pr *tracker.Progress) probeProgress {
+	// The tracker package exports neither the ring buffer of Inflights nor sentCommit.
+	window, inflights := reflect.ValueOf(pr.Inflights).Elem(), []uint64{}
+	for i := range pr.Inflights.Count() {
+		buffer, start := window.FieldByName("buffer"), int(window.FieldByName("start").Int())
+		inflights = append(inflights, buffer.Index((start+i)%buffer.Len()).FieldByName("index").Uint())
 	}
 	sentCommit := reflect.ValueOf(pr).Elem().FieldByName("sentCommit").Uint()
 	return probeProgress{id, pr.Match, pr.Next, probeProgressStates[pr.State], pr.MsgAppFlowPaused, pr.RecentActive, inflights, sentCommit, pr.PendingSnapshot}
@@ -159,22 +168,95 @@ func probeSaveReads(r *raft) *probeReads {
 	return reads
 }
 
-func probeRestore(node probeNode, rules probeRules) *probeServer {
-	s := &probeServer{MemoryStorage: NewMemoryStorage(), rules: rules, tracksMembership: node.Applied != nil}
-	probeCurrent = s
-	entries := probeDecodeEntries(node.Log.Runs, node.Log.Base.Last)
-	s.store(s.decodeSnapshot(node.Log.Base), &pb.HardState{Term: &node.Term, Vote: &node.Vote, Commit: &node.Commit}, entries)
-	s.start(node.ID, node.Commit)
-	s.apply(entries[:node.Commit-node.Log.Base.Last])
+// These are the standings of a member.
+const (
+	probeAbsent = iota
+	probeVoter
+	probeLearner
+)
 
-	r := s.raw.raft
+var probeStandingNames = []string{"absent", "a voter", "a learner"}
+
+// listStandings returns the standing of each ID after the committed membership changes.
+func (node probeNode) listStandings(members uint64) []int {
+	membership := node.Log.Base.Membership
+	standings := make([]int, members+1)
+	for id := uint64(1); id <= members; id++ {
+		if membership == nil || slices.Contains(membership.Voters, id) {
+			standings[id] = probeVoter
+		} else if slices.Contains(membership.Learners, id) {
+			standings[id] = probeLearner
+		}
+	}
+	for _, run := range node.Log.Runs {
+		if run.Change != nil && run.Last <= node.Commit {
+			standings[run.Change.Member] = slices.Index([]string{"remove", "addVoter", "addLearner"}, run.Change.Kind)
+		}
+	}
+	return standings
+}
+
+// probeTemplates has a new node for each set of rules. Copying it is much faster than NewRawNode.
+var probeTemplates = map[probeRules]*RawNode{}
+
+// restore sets every field that a step can change, so that no bug of a patch distorts the state.
+func (s *probeServer) restore(node probeNode) {
+	s.MemoryStorage, s.tracksMembership = NewMemoryStorage(), node.Applied != nil
+	if probeTemplates[s.rules] == nil {
+		s.start(node.ID, 0)
+		probeTemplates[s.rules] = s.raw
+	}
+	base := node.Log.Base
+	s.hardState, s.snapshot = &pb.HardState{Term: &node.Term, Vote: &node.Vote, Commit: &node.Commit}, s.decodeSnapshot(base)
+	s.ents = append([]*pb.Entry{{Term: &base.Term, Index: &base.Last}}, probeDecodeEntries(node.Log.Runs, base.Last)...)
+	// In an initial state, the fields that a patch adds have the values of a restart.
+	if s.raw = probeTemplates[s.rules]; len(probeAddedFields) > 0 && node.Own == nil {
+		s.start(node.ID, node.Commit)
+	}
+
+	r := new(*s.raw.raft)
+	s.raw, s.applied = new(*s.raw), node.Commit
+	r.id, r.Term, r.Vote, r.logger, r.readOnly = node.ID, node.Term, node.Vote, s, newReadOnly(r.readOnly.option)
+	r.raftLog = newLog(s, s)
+	r.raftLog.committed, r.raftLog.applying, r.raftLog.applied = node.Commit, node.Commit, node.Commit
 	r.state, r.lead, r.leadTransferee = StateType(slices.Index(probeRoles, node.Role)), node.Lead, node.LeadTransferee
 	r.electionElapsed, r.heartbeatElapsed, r.randomizedElectionTimeout = node.ElectionElapsed, node.HeartbeatElapsed, node.Timeout
 	r.pendingConfIndex = node.PendingConfIndex
-	if r.state == StateLeader {
-		r.step, r.tick = stepLeader, r.tickHeartbeat
-	} else if r.state != StateFollower {
-		r.step = stepCandidate
+	if r.step, r.tick = probeHandlers[r.state], r.tickElection; r.state == StateLeader {
+		r.tick = r.tickHeartbeat
+	}
+	s.raw.raft, s.raw.prevSoftSt, s.raw.prevHardSt = r, new(r.softState()), r.hardState()
+	s.restoreTracker(node)
+	if node.Reads != nil {
+		s.restoreReads(*node.Reads)
+	}
+	for _, field := range probeAddedFields {
+		if text, ok := node.Own[field.Name]; ok {
+			probeCheck(json.Unmarshal(text, probeField(r, field)))
+		}
+	}
+}
+
+func (s *probeServer) restoreTracker(node probeNode) {
+	r := s.raw.raft
+	r.trk = tracker.MakeProgressTracker(r.trk.MaxInflight, r.trk.MaxInflightBytes)
+	for i, standing := range node.listStandings(s.rules.Members) {
+		id := uint64(i)
+		if standing == probeAbsent {
+			continue
+		} else if standing == probeVoter {
+			r.trk.Voters[0][id] = struct{}{}
+		} else if r.trk.Learners == nil {
+			r.trk.Learners = map[uint64]struct{}{id: {}}
+		} else {
+			r.trk.Learners[id] = struct{}{}
+		}
+		inflights := tracker.NewInflights(r.trk.MaxInflight, r.trk.MaxInflightBytes)
+		r.trk.Progress[id] = &tracker.Progress{Next: s.lastIndex() + 1, Inflights: inflights, IsLearner: standing == probeLearner}
+	}
+	_, r.isLearner = r.trk.Learners[r.id]
+	if own := r.trk.Progress[r.id]; own != nil {
+		own.Match = s.lastIndex()
 	}
 	for _, vote := range node.Votes {
 		r.trk.Votes[vote.From] = vote.Granted
@@ -190,15 +272,6 @@ func probeRestore(node probeNode, rules probeRules) *probeServer {
 			pr.Inflights.Add(last, 0)
 		}
 	}
-	if node.Reads != nil {
-		s.restoreReads(*node.Reads)
-	}
-	for _, field := range probeAddedFields {
-		if text, ok := node.Own[field.Name]; ok {
-			probeCheck(json.Unmarshal(text, probeField(r, field)))
-		}
-	}
-	return s
 }
 
 func (s *probeServer) restoreReads(reads probeReads) {

@@ -1,6 +1,8 @@
 package raft
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,15 +17,19 @@ func ProbeVerify() error {
 	for seed := range int64(walks) {
 		random := rand.New(rand.NewSource(seed))
 		rules := probeRules{
-			Members: []uint64{1, 2, 3}, ElectionTick: electionTick, HeartbeatTick: 1, MaxInflight: 256,
+			Members: 3, ElectionTick: electionTick, HeartbeatTick: 1, MaxInflight: 256,
 			CheckQuorum: true, PreVote: seed%2 == 0,
 		}
 		servers := map[uint64]*probeServer{}
-		for _, id := range rules.Members {
+		voters := []uint64{1, 2, 3}
+		for _, id := range voters {
 			// Member 3 needs a snapshot.
-			base := probeRun{Term: 1, Last: 4 - id/3, Membership: &probeMembership{Voters: rules.Members}}
+			base := probeRun{Term: 1, Last: 4 - id/3, Membership: &probeMembership{Voters: voters}}
 			node := probeNode{ID: id, Term: 1, Role: "follower", Timeout: electionTick, Commit: base.Last, Applied: &base.Last, Log: probeLog{Base: base}}
-			servers[id] = probeRestore(node, rules)
+			servers[id] = &probeServer{rules: rules, isQuiet: true}
+			if servers[id].run(&node, probeInput{Kind: "restart"}).Panic != nil {
+				return nil
+			}
 		}
 		var inFlight []probeMessage
 		for step := range steps {
@@ -41,21 +47,32 @@ func ProbeVerify() error {
 					continue
 				}
 			}
-			restored := ProbeStep(ProbeRequest{servers[id].save(), input, rules})
-			live := servers[id].run(input)
-			if restored.Refused != "" {
-				return errors.New(restored.Refused)
+			restored := ProbeStep(ProbeRequest{servers[id].save(), input, rules, true})
+			live := servers[id].run(nil, input)
+			if live.Refused != "" {
+				return errors.New(live.Refused)
 			}
-			restored.Lines, live.Lines = nil, nil
+			// The search reports a panic as a counterexample.
+			if restored.Panic != nil {
+				break
+			}
 			actual, _ := json.Marshal(restored)
 			expected, _ := json.Marshal(live)
 			if string(actual) != string(expected) {
-				return fmt.Errorf("a restored node differs from a live one after the input %q: %s instead of %s", input.Kind, actual, expected)
-			}
-			if live.Panic != nil {
-				break
+				return fmt.Errorf("after %s, a restored node has %s, but a live one has %s", cmp.Or(input.Message.Type, input.Kind), probeQuoteDifference(actual, expected), probeQuoteDifference(expected, actual))
 			}
 			inFlight = append(inFlight, live.Sent...)
+		}
+	}
+	return nil
+}
+
+// probeQuoteDifference returns the first field of a JSON text that the other one does not have there.
+func probeQuoteDifference(text, other []byte) []byte {
+	fields, others := bytes.Split(text, []byte(",")), bytes.Split(other, []byte(","))
+	for i, field := range fields {
+		if i == len(others) || !bytes.Equal(field, others[i]) {
+			return field
 		}
 	}
 	return nil

@@ -1,0 +1,60 @@
+// A restored node takes its storage, its membership and its handlers from the model's state, which
+// would repair a patch that breaks them. This file finds such a bug in the step that causes it. The
+// step then ends in a panic, so the search reports it as a counterexample.
+
+package raft
+
+import (
+	"fmt"
+	"reflect"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// probeHandlers is indexed by StateType.
+var probeHandlers = []stepFunc{stepFollower, stepCandidate, stepLeader, stepCandidate}
+
+func probeForbid(isForbidden bool, problem string) {
+	if isForbidden {
+		panic("forbidden state: " + problem)
+	}
+}
+
+// checkDurability tests that Ready has asked to store what Raft needs on stable storage (Figure 2).
+func (s *probeServer) checkDurability() {
+	r := s.raw.raft
+	probeForbid(r.Term > s.hardState.GetTerm(), "the term is not on stable storage")
+	probeForbid(r.Vote != None && r.Vote != s.hardState.GetVote(), "the vote is not on stable storage")
+	probeForbid(len(r.raftLog.unstable.entries) > 0, "entries are not on stable storage")
+}
+
+func (s *probeServer) checkSync(ready Ready) {
+	isChanged := ready.HardState != nil && (ready.GetTerm() > s.hardState.GetTerm() || ready.GetVote() != None && ready.GetVote() != s.hardState.GetVote())
+	probeForbid(!ready.MustSync && (isChanged || len(ready.Entries) > 0), "a term, a vote or an entry is written without MustSync")
+}
+
+// checkRoles compares what the library believes about each member with the committed log.
+func (s *probeServer) checkRoles(node probeNode) {
+	r, standings := s.raw.raft, node.listStandings(s.rules.Members)
+	for id := uint64(1); id <= s.rules.Members; id++ {
+		pr := r.trk.Progress[id]
+		_, isVoter := r.trk.Voters[0][id]
+		_, isLearner := r.trk.Learners[id]
+		isRight := isVoter == (standings[id] == probeVoter) && isLearner == (standings[id] == probeLearner) &&
+			(pr != nil) == (isVoter || isLearner) && (pr == nil || pr.IsLearner == isLearner)
+		if !isRight {
+			panic(fmt.Sprintf("forbidden state: the tracker disagrees with the log, in which member %d is %s", id, probeStandingNames[standings[id]]))
+		}
+	}
+	address := func(handler stepFunc) uintptr { return reflect.ValueOf(handler).Pointer() }
+	for _, handler := range probeHandlers {
+		probeForbid(address(r.step) == address(handler) && address(handler) != address(probeHandlers[r.state]), "messages go to the handler of another role")
+	}
+}
+
+// probeCheckAppend tests that the entries of a MsgApp follow its index without a gap.
+func probeCheckAppend(m *pb.Message) {
+	for i, entry := range m.GetEntries() {
+		probeForbid(entry.GetIndex() != m.GetIndex()+uint64(i)+1, "the entries of a MsgApp do not follow its index")
+	}
+}

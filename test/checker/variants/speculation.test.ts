@@ -1,0 +1,57 @@
+/** Runs the speculation that serves etcd's library, with a variation of the model in the place of a checkout. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import type { Question } from "../../../checker/methods/method.ts";
+import { RandomSearch } from "../../../checker/methods/sampling/random-search.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
+import type { Property } from "../../../checker/properties/properties.ts";
+import { createSpeculation } from "../../../checker/variants/etcd-library/speculation.ts";
+import type { BatchStepFunction } from "../../../checker/variants/etcd-library/speculation.ts";
+import { isPlainDataEqual } from "../../../checker/variants/plain-data.ts";
+import { searchWithFastSteps } from "../../../checker/variants/step-call.ts";
+import type {
+  ConcreteTimeoutStepFunction,
+  VariantSteps,
+} from "../../../checker/variants/step-call.ts";
+import { stepNodeUnfrozen as base } from "../../../model/raft/step.ts";
+
+/** Differs from its base in a few steps of a common kind, so that a prediction goes wrong. */
+const lean: ConcreteTimeoutStepFunction = (node, input, rules) => {
+  const result = base(node, input, rules);
+  const isRare = input.kind === "tick" && node.electionElapsed === 6 && node.id === 2;
+  return isRare ? { ...result, node: { ...result.node, electionElapsed: 8 } } : result;
+};
+
+test("a search with speculation has the outcome of one that waits for every step", async () => {
+  const [question] = resolveQuestions("mutant:commits-older-term-by-counting", {}) as Question<
+    Property,
+    "sample"
+  >[];
+  const request = {
+    ...question!.scope,
+    setup: question!.setup,
+    properties: safetyProperties,
+    maxSteps: 8000,
+  };
+  let searches = 0;
+  async function search(steps: VariantSteps) {
+    searches += 1;
+    const sample = new RandomSearch({ ...request, steps }, new Budget());
+    await sample.run();
+    return [sample.steps, sample.executions, sample.differingSteps];
+  }
+  const stepAll: BatchStepFunction = (calls) =>
+    calls.map(({ node, input, rules, result }) => {
+      const actual = lean(node, input, rules);
+      return isPlainDataEqual(actual, result) ? result! : actual;
+    });
+  const steps = { checked: lean, lean, base };
+  const speculate = () => createSpeculation(stepAll, base);
+  const outcome = await searchWithFastSteps({ ...steps, speculate }, search);
+  assert.ok(searches > 1 && outcome[2]! > 0);
+  assert.deepEqual(outcome, await search(steps));
+});
