@@ -6,6 +6,7 @@
 import { uniqBy } from "es-toolkit";
 
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
+import type { CitedLogLine } from "../../../traces/format/incident.ts";
 import { isCandidateLogStale } from "../../../traces/format/raft-lines.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import type {
@@ -16,19 +17,10 @@ import type {
 import { collectLoggedFacts } from "./logged-facts.ts";
 import type { LogEndFact, LoggedFacts, LoggedLine, TermFact, VoteFact } from "./logged-facts.ts";
 
-/** A log line that proves a violation. */
-export interface ViolationEvidence {
-  readonly message: string;
-  /** The member's name. */
-  readonly member: string;
-  readonly file: string;
-  readonly line: number;
-}
-
 export interface InvariantViolationInLogs {
   readonly check: ServerLogInvariantName;
   readonly message: string;
-  readonly evidence: readonly ViolationEvidence[];
+  readonly evidence: readonly CitedLogLine[];
 }
 
 export type ServerLogInvariantName = keyof typeof serverLogInvariantDescriptions;
@@ -63,8 +55,7 @@ const createViolation = (
   evidence: lines.map(({ member, line: { location, text } }) => ({
     message: text,
     member: member.name,
-    file: location.file,
-    line: location.line,
+    ...location,
   })),
 });
 
@@ -415,20 +406,17 @@ function findUnpersistedLines(
 ): ReadonlySet<RaftLogLine> {
   const unpersisted = new Set<RaftLogLine>();
   const receivedTerm = findHighestTermReceivedFrom(member, members);
-  const byProcess = new Map<number, RaftLogLine[]>(
-    member.processes.map(({ number }) => [number, []]),
-  );
-  for (const line of member.raft) byProcess.get(line.process)?.push(line);
+  const byProcess = groupToMap(member.raft, ({ process }) => process);
   // The highest term that the member logged after the restart that is being examined.
   let laterTerm = 0;
   for (const [i, next] of [...member.processes.entries()].reverse()) {
-    const terms = (byProcess.get(next.number) ?? []).flatMap((line) => extractOwnTerm(line) ?? []);
+    const terms = (byProcess.get(i) ?? []).flatMap((line) => extractOwnTerm(line) ?? []);
     for (const term of terms) laterTerm = Math.max(laterTerm, term);
     const before = member.processes[i - 1];
     const [restoredTerm] = terms;
     if (before === undefined || before.end !== null || !next.begins || restoredTerm === undefined)
       continue;
-    const lines = byProcess.get(before.number) ?? [];
+    const lines = byProcess.get(i - 1) ?? [];
     const from = lines.findIndex((line) => (extractOwnTerm(line) ?? 0) > restoredTerm);
     if (from === -1 || receivedTerm > laterTerm) continue;
     const step = lines.slice(from);

@@ -107,19 +107,19 @@ export function matchMemberLogAgainstModel(
   );
   frontier.set(0, roots);
   let [closest, steps]: [readonly RejectedCandidateStep[], number] = [[], 0];
+  const finish = (
+    outcome: MemberLogMatchResult["outcome"],
+    matchedLines: number,
+    [best]: readonly SearchNode[] = [],
+  ): MemberLogMatchResult => {
+    const closestRejections = outcome === "nonconforming" ? closest : [];
+    return { outcome, matchedLines, lastStep: best?.lastStep ?? null, closestRejections, steps };
+  };
   for (let i = 0; i < lines.length; i += 1) {
     const current = frontier.get(i);
     if (current === undefined) continue;
     frontier.delete(i);
-    if (i % 64 === 0 && context.budget.isSpent()) {
-      return {
-        outcome: "unknown",
-        matchedLines: i,
-        lastStep: current[0]?.lastStep ?? null,
-        closestRejections: [],
-        steps,
-      };
-    }
+    if (i % 64 === 0 && context.budget.isSpent()) return finish("unknown", i, current);
     // With gaps, the lines that follow may belong to other steps although they seem to continue this.
     const candidates = (context.allowsAnyGap ? [Infinity, 1, 2, 3] : [Infinity]).flatMap((length) =>
       listCandidateStepsForLogLine(lines, i, stepContext, length),
@@ -151,25 +151,9 @@ export function matchMemberLogAgainstModel(
           addToFrontier(frontier, result);
       }
     }
-    if (frontier.size === 0) {
-      const last = current[0]?.lastStep ?? null;
-      return {
-        outcome: "nonconforming",
-        matchedLines: closest[0]?.to ?? i,
-        lastStep: last,
-        closestRejections: closest,
-        steps,
-      };
-    }
+    if (frontier.size === 0) return finish("nonconforming", closest[0]?.to ?? i, current);
   }
-  const last = frontier.get(lines.length)?.[0]?.lastStep ?? null;
-  return {
-    outcome: "conforming",
-    matchedLines: lines.length,
-    lastStep: last,
-    closestRejections: [],
-    steps,
-  };
+  return finish("conforming", lines.length, frontier.get(lines.length));
 }
 
 /**
@@ -199,15 +183,17 @@ function bridgeGap(
   const followsVote =
     kind === "tally" && lines[lineIndex - 1]?.kind.startsWith("receivedVote") === true;
   if ("term" in fields || followsVote) return steps;
-  const skipped: MatchedStep = {
-    from: lineIndex,
-    to: lineIndex + 1,
-    state: { ...state, knowledge: "sinceLogStart", missing: unknown.missing },
-    previous: lastStep,
-    nearMiss: null,
-    missingKinds: [],
-  };
-  return [...steps, skipped];
+  const skipped = { ...state, knowledge: "sinceLogStart", missing: unknown.missing } as const;
+  return [...steps, passLine(lineIndex, skipped, lastStep)];
+}
+
+/** Returns a step that accounts for one line without running the model. */
+function passLine(
+  from: number,
+  state: InferredMemberState,
+  previous: MatchedStep | null,
+): MatchedStep {
+  return { from, to: from + 1, state, previous, nearMiss: null, missingKinds: [] };
 }
 
 /** Adds a rejected step to the list, keeping only the steps that match the most lines. */
@@ -284,16 +270,7 @@ function matchBootstrapStep(
   const isStartup = previousLine?.kind === "newRaft" || previousLine?.kind === "becameFollower";
   if (!isStartup || getNumericLogField(previousLine, "term") !== 0) return null;
   if (line?.kind !== "becameFollower" || getNumericLogField(line, "term") !== 1) return null;
-  const after = { ...state.node, term: 1 as Term };
-  const next = { ...state, node: after };
-  return {
-    from: lineIndex,
-    to: lineIndex + 1,
-    state: next,
-    previous: lastStep,
-    nearMiss: null,
-    missingKinds: [],
-  };
+  return passLine(lineIndex, { ...state, node: { ...state.node, term: 1 as Term } }, lastStep);
 }
 
 const stateKeyOf = ({ node, knowledge }: InferredMemberState): string => {
@@ -420,7 +397,8 @@ export function matchEventsToLines(
   const voteRequests = printed.filter(({ kind }) => kind === "sentVoteRequest");
   let to = lineIndex;
   const missingKinds: string[] = [];
-  let [mismatchedEvent, agreementEnd]: [RaftEvent | null, number] = [null, lineIndex];
+  let mismatchedEvent: RaftEvent | null = null;
+  let agreementEnd: number | undefined;
   let firstSkipped: RaftEvent | null = null;
   for (const event of printed) {
     const line = lines[to];
@@ -439,19 +417,8 @@ export function matchEventsToLines(
       missingKinds.push(event.kind);
     }
   }
-  if (to === lineIndex)
-    return {
-      to,
-      missingKinds,
-      mismatchedEvent: mismatchedEvent ?? firstSkipped,
-      agreementEnd: lineIndex,
-    };
-  return {
-    to,
-    missingKinds,
-    mismatchedEvent,
-    agreementEnd: mismatchedEvent === null ? to : agreementEnd,
-  };
+  if (to === lineIndex) mismatchedEvent ??= firstSkipped;
+  return { to, missingKinds, mismatchedEvent, agreementEnd: agreementEnd ?? to };
 }
 
 const memberIdFields = new Set(["node", "from", "to", "lead", "vote"]);

@@ -23,6 +23,7 @@ import { leaderChangeKinds } from "./candidate-steps.ts";
 import { matchMemberLogAgainstModel, maxMissingLines } from "./match-member.ts";
 import type { MemberLogMatchResult } from "./match-member.ts";
 import {
+  findLoggedTimerMs,
   listLoggedRemainingLeaseTicks,
   selectVariantForEtcdVersion,
 } from "../../../traces/logs/history/versions.ts";
@@ -252,14 +253,11 @@ const defaultTickMs = 100;
  * result is at least the largest number reported.
  */
 export function inferElectionTick({ members }: Pick<LogHistory, "members">): number {
-  const logged = members.map(({ settings }) => settings);
-  const tickMs =
-    logged.find(({ heartbeatMs }) => heartbeatMs !== null)?.heartbeatMs ?? defaultTickMs;
-  const electionMs = logged.find((settings) => settings.electionMs !== null)?.electionMs ?? null;
-  const configured = electionMs === null ? defaultElectionTick : Math.floor(electionMs / tickMs);
+  const tickMs = findLoggedTimerMs(members, "heartbeatMs") ?? defaultTickMs;
+  const electionMs = findLoggedTimerMs(members, "electionMs") ?? defaultElectionTick * tickMs;
   return listLoggedRemainingLeaseTicks(members).reduce(
     (max, ticks) => Math.max(max, ticks),
-    Math.max(2, configured),
+    Math.max(2, Math.floor(electionMs / tickMs)),
   );
 }
 

@@ -1,7 +1,8 @@
 /** Chooses the timer settings with which the search for a trace runs. */
 
-import { estimateTimers, findLoggedTimers } from "../../../traces/logs/history/timers.ts";
+import { estimateTimers } from "../../../traces/logs/history/timers.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
+import { findLoggedTimerMs } from "../../../traces/logs/history/versions.ts";
 import { inferElectionTick } from "../conformance/validate.ts";
 import type { TimerSettings } from "./reproduce.ts";
 
@@ -14,11 +15,13 @@ export function resolveTimers(
   history: LogHistory,
   options: { readonly heartbeatInterval?: number; readonly electionTick?: number },
 ): TimerSettings & { source: string } {
-  const logged = findLoggedTimers(history);
-  const tickMs = options.heartbeatInterval ?? logged?.heartbeatMs;
-  const ticks = options.electionTick ?? logged?.electionTick;
+  const loggedMs = findLoggedTimerMs(history.members, "heartbeatMs");
+  const electionMs = findLoggedTimerMs(history.members, "electionMs");
+  const loggedTicks = loggedMs && electionMs && Math.floor(electionMs / loggedMs);
+  const tickMs = options.heartbeatInterval ?? loggedMs;
+  const ticks = options.electionTick ?? loggedTicks;
   if (tickMs !== undefined && ticks !== undefined) {
-    const isLogged = tickMs === logged?.heartbeatMs && ticks === logged.electionTick;
+    const isLogged = tickMs === loggedMs && ticks === loggedTicks;
     return {
       tickMs,
       electionTick: Math.max(2, ticks),

@@ -121,20 +121,15 @@ function mergeQueues(
   let originMs: number | null = null;
   let timeMs = 0;
   for (;;) {
-    let best: (Candidate & { readonly queue: number }) | null = null;
-    for (const [queue, items] of queues.entries()) {
-      const head = items[heads[queue] ?? 0];
-      if (head === undefined) continue;
-      const sender = senderByLine.get(head.line);
-      const candidate = { queue, head, isReady: sender === undefined || done.has(sender) };
-      if (best === null || isBefore(candidate, best)) best = candidate;
-    }
-    if (best === null) return all;
-    const {
-      queue,
-      head: { member, line, ms },
-    } = best;
-    heads[queue] = (heads[queue] ?? 0) + 1;
+    const waiting = queues.flatMap((items, queue) => items[heads[queue]!] ?? []);
+    if (waiting.length === 0) return all;
+    const ready = waiting.filter(
+      ({ line }) => !senderByLine.has(line) || done.has(senderByLine.get(line)!),
+    );
+    // If all lines are held back, the logs contradict each other, and timestamps decide.
+    const next = (ready.length > 0 ? ready : waiting).reduce((a, b) => (isBefore(b, a) ? b : a));
+    const { member, line, ms } = next;
+    heads[queues.findIndex((items, queue) => items[heads[queue]!] === next)]! += 1;
     done.add(line);
     originMs ??= ms;
     timeMs = Math.max(timeMs + causalOrderTimeIncrementMs, ms === null ? 0 : ms - originMs!);
@@ -142,18 +137,8 @@ function mergeQueues(
   }
 }
 
-interface Candidate {
-  readonly head: QueuedLine;
-  readonly isReady: boolean;
-}
-
-/**
- * Tests whether `a` is ordered before `b`. A line that is not held back takes precedence. If all
- * lines are held back, the logs contradict each other, and the lines are ordered by timestamp.
- */
-function isBefore(a: Candidate, b: Candidate): boolean {
-  if (a.isReady !== b.isReady) return a.isReady;
-  if (a.head.rank !== b.head.rank) return a.head.rank < b.head.rank;
-  const [first, second] = [a.head.line.location, b.head.line.location];
+function isBefore(a: QueuedLine, b: QueuedLine): boolean {
+  if (a.rank !== b.rank) return a.rank < b.rank;
+  const [first, second] = [a.line.location, b.line.location];
   return first.file === second.file && first.line < second.line;
 }

@@ -62,8 +62,6 @@ export interface LoggedServerSettings {
 
 /** One run of the server process, from startup to exit. */
 export interface ProcessLifetime {
-  /** The zero-based index of the process, which the `process` field of a line refers to. */
-  readonly number: number;
   /** The process ID if the log has it, as in journald's `etcd[846]`. */
   readonly pid: number | null;
   /** The first relevant line of this process. */
@@ -88,7 +86,7 @@ export interface SourceLocation {
 export interface CommonLogLineFields {
   readonly location: SourceLocation;
   readonly timestamp: LogTimestamp | null;
-  /** The number of the member's process that wrote the line. */
+  /** The index of the member's process that wrote the line. */
   readonly process: number;
   /** The line's position among all Raft and server lines of its member. */
   readonly order: number;
@@ -204,5 +202,4 @@ export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "t
 
 export interface UnparsedLine extends SourceLocation {
   readonly text: string;
-  readonly message: string;
 }

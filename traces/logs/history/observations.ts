@@ -19,6 +19,7 @@ import type {
   LoggedElectionEvent,
 } from "./member-summary.ts";
 import { createVoterLookup } from "./membership.ts";
+import { findLoggedTimerMs } from "./versions.ts";
 import type { ElectionEvent } from "../../format/election-events.ts";
 
 export interface LogObservations {
@@ -68,9 +69,7 @@ export function collectLogObservations(history: LogHistory): LogObservations {
     raftEvents("becameLeader").map(({ member, line }) => `${line.parsed.fields.term} ${member.id}`),
   );
   const interpretations: RaftLineInterpretations = new Map();
-  const electionMs =
-    history.members.map(({ settings }) => settings.electionMs).find((ms) => ms !== null) ??
-    defaultElectionMs;
+  const electionMs = findLoggedTimerMs(history.members, "electionMs") ?? defaultElectionMs;
   const listVoters = createVoterLookup(history.members, order);
   const lastMs = order.all.at(-1)?.timeMs ?? 0;
   const summaries = history.members.map((member) =>

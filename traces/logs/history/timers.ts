@@ -1,24 +1,10 @@
-/** Determines a cluster's heartbeat interval and election timeout from its logs. */
+/** Estimates a cluster's heartbeat interval and election timeout from its members' behavior. */
 
 import { mean } from "es-toolkit";
 
 import { listLoggedRemainingLeaseTicks } from "./versions.ts";
 import type { LogHistory } from "./history.ts";
 import { collectLogObservations, filterElectionEventsByKind } from "./observations.ts";
-
-export interface ClusterTimers {
-  readonly heartbeatMs: number;
-  /** The election timeout in heartbeat intervals. */
-  readonly electionTick: number;
-}
-
-/** Returns the timers of the first member that logs them at startup, or null if none does. */
-export function findLoggedTimers({ members }: LogHistory): ClusterTimers | null {
-  for (const { heartbeatMs, electionMs } of members.map(({ settings }) => settings))
-    if (heartbeatMs !== null && electionMs !== null)
-      return { heartbeatMs, electionTick: Math.floor(electionMs / heartbeatMs) };
-  return null;
-}
 
 const minSamples = 3;
 /**
@@ -34,7 +20,9 @@ const heartbeatStepMs = 50;
  * log line. A candidate that is not elected campaigns again after electionTick to 2 * electionTick
  * - 1 ticks, so the mean interval between its campaigns gives the length of a tick.
  */
-export function estimateTimers(history: LogHistory): ClusterTimers | null {
+export function estimateTimers(
+  history: LogHistory,
+): { heartbeatMs: number; electionTick: number } | null {
   const { electionEvents } = collectLogObservations(history);
   const leases = listLoggedRemainingLeaseTicks(history.members);
   const electionTick = leases.reduce((max, ticks) => Math.max(max, ticks), 0);

@@ -205,14 +205,7 @@ export function formatTimestamp(timestamp: LogTimestamp | null): string | null {
   const iso = new Date(Math.floor(micros / 1000)).toISOString();
   const fine = resolutionMs < 1 ? String(micros % 1000).padStart(3, "0") : "";
   const time = resolutionMs >= 1000 ? iso.slice(11, 19) : iso.slice(11, 23) + fine;
-  switch (basis) {
-    case "instant":
-      return `${iso.slice(0, 10)}T${time}Z`;
-    case "local":
-      return `${iso.slice(0, 10)} ${time}`;
-    case "localWithoutYear":
-      return `${iso.slice(5, 10)} ${time}`;
-    case "timeOfDay":
-      return time;
-  }
+  const date = formatLocalDate({ ...timestamp, utcOffsetMs: 0 });
+  if (date === null) return time;
+  return basis === "instant" ? `${date}T${time}Z` : `${date} ${time}`;
 }

@@ -6,6 +6,12 @@ import type { LoggedServerSettings, MemberHistory } from "./history.ts";
 /** The longest election timeout that etcd accepts (embed/config.go, `maxElectionMs`). */
 export const maxElectionMs = 50_000;
 
+/** Returns a timer of the first member that logs it at startup. */
+export const findLoggedTimerMs = (
+  members: readonly MemberHistory[],
+  name: "heartbeatMs" | "electionMs",
+): number | undefined => members.flatMap(({ settings }) => settings[name] ?? [])[0];
+
 /**
  * Returns the numbers of ticks remaining in the leader's lease, as logged by voters when they
  * ignored a vote request. Each value is a lower bound on the election timeout in ticks. Values that

@@ -1,5 +1,5 @@
 /**
- * Parses one log file. Each line is classified as a Raft library line, a server line, an
+ * Parses log files. Each line is classified as a Raft library line, a server line, an
  * unrecognized Raft line or noise.
  */
 
@@ -7,17 +7,19 @@ import { maxBy, partition } from "es-toolkit";
 
 import { formatCountWithNoun } from "../../util/format.ts";
 import { loggingMemberIdOf } from "../../format/raft-lines.ts";
+import { describeSystemError } from "../../format/write.ts";
 import { parseLocalMemberId } from "./server-lines.ts";
 import type { SourceLocation, UnparsedLine } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
-import type { LineSink } from "./lines.ts";
+import { readLines } from "./lines.ts";
+import type { FileChunks } from "./lines.ts";
 import { extractLogMessages, isRecognizedLogMessage } from "./extract-message.ts";
 import type { ExtractedLogMessage } from "./extract-message.ts";
 import { inferMemberNameFromPath, parseLogLineMetadata } from "./origin.ts";
 import { ServerWarningCounter } from "./server-warnings.ts";
 
 /** The number of log records that may still be stored. All files share one budget. */
-export interface LogRecordBudget {
+interface LogRecordBudget {
   remaining: number;
   /** The files that use the budget. When it is exhausted, the largest one loses records. */
   readonly files: ParserState[];
@@ -31,53 +33,56 @@ interface ParserState {
   readonly file: string;
   records: LogRecord[];
   readonly unknown: UnparsedLine[];
+  readonly warnings: string[];
   readonly serverWarnings: ServerWarningCounter;
-  readonly count: Record<"lines" | "raft" | "server" | "noise" | "unknown" | "dropped", number>;
+  readonly count: Record<
+    "lines" | "raft" | "server" | "noise" | "unknownCount" | "dropped",
+    number
+  >;
   /** The member named by the latest section heading (such as `==> etcd-1.log <==`), or null. */
   heading: string | null;
   isEtcdLog: boolean;
 }
 
-export interface LogFileParser extends LineSink {
-  /** Returns the records and the report. Call it after `end`. */
-  readonly getResult: () => ParsedLogFile;
+/**
+ * Parses files, of which at most `maxRecords` records are kept in all. `readErrors` gives the reason
+ * for each file that could not be read to its end.
+ */
+export async function parseLogFiles(
+  files: readonly { readonly name: string; readonly chunks: FileChunks }[],
+  maxRecords: number,
+): Promise<{ logs: ParsedLogFile[]; readErrors: Map<string, string> }> {
+  const budget: LogRecordBudget = { remaining: maxRecords, files: [] };
+  const readErrors = new Map<string, string>();
+  for (const { name: file, chunks } of files) {
+    const state: ParserState = {
+      file,
+      records: [],
+      unknown: [],
+      warnings: [],
+      serverWarnings: new ServerWarningCounter(),
+      heading: null,
+      isEtcdLog: false,
+      count: { lines: 0, raft: 0, server: 0, noise: 0, unknownCount: 0, dropped: 0 },
+    };
+    budget.files.push(state);
+    await readLines(chunks, (line) => processLine(state, budget, line), state.warnings).catch(
+      (error: unknown) => readErrors.set(file, describeSystemError(error)),
+    );
+  }
+  return { logs: budget.files.map(finishFile), readErrors };
 }
 
-/** Creates a parser for one file. The records that it stores count against `budget`. */
-export function createLogFileParser(file: string, budget: LogRecordBudget): LogFileParser {
-  let decodingWarnings: readonly string[] = [];
-  const state: ParserState = {
-    file,
-    records: [],
-    unknown: [],
-    serverWarnings: new ServerWarningCounter(),
-    heading: null,
-    isEtcdLog: false,
-    count: { lines: 0, raft: 0, server: 0, noise: 0, unknown: 0, dropped: 0 },
-  };
-  budget.files.push(state);
-  return {
-    writeLine: (line, number) => {
-      state.count.lines = number;
-      processLine(state, budget, line, { file, line: number });
-    },
-    end: (warnings) => {
-      decodingWarnings = warnings;
-    },
-    getResult: () => {
-      const { count, records, unknown, isEtcdLog } = state;
-      const { lines, raft, server, noise, unknown: unknownCount } = count;
-      const warnings = [...decodingWarnings];
-      const dropped = count.dropped + state.serverWarnings.dropped;
-      if (dropped > 0)
-        warnings.push(
-          `dropped ${formatCountWithNoun(dropped, "line")} to stay within the memory limit, so counts may be too low`,
-        );
-      const serverWarnings = [...state.serverWarnings.entries.values()];
-      const counts = { lines, raft, server, noise, unknownCount };
-      return { records, report: { file, ...counts, unknown, warnings, serverWarnings }, isEtcdLog };
-    },
-  };
+function finishFile(state: ParserState): ParsedLogFile {
+  const { file, records, unknown, warnings, isEtcdLog } = state;
+  const { dropped, ...counts } = state.count;
+  const lost = dropped + state.serverWarnings.dropped;
+  if (lost > 0)
+    warnings.push(
+      `dropped ${formatCountWithNoun(lost, "line")} to stay within the memory limit, so counts may be too low`,
+    );
+  const serverWarnings = [...state.serverWarnings.entries.values()];
+  return { records, report: { file, ...counts, unknown, warnings, serverWarnings }, isEtcdLog };
 }
 
 /** Events that are logged only at startup, and are therefore kept when old records are dropped. */
@@ -137,12 +142,8 @@ function dropRepetitions(records: readonly LogRecord[]): LogRecord[] {
   });
 }
 
-function processLine(
-  state: ParserState,
-  budget: LogRecordBudget,
-  text: string,
-  location: SourceLocation,
-): void {
+function processLine(state: ParserState, budget: LogRecordBudget, text: string): void {
+  const location = { file: state.file, line: ++state.count.lines };
   const [warnings, messages] = partition(extractLogMessages(text), (found) => "warning" in found);
   for (const { warning, wrappers } of warnings) {
     const { name, timestamp } = parseLogLineMetadata(wrappers);
@@ -171,10 +172,9 @@ function processLine(
       }
       continue;
     }
-    count.unknown += 1;
-    const why = "unrecognized Raft log line";
+    count.unknownCount += 1;
     if (unknown.length < maxUnknownExamples)
-      unknown.push({ ...location, text: message.text.slice(0, 200), message: why });
+      unknown.push({ ...location, text: message.text.slice(0, 200) });
   }
 }
 

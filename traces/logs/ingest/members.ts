@@ -143,6 +143,9 @@ function findLoggedName(records: readonly LogRecord[]): string | null {
   return null;
 }
 
+export const listLoggedAliases = (records: readonly LogRecord[]): readonly MemberAlias[] =>
+  records.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : []));
+
 /**
  * Returns a unique display name for each member ID that has one. If two members would get the same
  * name, both fall back to the next source of names.
@@ -152,9 +155,7 @@ export function assignMemberNames(
   userAliases: readonly MemberAlias[],
 ): ReadonlyMap<string, string> {
   const ids = [...new Set(memberLogs.map(({ id }) => id))];
-  const loggedAliases = memberLogs.flatMap(({ records }) =>
-    records.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : [])),
-  );
+  const loggedAliases = memberLogs.flatMap(({ records }) => listLoggedAliases(records));
   const names = resolveAliases([...loggedAliases, ...userAliases]);
   const recordsOf = (id: string): readonly LogRecord[] =>
     memberLogs.flatMap((log) => (log.id === id ? log.records : []));

@@ -31,12 +31,8 @@ interface FileWarning {
 export function mergeMemberLogFiles(memberLogs: readonly MemberLogRecords[]): MergedMemberLog {
   const warnings: FileWarning[] = [];
   const kept = dropDuplicateLogs(memberLogs, warnings);
-  const aligned = kept.map((memberLog) => ({
-    ...memberLog,
-    records: [...alignTimestamps(memberLog.records)],
-  }));
-  const sorted = aligned
-    .map((memberLog) => restoreOrder(memberLog, warnings))
+  const sorted = kept
+    .map((log) => restoreOrder({ ...log, records: [...alignTimestamps(log.records)] }, warnings))
     .toSorted(compareStartTimes);
   return {
     ...numberProcesses(dropOverlappingRecords(sorted.map(({ records }) => records)).flat()),
@@ -151,22 +147,12 @@ function restoreOrder(memberLog: MemberLogRecords, warnings: FileWarning[]): Mem
   return { ...memberLog, records: sorted };
 }
 
-const termOf = ({ parsed }: LogRecord): number | null =>
-  parsed !== null && /^became/.test(parsed.kind) && "term" in parsed.fields
-    ? parsed.fields.term
-    : null;
-
 /** Counts how often the term decreases, which it never does in a correctly ordered log. */
 function countTermDecreases(records: readonly LogRecord[]): number {
-  let last = 0;
-  let count = 0;
-  for (const record of records) {
-    const term = termOf(record);
-    if (term === null) continue;
-    if (term < last) count += 1;
-    last = term;
-  }
-  return count;
+  const terms = records.flatMap(({ parsed }) =>
+    parsed?.kind.startsWith("became") && "term" in parsed.fields ? parsed.fields.term : [],
+  );
+  return terms.filter((term, i) => i > 0 && term < terms[i - 1]!).length;
 }
 
 /**
@@ -233,35 +219,17 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
       current.end === "reboot" ||
       hasOtherPid ||
       (begins && (pid === null || current.pid === null));
-    const fresh = { number: processes.length, pid, first: location, begins, end: null };
-    if (isNew) processes.push(fresh);
-    const process = processes.at(-1) ?? fresh;
-    if (event?.kind === "panic") process.end = "panic";
-    if (event?.kind === "stopping") process.end = "signal";
-    if (event?.kind === "rebooted") process.end = "reboot";
+    if (isNew) processes.push({ pid, first: location, begins, end: null });
+    const process = processes.length - 1;
+    if (event?.kind === "panic") processes[process]!.end = "panic";
+    if (event?.kind === "stopping") processes[process]!.end = "signal";
+    if (event?.kind === "rebooted") processes[process]!.end = "reboot";
     // The common fields are repeated in both object literals, because objects that are created with
     // spread syntax use more memory.
     if (parsed !== null)
-      raft.push({
-        source: "raft",
-        location,
-        timestamp,
-        process: process.number,
-        order,
-        text,
-        parsed,
-        followsGap,
-      });
+      raft.push({ source: "raft", location, timestamp, process, order, text, parsed, followsGap });
     else if (event !== null)
-      server.push({
-        source: "server",
-        location,
-        timestamp,
-        process: process.number,
-        order,
-        text,
-        event,
-      });
+      server.push({ source: "server", location, timestamp, process, order, text, event });
   }
   return { raft, server, processes };
 }

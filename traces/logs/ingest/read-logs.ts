@@ -1,12 +1,11 @@
 /** Builds a {@link LogHistory} from streams of log data. */
 
-import { sortBy, sumBy } from "es-toolkit";
+import { partition, sortBy, sumBy } from "es-toolkit";
 
 import { groupToMap } from "../../util/group.ts";
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
 import { formatValueForError } from "../../format/read.ts";
-import { describeSystemError } from "../../format/write.ts";
 import type {
   FileParseReport,
   LogHistory,
@@ -16,11 +15,9 @@ import type {
 } from "../history/history.ts";
 import { listLoggedVoters } from "../history/membership.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
-import { readLines } from "./lines.ts";
 import type { FileChunks } from "./lines.ts";
-import { createLogFileParser } from "./log-file.ts";
-import type { LogFileParser, LogRecordBudget } from "./log-file.ts";
-import { assignMemberNames, groupLogRecordsByMember } from "./members.ts";
+import { parseLogFiles } from "./log-file.ts";
+import { assignMemberNames, groupLogRecordsByMember, listLoggedAliases } from "./members.ts";
 import type { MemberLogRecords } from "./members.ts";
 import { mergeMemberLogFiles } from "./processes.ts";
 import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
@@ -54,19 +51,7 @@ export async function readHistoryFromStreams(
   files: readonly StreamedLogFile[],
   options: LogReadOptions = {},
 ): Promise<Result<LogHistory>> {
-  const readErrors = new Map<string, string>();
-  const budget: LogRecordBudget = { remaining: options.maxRecords ?? defaultMaxRecords, files: [] };
-  const parsers: LogFileParser[] = [];
-  for (const { name, chunks } of files) {
-    const parser = createLogFileParser(name, budget);
-    parsers.push(parser);
-    try {
-      await readLines(chunks, parser);
-    } catch (error) {
-      readErrors.set(name, describeSystemError(error));
-    }
-  }
-  const logs = parsers.map((parser) => parser.getResult());
+  const { logs, readErrors } = await parseLogFiles(files, options.maxRecords ?? defaultMaxRecords);
   const etcdLogs = logs.filter(({ report, isEtcdLog }) => isEtcdLog || report.server > 0);
   const history = buildHistory(selectRaftGroup(rollOverNewYear(etcdLogs)), readErrors, options);
   if (etcdLogs.some(({ isEtcdLog }) => isEtcdLog) || history.members.length > 0)
@@ -178,9 +163,6 @@ function buildHistory(
  */
 const maxMembers = 200;
 
-const listLoggedAliases = (records: readonly LogRecord[]): readonly MemberAlias[] =>
-  records.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : []));
-
 type MemberMetadata = Pick<MemberHistory, "name" | "id" | "version" | "versionFrom" | "settings">;
 
 function identifyMember(
@@ -213,21 +195,14 @@ function identifyMember(
 function groupIntoClusters(
   members: readonly MemberHistory[],
 ): readonly (readonly MemberHistory[])[] {
-  const clusters: { ids: ReadonlySet<string>; members: readonly MemberHistory[] }[] = [];
-  const withoutPeers = members.filter((member) => listMentionedIds(member).size < 2);
-  for (const member of members.filter((candidate) => !withoutPeers.includes(candidate))) {
-    let merged = {
-      ids: listMentionedIds(member),
-      members: [member] as readonly MemberHistory[],
-    };
-    for (const overlapping of clusters.filter(({ ids }) =>
-      [...ids].some((id) => merged.ids.has(id)),
-    )) {
-      clusters.splice(clusters.indexOf(overlapping), 1);
-      const ids = new Set([...overlapping.ids, ...merged.ids]);
-      merged = { ids, members: [...overlapping.members, ...merged.members] };
-    }
-    clusters.push(merged);
+  let clusters: { ids: ReadonlySet<string>; members: readonly MemberHistory[] }[] = [];
+  const [withoutPeers, withPeers] = partition(members, (m) => listMentionedIds(m).size < 2);
+  for (const member of withPeers) {
+    const ids = [...listMentionedIds(member)];
+    const [linked, apart] = partition(clusters, (other) => ids.some((id) => other.ids.has(id)));
+    const merged = [...linked.toReversed().flatMap((other) => other.members), member];
+    const all = new Set([...ids, ...linked.flatMap((other) => [...other.ids])]);
+    clusters = [...apart, { ids: all, members: merged }];
   }
   const countRaftLines = (group: readonly MemberHistory[]): number =>
     sumBy(group, ({ raft }) => raft.length);
@@ -236,14 +211,14 @@ function groupIntoClusters(
   // cluster.
   const hasLeader = ({ raft }: MemberHistory): boolean =>
     raft.some(({ parsed }) => /^(?:elected|changed)Leader/.test(parsed.kind));
-  const fragments = clusters.filter(
+  const [fragments, distinct] = partition(
+    clusters,
     (cluster) =>
       cluster.ids.size < 3 &&
       inferClusterSize(cluster.members) === null &&
       !cluster.members.some(hasLeader),
   );
-  const [largest = [], ...others] = clusters
-    .filter((cluster) => !fragments.includes(cluster))
+  const [largest = [], ...others] = distinct
     .map((cluster) => cluster.members)
     .toSorted((a, b) => countRaftLines(b) - countRaftLines(a));
   return [

@@ -45,29 +45,19 @@ function inferVersionRange(records: readonly LogRecord[]): string | null {
 
 /** Detects settings from logged options. A pre-vote request implies that PreVote is enabled. */
 export function detectEtcdSettings(records: readonly LogRecord[]): LoggedServerSettings {
-  let settings: LoggedServerSettings = {
-    heartbeatMs: null,
-    electionMs: null,
-    preVote: null,
-    tickAdvance: null,
+  const logged = records.flatMap(({ event, parsed }): Partial<LoggedServerSettings> | [] => {
+    if (event?.kind === "setting") return event.settings;
+    if (event?.kind === "tickAdvance") return { tickAdvance: !event.skipped };
+    return parsed?.kind === "becamePreCandidate" ? { preVote: true } : [];
+  });
+  const isValid = (value: number | boolean | null | undefined): boolean =>
+    typeof value === "number" ? value >= 1 && value <= maxElectionMs : value != null;
+  const findLatest = <Name extends keyof LoggedServerSettings>(name: Name) =>
+    logged.map((settings) => settings[name]).findLast(isValid) ?? null;
+  return {
+    heartbeatMs: findLatest("heartbeatMs"),
+    electionMs: findLatest("electionMs"),
+    preVote: findLatest("preVote"),
+    tickAdvance: findLatest("tickAdvance"),
   };
-  for (const { event, parsed } of records) {
-    if (event?.kind === "setting") settings = mergeSettings(settings, event.settings);
-    if (event?.kind === "tickAdvance") settings = { ...settings, tickAdvance: !event.skipped };
-    if (parsed?.kind === "becamePreCandidate") settings = { ...settings, preVote: true };
-  }
-  return settings;
 }
-
-const mergeSettings = (
-  current: LoggedServerSettings,
-  update: Partial<LoggedServerSettings>,
-): LoggedServerSettings => ({
-  heartbeatMs: validDurationOrNull(update.heartbeatMs) ?? current.heartbeatMs,
-  electionMs: validDurationOrNull(update.electionMs) ?? current.electionMs,
-  preVote: update.preVote ?? current.preVote,
-  tickAdvance: update.tickAdvance ?? current.tickAdvance,
-});
-
-const validDurationOrNull = (ms: number | null | undefined): number | null =>
-  ms != null && ms >= 1 && ms <= maxElectionMs ? ms : null;
