@@ -2,6 +2,7 @@
 
 import { Ajv2020 } from "ajv/dist/2020.js";
 import type { ValidateFunction } from "ajv/dist/2020.js";
+import { isUndefined, omitBy } from "es-toolkit";
 
 import { describeSchemaError } from "../../../traces/format/read.ts";
 import { UsageError } from "../../usage-error.ts";
@@ -41,8 +42,6 @@ export function createOptionsValidator(
         error.instancePath === "" ? message : message.replace(/^\w+/, formatName),
       );
     }
-    return Object.fromEntries(
-      Object.entries(options).filter(([, value]) => value !== undefined),
-    ) as typeof options;
+    return omitBy(options, isUndefined) as typeof options;
   };
 }

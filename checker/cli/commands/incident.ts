@@ -26,8 +26,8 @@ import {
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
 import { unwrapOrThrowUsageError } from "../../usage-error.ts";
 import {
+  addLogOptions,
   addQuietOption,
-  collectRepeatedOption,
   createFormatOption,
   createIntegerParser,
   createMillisecondsParser,
@@ -48,7 +48,7 @@ export interface IncidentCommandOptions extends IncidentOptions {
 }
 
 export function addIncidentCommand(program: Command, { out, setExitCode }: CommandContext): void {
-  addQuietOption(program.command("incident"))
+  addLogOptions(addQuietOption(program.command("incident")))
     .description("find out why a cluster had no leader, and whether PreVote would have helped")
     .argument(
       "[log...]",
@@ -56,20 +56,9 @@ export function addIncidentCommand(program: Command, { out, setExitCode }: Comma
     )
     .option("--outage <n>", "the outage to analyze (default: the longest)", createIntegerParser(1))
     .option(
-      "--member <name=id>",
-      "name of a member that the logs identify only by ID; may be repeated",
-      collectRepeatedOption,
-      [],
-    )
-    .option(
       "--heartbeat-interval <time>",
       "the heartbeat interval, such as 100ms, if the logs do not state it",
       createMillisecondsParser(1),
-    )
-    .option(
-      "--election-tick <ticks>",
-      "election timeout in ticks, if the logs do not state it",
-      createIntegerParser(2),
     )
     .option(
       "--max-seconds <time>",

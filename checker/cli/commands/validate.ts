@@ -9,7 +9,7 @@ import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
 import { startBudget } from "../../check/limits.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
 import {
-  collectRepeatedOption,
+  addLogOptions,
   createFormatOption,
   parseDurationSeconds,
   createIntegerParser,
@@ -30,24 +30,13 @@ export function addValidateLogsCommand(
   program: Command,
   { out, setExitCode }: CommandContext,
 ): void {
-  addQuietOption(program.command("validate"))
+  addLogOptions(addQuietOption(program.command("validate")))
     .description("check etcd's logs, or the linearizability of Jepsen histories")
     .argument("<file...>", 'logs, histories or directories, or "-" for standard input')
     .option(
       "--variant <name>",
       "a variant name, a .json file, or auto to use the version in the logs",
       "auto",
-    )
-    .option(
-      "--member <name=id>",
-      "name of a member that the logs identify only by ID; may be repeated",
-      collectRepeatedOption,
-      [],
-    )
-    .option(
-      "--election-tick <ticks>",
-      "election timeout in ticks, if the logs do not state it",
-      createIntegerParser(2),
     )
     .addOption(
       new Option("--data-type <name>", "data type of a history (default: inferred)").choices(

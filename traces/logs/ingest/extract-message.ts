@@ -109,22 +109,15 @@ function searchValue(
   depth: number,
 ): boolean {
   if (typeof value === "string") {
-    if (!value.includes("\n")) return searchText(value.trimEnd(), wrappers, results, depth + 1);
     const lines = value.trimEnd().split("\n");
     return lines.map((line) => searchText(line, wrappers, results, depth + 1)).includes(true);
   }
   if (typeof value !== "object" || value === null || depth > maxDepth) return false;
-  const searchChild = (child: unknown, innerWrappers: LogMessageWrappers): boolean =>
-    searchValue(child, innerWrappers, results, depth + 1);
-  if (Array.isArray(value))
-    return value.map((child) => searchChild(child, wrappers)).includes(true);
   const fields = value as StructuredLogFields;
-  const innerWrappers = [...wrappers, fields];
   const key = messageKeys.find((name) => typeof fields[name] === "string");
-  if (key !== undefined) return searchChild(fields[key], innerWrappers);
-  return Object.values(fields)
-    .map((child) => searchChild(child, innerWrappers))
-    .includes(true);
+  const children = key === undefined ? Object.values(fields) : [fields[key]];
+  const inner = Array.isArray(value) ? wrappers : [...wrappers, fields];
+  return children.map((child) => searchValue(child, inner, results, depth + 1)).includes(true);
 }
 
 function searchPlainText(

@@ -14,6 +14,7 @@ export type FileChunks = Iterable<Uint8Array | string> | AsyncIterable<Uint8Arra
  * may be a single line.
  */
 const maxLineBytes = 4 << 20;
+const newline = 10;
 
 /**
  * Passes each line of a file to `onLine`, even an unfinished one if reading fails. A binary file has
@@ -39,7 +40,7 @@ export async function readLines(
   try {
     for await (const bytes of convertToUtf8(decompress(chunks), warnings)) {
       let from = 0;
-      for (let end; (end = bytes.indexOf("\n", from)) !== -1; from = end + 1)
+      for (let end; (end = bytes.indexOf(newline, from)) !== -1; from = end + 1)
         endLine(bytes.subarray(from, end));
       // Buffering stops just past the limit, so that an overlong line can still be detected.
       if (buffered.length <= maxLineBytes)
