@@ -111,9 +111,8 @@ export class Budget {
   }
 
   /** Returns the reason why a search of this size must stop, or null if it may continue. */
-  findStopReason(states = 0, tableBytes = 0): SearchStopReason | null {
+  findStopReason(states = 0, tableBytes = 0, nowMs = this.options.nowMs()) {
     const { options } = this;
-    const nowMs = options.nowMs();
     if (states >= options.maxStates) return "states";
     if (nowMs >= options.deadlineMs) return "time";
     if (options.isInterrupted()) return "interrupted";
@@ -145,8 +144,9 @@ export class Budget {
 
   /** Combines {@link yieldIfDue} and {@link findStopReason}. A search must call it regularly. */
   async poll(states = 0): Promise<SearchStopReason | null> {
-    await this.yieldIfDue(states);
-    return this.findStopReason(states);
+    const nowMs = this.options.nowMs();
+    if (nowMs - this.#yieldedMs >= msBetweenYields) await this.yieldIfDue(states);
+    return this.findStopReason(states, 0, nowMs);
   }
 
   /** Like {@link poll}, but throws `BudgetSpentError` if the search must stop. */

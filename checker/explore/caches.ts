@@ -1,6 +1,6 @@
 /** Caches of functions whose arguments are integer IDs. */
 
-import { ensureCapacity, IntegerList } from "./memory.ts";
+import { IntegerList } from "./memory.ts";
 import { mixHash, RowTable } from "./row-table.ts";
 
 /** Caches a function of two IDs. A lookup takes a fraction of the time of one in a `Map`. */
@@ -81,9 +81,8 @@ export class PairCache<Result> {
 export class ProjectionCache {
   readonly #project: (component: number) => number;
   readonly #compute: (projections: readonly number[]) => number;
-  /** The projections of the first `#projectedCount` components, by ID. */
-  #projections = new Int32Array(0);
-  #projectedCount = 0;
+  /** The projections of the first components, by ID. */
+  readonly #projections = new IntegerList();
   readonly #rows: RowTable;
   /** The result for each row of `#rows`. */
   readonly #results = new IntegerList();
@@ -107,12 +106,13 @@ export class ProjectionCache {
   }
 
   get bytes(): number {
-    return this.#projections.byteLength + this.#rows.bytes + this.#results.bytes;
+    return this.#projections.bytes + this.#rows.bytes + this.#results.bytes;
   }
 
   projectionOf(component: number): number {
-    if (component >= this.#projectedCount) this.#projectUpTo(component);
-    return this.#projections[component]!;
+    const projections = this.#projections;
+    while (projections.length <= component) projections.push(this.#project(projections.length));
+    return projections.get(component);
   }
 
   /** Returns the result for the state that begins at `states[start]`. */
@@ -132,11 +132,5 @@ export class ProjectionCache {
     const number = this.#rows.add(row);
     if (number === this.#results.length) this.#results.push(this.#compute(Array.from(row)));
     return this.#results.get(number);
-  }
-
-  #projectUpTo(component: number): void {
-    this.#projections = ensureCapacity(this.#projections, component + 1);
-    for (; this.#projectedCount <= component; this.#projectedCount += 1)
-      this.#projections[this.#projectedCount] = this.#project(this.#projectedCount);
   }
 }

@@ -15,6 +15,7 @@ import { createNumbering } from "../../model/memoize.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
+import { copyWith } from "../../model/raft/update.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
 import { addCoverage, recordCoverage, runWithoutCoverage } from "./coverage.ts";
@@ -210,5 +211,5 @@ export function reconcileEvents(
     if (!hasHappened && isLogged) events = events.filter((event) => event.kind !== kind);
   }
   if (input.kind !== "tick") events = events.filter(({ kind }) => kind !== "quorumNotActive");
-  return { ...result, events };
+  return copyWith(result, { events });
 }

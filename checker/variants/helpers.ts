@@ -38,10 +38,8 @@ export const ignore = <Own>(node: VariantNode<Own>): VariantStepResult<Own> => (
 });
 
 /** Replaces fields of a result's node. */
-export const update = <R extends { node: object }>(result: R, fields: Partial<R["node"]>): R => ({
-  ...result,
-  node: { ...result.node, ...fields },
-});
+export const update = <R extends { node: object }>(result: R, fields: Partial<R["node"]>): R =>
+  Object.assign({}, result, { node: Object.assign({}, result.node, fields) });
 
 /** Adds a message in the node's term. Its other fields default to zero, false or empty. */
 export function send<R extends Result>(

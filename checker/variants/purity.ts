@@ -9,6 +9,7 @@ import nodeCrypto from "node:crypto";
 /** The top-level variables of a module, by name. */
 export type ModuleTopLevelVariables = Readonly<Record<string, unknown>>;
 
+type Fields = Record<string, unknown>;
 type Replacement = readonly [owner: object, key: string, substitute: unknown];
 
 let replacements: readonly Replacement[] | undefined;
@@ -43,15 +44,12 @@ function listReplacements(): Replacement[] {
 /** Calls `run` with Node's clocks and random number generators replaced by functions that throw. */
 export function runWithoutClocksOrRandomness<T>(run: () => T): T {
   replacements ??= listReplacements();
-  const originals = replacements.map(([owner, key, substitute]): Replacement => {
-    const original: unknown = Reflect.get(owner, key);
-    Reflect.set(owner, key, substitute);
-    return [owner, key, original];
-  });
+  const originals = replacements.map(([owner, key]) => (owner as Fields)[key]);
+  for (const [owner, key, substitute] of replacements) (owner as Fields)[key] = substitute;
   try {
     return run();
   } finally {
-    for (const [owner, key, original] of originals) Reflect.set(owner, key, original);
+    replacements.forEach(([owner, key], i) => ((owner as Fields)[key] = originals[i]));
   }
 }
 

@@ -5,7 +5,6 @@ import type { RaftStepEffects } from "./member-transition.ts";
 import type { StateInterners } from "./member.ts";
 import { withTimeoutDraws } from "../raft/inputs.ts";
 import type { TimeoutDraws, InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts";
-import { createHashConsTables } from "./hash-consing.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import type { NodeState } from "../raft/node.ts";
 import { stepNodeUnfrozen } from "../raft/step.ts";
@@ -48,13 +47,12 @@ export interface StepCache {
 export function createStepCache(
   memberRules: readonly RaftRules[],
   timeouts: "lazy" | "eager",
-  interners: StateInterners,
+  { nodes, messages }: StateInterners,
   normalizedFromTerm: number | null = null,
   stepNode = stepNodeUnfrozen,
 ): StepCache {
   /** The cached outcomes, indexed by interned node ID and then by input. */
   const outcomesByNode: Map<number | string, readonly StepOutcomeWithProbability[]>[] = [];
-  const hashCons = createHashConsTables();
   const rulesOf = ({ id }: NodeState): RaftRules => memberRules[id - 1]!;
   const run: RunStep = (node, input, draws) =>
     stepNode(node, withTimeoutDraws(input, draws), rulesOf(node));
@@ -82,20 +80,20 @@ export function createStepCache(
   return {
     expiryProbability: (node) => {
       if (module === null) return null;
-      return (expiryByNode[interners.node(node)] ??= computeElectionStartProbability(
+      return (expiryByNode[nodes.idOf(node)] ??= computeElectionStartProbability(
         module.branches(node, { kind: "tick", fires: false }, rulesOf(node), options),
       ));
     },
     outcomes: (node, input) => {
-      const outcomesByInput = (outcomesByNode[interners.node(node)] ??= new Map());
-      const key = input.kind === "deliver" ? interners.message(input.message) : inputKey(input);
+      const outcomesByInput = (outcomesByNode[nodes.idOf(node)] ??= new Map());
+      const key = input.kind === "deliver" ? messages.idOf(input.message) : inputKey(input);
       const cached = outcomesByInput.get(key);
       if (cached !== undefined) return cached;
       const computed = branchesOf(node, input).map((branch) => {
         const step = {
           ...branch.step,
-          node: hashCons.node(branch.step.node),
-          sent: branch.step.sent.map(hashCons.message),
+          node: nodes.share(branch.step.node),
+          sent: branch.step.sent.map(messages.share),
         };
         return { ...branch, step, result: extractRaftStepEffects(node, step, module !== null) };
       });
@@ -140,17 +138,5 @@ function listAllDraws(
 }
 
 /** Returns the cache key of an input other than a message. */
-function inputKey(input: Exclude<InputWithoutTimeoutDraws, { readonly kind: "deliver" }>): string {
-  switch (input.kind) {
-    case "tick":
-      return `tick ${input.fires}`;
-    case "propose":
-      return `propose ${input.change?.kind ?? ""} ${input.change?.member ?? ""}`;
-    case "transferLeader":
-      return `transfer ${input.to}`;
-    case "restart":
-      return `restart ${input.advance}`;
-    case "readIndex":
-      return `read ${input.context}`;
-  }
-}
+const inputKey = (input: InputWithoutTimeoutDraws): string =>
+  input.kind === "tick" ? String(input.fires) : JSON.stringify(input);

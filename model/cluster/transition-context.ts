@@ -42,7 +42,7 @@ export function expandStep(
 ): ModelMemberTransition[] {
   const stopsIfRemoved = scenario.removedMembers !== "keep-running";
   return steps.outcomes(member.node, input).map((outcome) => {
-    const drawn = { ...action, draws: outcome.draws };
+    const drawn = Object.assign({}, action, { draws: outcome.draws });
     return createTransitionFromRaftStep(drawn, member, outcome, effects, stopsIfRemoved);
   });
 }

@@ -17,8 +17,5 @@ export const noIndex = asLogIndex(0);
 export const incrementTerm = (value: Term): Term => asTerm(value + 1);
 export const incrementIndex = (value: LogIndex): LogIndex => asLogIndex(value + 1);
 export const decrementIndex = (value: LogIndex): LogIndex => asLogIndex(value - 1);
-export const addToIndex = (value: LogIndex, count: number): LogIndex => asLogIndex(value + count);
-/** Returns the number of entries after index `before`, up to and including `last`. */
-export const countEntriesBetween = (before: LogIndex, last: LogIndex): number => last - before;
 export const minIndex = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
 export const maxIndex = (a: LogIndex, b: LogIndex): LogIndex => (a > b ? a : b);

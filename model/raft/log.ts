@@ -7,7 +7,7 @@ import { minIndex, incrementIndex, noTerm, decrementIndex } from "./ids.ts";
 import type { CompactionPoint, ConfChange, RaftLog, LogEntryRun } from "./node.ts";
 import type { LogIndex, Term } from "./ids.ts";
 
-const lastRun = (log: RaftLog): CompactionPoint => log.runs[log.runs.length - 1] ?? log.base;
+const lastRun = (log: RaftLog): CompactionPoint => log.runs.at(-1) ?? log.base;
 
 export const lastIndex = (log: RaftLog): LogIndex => lastRun(log).last;
 export const lastTerm = (log: RaftLog): Term => lastRun(log).term;
@@ -56,11 +56,11 @@ const truncateRun = (run: LogEntryRun, to: LogIndex): LogEntryRun =>
  * index that precedes the entries.
  */
 export const lastIndexOfEntries = (entries: readonly LogEntryRun[], after: LogIndex): LogIndex =>
-  entries[entries.length - 1]?.last ?? after;
+  entries.at(-1)?.last ?? after;
 
 /** Removes the entries after index `to`. The compaction point is unchanged. */
 export function truncateLog(log: RaftLog, to: LogIndex): RaftLog {
-  const starts = log.runs.map((_, i) => log.runs[i - 1]?.last ?? log.base.last);
+  const starts = log.runs.map((_, i) => (i === 0 ? log.base : log.runs[i - 1]!).last);
   const kept = log.runs.filter((_, i) => (starts[i] ?? to) < to).map((run) => truncateRun(run, to));
   return { base: log.base, runs: kept };
 }
@@ -79,8 +79,9 @@ export function mergeEntryRuns(
   runs: readonly LogEntryRun[],
   termOf = ({ term }: LogEntryRun): Term => term,
 ): readonly LogEntryRun[] {
-  const terms = runs.map(termOf);
-  return runs.filter(({ change }, i) => change !== undefined || terms[i + 1] !== terms[i]);
+  const isEnd = (run: LogEntryRun, i: number): boolean =>
+    run.change !== undefined || i === runs.length - 1 || termOf(runs[i + 1]!) !== termOf(run);
+  return runs.every(isEnd) ? runs : runs.filter(isEnd);
 }
 
 /** Returns the log with one more entry. */

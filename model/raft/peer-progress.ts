@@ -7,6 +7,7 @@ import { asLogIndex, maxIndex, minIndex, incrementIndex, noIndex, decrementIndex
 import type { RaftLog, NodeState, PeerProgress } from "./node.ts";
 import type { LogIndex, NodeId } from "./ids.ts";
 import type { RaftRules, ClusterSettings } from "./rules.ts";
+import { copyWith } from "./update.ts";
 
 /**
  * Creates the initial progress of a peer, for a leader whose log ends at `last` (raft.go `reset`).
@@ -48,21 +49,19 @@ export function isReplicationPaused(peer: PeerProgress, rules: RaftRules): boole
 }
 
 /** Enters the replicate state, in which appends are pipelined (`BecomeReplicate`). */
-export const becomeReplicate = ({
+export function becomeReplicate({
   id,
   match,
   recentActive,
   sentCommit,
-}: PeerProgress): PeerProgress => ({
-  id,
-  match,
-  next: incrementIndex(match),
-  state: "replicate",
-  paused: false,
-  recentActive,
-  inflights: [],
-  ...(sentCommit === undefined ? {} : { sentCommit }),
-});
+}: PeerProgress): PeerProgress {
+  const peer = copyWith(createPeerProgress(id, match, match), {
+    state: "replicate",
+    recentActive,
+  });
+  if (sentCommit !== undefined) peer.sentCommit = sentCommit;
+  return peer;
+}
 
 /**
  * Enters the probe state, in which one append is sent at a time (`BecomeProbe`). Probing starts
@@ -71,7 +70,7 @@ export const becomeReplicate = ({
 export function becomeProbe(peer: PeerProgress): PeerProgress {
   const { match, pendingSnapshot = noIndex } = peer;
   const next = incrementIndex(maxIndex(match, pendingSnapshot));
-  return withCappedCommit({ ...becomeReplicate(peer), next, state: "probe" });
+  return withCappedCommit(copyWith(becomeReplicate(peer), { next, state: "probe" }));
 }
 
 /** Enters the snapshot state, in which no appends are sent (`BecomeSnapshot`). */
@@ -79,22 +78,24 @@ export const becomeSnapshot = (
   peer: PeerProgress,
   index: LogIndex,
   { snapshotEnds }: RaftRules,
-): PeerProgress => ({
-  ...peer,
-  state: "snapshot",
-  paused: false,
-  inflights: [],
-  pendingSnapshot: index,
-  ...(snapshotEnds === "onceLogConnects" ? { next: incrementIndex(index), sentCommit: index } : {}),
-});
+): PeerProgress =>
+  copyWith(peer, {
+    state: "snapshot",
+    paused: false,
+    inflights: [],
+    pendingSnapshot: index,
+    ...(snapshotEnds === "onceLogConnects"
+      ? { next: incrementIndex(index), sentCommit: index }
+      : {}),
+  });
 
 /** Raises the match index. A lower index has no effect (`MaybeUpdate`). */
-export const updateMatchIndex = (peer: PeerProgress, index: LogIndex): PeerProgress => ({
-  ...peer,
-  match: maxIndex(peer.match, index),
-  next: maxIndex(peer.next, incrementIndex(index)),
-  paused: peer.paused && index <= peer.match,
-});
+export const updateMatchIndex = (peer: PeerProgress, index: LogIndex): PeerProgress =>
+  copyWith(peer, {
+    match: maxIndex(peer.match, index),
+    next: maxIndex(peer.next, incrementIndex(index)),
+    paused: peer.paused && index <= peer.match,
+  });
 
 /**
  * Updates the progress after an accepted append. The peer enters the replicate state if it can.
@@ -109,7 +110,7 @@ export function updateProgressOnAppendAck(
     peer.state === "probe" || (peer.state === "snapshot" && !stillNeedsPendingSnapshot);
   return startsReplicating
     ? becomeReplicate(peer)
-    : { ...peer, inflights: peer.inflights.filter((last) => last > index) };
+    : copyWith(peer, { inflights: peer.inflights.filter((last) => last > index) });
 }
 
 /** Tests whether the peer still needs its pending snapshot (`RaftRules.snapshotEnds`). */
@@ -133,13 +134,13 @@ export function maybeDecreaseNext(
 ): PeerProgress | null {
   if (peer.state === "replicate") {
     const isStale = rejected <= peer.match;
-    return isStale ? null : withCappedCommit({ ...peer, next: incrementIndex(peer.match) });
+    return isStale ? null : withCappedCommit(copyWith(peer, { next: incrementIndex(peer.match) }));
   }
   const isStale = decrementIndex(peer.next) !== rejected;
   if (isStale) return null;
   const minNext = staleRejection === "aboveMatch" ? incrementIndex(peer.match) : asLogIndex(1);
   const next = maxIndex(minNext, minIndex(rejected, incrementIndex(hint)));
-  return withCappedCommit({ ...peer, next, paused: false });
+  return withCappedCommit(copyWith(peer, { next, paused: false }));
 }
 
 /**
@@ -152,14 +153,14 @@ export function recordSentEntries(
   rules: RaftRules,
 ): PeerProgress {
   const isReplicating = peer.state === "replicate";
-  if (!isReplicating) return last === null ? peer : { ...peer, paused: true };
+  if (!isReplicating) return last === null ? peer : copyWith(peer, { paused: true });
   const after =
     last === null
       ? peer
-      : { ...peer, next: incrementIndex(last), inflights: [...peer.inflights, last] };
+      : copyWith(peer, { next: incrementIndex(last), inflights: [...peer.inflights, last] });
   // From 3.6 on, an append that fills the window also pauses the peer.
   const usesPausedFlag = rules.fullWindow === "emptyAppend";
-  return usesPausedFlag ? { ...after, paused: isInflightWindowFull(after, rules) } : after;
+  return usesPausedFlag ? copyWith(after, { paused: isInflightWindowFull(after, rules) }) : after;
 }
 
 /** Allows one more append after a heartbeat response (`FreeFirstOne`). */
@@ -167,7 +168,7 @@ export function updateProgressOnHeartbeatAck(peer: PeerProgress, rules: RaftRule
   const isFull = peer.state === "replicate" && isInflightWindowFull(peer, rules);
   const freesOne = isFull && rules.fullWindow !== "emptyAppend";
   const inflights = freesOne ? peer.inflights.slice(1) : peer.inflights;
-  return { ...peer, recentActive: true, paused: false, inflights };
+  return copyWith(peer, { recentActive: true, paused: false, inflights });
 }
 
 /**
@@ -178,7 +179,8 @@ export const withSentCommit = (
   peer: PeerProgress,
   commit: LogIndex,
   { commitUpdate }: RaftRules,
-): PeerProgress => (commitUpdate === "ifCommitAdvances" ? { ...peer, sentCommit: commit } : peer);
+): PeerProgress =>
+  commitUpdate === "ifCommitAdvances" ? copyWith(peer, { sentCommit: commit }) : peer;
 
 /** Tests whether a message could advance the peer's commit index (3.6, `CanBumpCommit`). */
 export const canBumpCommit = (
@@ -190,7 +192,7 @@ export const canBumpCommit = (
 const withCappedCommit = (peer: PeerProgress): PeerProgress =>
   peer.sentCommit === undefined
     ? peer
-    : { ...peer, sentCommit: minIndex(peer.sentCommit, decrementIndex(peer.next)) };
+    : copyWith(peer, { sentCommit: minIndex(peer.sentCommit, decrementIndex(peer.next)) });
 
 /**
  * Returns the highest index that a quorum of these voters has replicated (raft.go `maybeCommit`).

@@ -21,6 +21,7 @@ import type { Member } from "../cluster/member.ts";
 import { scenarioHasMembershipChanges } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../cluster/system.ts";
+import { memoizeByObject } from "../memoize.ts";
 import type { Message } from "../raft/message.ts";
 import { noTerm } from "../raft/ids.ts";
 import type { NodeState } from "../raft/node.ts";
@@ -41,6 +42,7 @@ export function createDeadMessageFilter(
     scenario.budgets.proposals + (scenario.budgets.compactions ?? 0) + network.dup > 0 ||
     scenarioHasMembershipChanges(scenario);
   const reusesReadIds = memberRules.some(({ repeatedRead }) => repeatedRead === "sameId");
+  const keyOf = memoizeByObject(nodeStateKey);
 
   function isDead({ node, serverReads }: Member, message: Message): boolean {
     const isReadResponse = message.type === "MsgReadIndexResp" && message.term <= node.term;
@@ -54,9 +56,7 @@ export function createDeadMessageFilter(
     if (outcome === undefined) return false;
     const { sent, readStates, node: after } = outcome.step;
     return (
-      sent.length === 0 &&
-      readStates === undefined &&
-      nodeStateKey(normalizeTimers(after)) === nodeStateKey(node)
+      sent.length === 0 && readStates === undefined && keyOf(normalizeTimers(after)) === keyOf(node)
     );
   }
 

@@ -1,8 +1,7 @@
 /** Renames the members and renumbers the terms and log indexes in states, inputs and results. */
 
 import type { SearchConfig } from "../cluster/config.ts";
-import { hashConsTablesFor } from "../cluster/hash-consing.ts";
-import { sortInbox } from "../cluster/member.ts";
+import { getStateInterners, sortInbox } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
 import { memoizeByObject } from "../memoize.ts";
 import { asLogIndex, asNodeId, asTerm, noNode, noTerm } from "../raft/ids.ts";
@@ -18,6 +17,7 @@ import type {
   ReadIndexQueue,
   ReadRequest,
 } from "../raft/node.ts";
+import { copyWith } from "../raft/update.ts";
 
 /**
  * A permutation of members. Process `i` becomes process `permutation[i]`, and member `i + 1` is
@@ -59,10 +59,10 @@ export function createMemberRelabeler(
   relabeling: Relabeling,
   searchConfig: SearchConfig,
 ): (member: Member) => Member {
-  const hashCons = hashConsTablesFor(searchConfig);
-  const nodeOf = memoizeByObject((node: NodeState) => hashCons.node(relabelNode(node, relabeling)));
+  const { nodes, messages } = getStateInterners(searchConfig);
+  const nodeOf = memoizeByObject((node: NodeState) => nodes.share(relabelNode(node, relabeling)));
   const messageOf = memoizeByObject((message: Message) =>
-    hashCons.message(relabelMessage(message, relabeling)),
+    messages.share(relabelMessage(message, relabeling)),
   );
   return (member) => {
     const { broken, serverReads, paused, snapshotTicks, isInStableCluster } = member;
@@ -153,20 +153,18 @@ export const relabelInput = <Input extends InputWithoutTimeoutDraws>(
   relabeling: Relabeling,
 ): Input =>
   input.kind === "deliver"
-    ? { ...input, message: relabelMessage(input.message, relabeling) }
+    ? Object.assign({}, input, { message: relabelMessage(input.message, relabeling) })
     : input;
 
 /** Relabels the node and the messages of a result, but not its events. */
-export const relabelResult = (result: RaftStepResult, relabeling: Relabeling): RaftStepResult => ({
-  ...result,
-  node: relabelNode(result.node, relabeling),
-  sent: result.sent.map((message) => relabelMessage(message, relabeling)),
-});
+export const relabelResult = (result: RaftStepResult, relabeling: Relabeling): RaftStepResult =>
+  copyWith(result, {
+    node: relabelNode(result.node, relabeling),
+    sent: result.sent.map((message) => relabelMessage(message, relabeling)),
+  });
 
 function relabelProgress(peer: PeerProgress, relabeling: Relabeling): PeerProgress {
-  // In V8, a plain spread followed by assignments is faster than a spread that overrides fields.
-  const copy = { ...peer };
-  copy.id = mapId(peer.id, relabeling);
+  const copy = copyWith(peer, { id: mapId(peer.id, relabeling) });
   if (relabeling.indexOf === undefined) return copy;
   for (const field of ["match", "next", "sentCommit", "pendingSnapshot"] as const) {
     if (peer[field] !== undefined) copy[field] = mapIndex(peer[field], relabeling);
@@ -202,11 +200,11 @@ function relabelRuns(runs: readonly LogEntryRun[], relabeling: Relabeling): read
   return merged.map((run) => relabelRun(run, relabeling));
 }
 
-const relabelRun = <Run extends LogEntryRun>(run: Run, relabeling: Relabeling): Run => ({
-  ...run,
-  term: mapEntryTerm(run.term, relabeling),
-  last: mapIndex(run.last, relabeling),
-});
+const relabelRun = <Run extends LogEntryRun>(run: Run, relabeling: Relabeling): Run =>
+  Object.assign({}, run, {
+    term: mapEntryTerm(run.term, relabeling),
+    last: mapIndex(run.last, relabeling),
+  });
 
 const keepsEntries = ({ entryTermOf, indexOf }: Relabeling): boolean =>
   entryTermOf === undefined && indexOf === undefined;

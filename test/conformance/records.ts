@@ -3,7 +3,7 @@
  * the model's types.
  */
 
-import { addToIndex, asNodeId, noIndex } from "../../model/raft/ids.ts";
+import { asLogIndex, asNodeId, noIndex } from "../../model/raft/ids.ts";
 import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
 import type { ReadIndexResult } from "../../model/raft/inputs.ts";
 import { mergeEntryRuns } from "../../model/raft/log.ts";
@@ -301,7 +301,7 @@ function toRecordedEntries(
   after: LogEntryRun["last"],
 ): JsonObject[string] {
   return expandEntryTerms(entries, after).map((term, offset) => {
-    const index = addToIndex(after, offset + 1);
+    const index = asLogIndex(after + offset + 1);
     const change = entries.find(({ last }) => last === index)?.change;
     return [term, index, ...(change === undefined ? [] : [toRecordedConfChange(change)])];
   });

@@ -4,7 +4,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { asLogIndex, addToIndex, incrementIndex, asTerm } from "../../model/raft/ids.ts";
+import { asLogIndex, incrementIndex, asTerm } from "../../model/raft/ids.ts";
 import type { RaftLog, LogEntryRun } from "../../model/raft/node.ts";
 import type { LogIndex, Term } from "../../model/raft/ids.ts";
 import * as logs from "../../model/raft/log.ts";
@@ -78,7 +78,7 @@ test("findFirstConflictIndex finds the first entry with a different term", (cont
     const expected = offered.terms.findIndex((value, i) => value !== existing.terms[i + 1]);
     assert.equal(
       logs.findFirstConflictIndex(log, after, entries),
-      expected < 0 ? null : addToIndex(after, expected + 1),
+      expected < 0 ? null : asLogIndex(after + expected + 1),
     );
   });
   fc.assert(property, createSeededFastCheckOptions(context, 100));

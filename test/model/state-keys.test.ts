@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import { buildModel } from "../../checker/check/options/setup.ts";
 import { environmentKey, createInitialEnvironment } from "../../model/cluster/environment.ts";
 import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
 import { asLogIndex, asNodeId, asTerm } from "../../model/raft/ids.ts";
@@ -10,7 +11,7 @@ import {
   createInternedMemberKeyFunction,
   createMember,
   messageKey,
-  createStateInterners,
+  getStateInterners,
   nodeStateKey,
 } from "../../model/cluster/member.ts";
 import type { Member } from "../../model/cluster/member.ts";
@@ -212,16 +213,16 @@ test("cluster states that differ in any field have different keys", () => {
 });
 
 test("two values have the same interned ID or compact key exactly when they are equal", () => {
-  const interners = createStateInterners();
+  const interners = getStateInterners(buildModel("etcd-3.6", {}).searchConfig);
   const compactKey = createInternedMemberKeyFunction(interners);
-  const nodes = [node, ...otherNodes].map(interners.node);
+  const nodes = [node, ...otherNodes].map(interners.nodes.idOf);
   assert.equal(new Set(nodes).size, nodes.length);
-  const messages = [message, ...otherMessages].map(interners.message);
+  const messages = [message, ...otherMessages].map(interners.messages.idOf);
   assert.equal(new Set(messages).size, messages.length);
   const members = [member, ...otherMembers].map(compactKey);
   assert.equal(new Set(members).size, members.length);
   assert.deepEqual(
-    [node, ...otherNodes].map((state) => interners.node(structuredClone(state))),
+    [node, ...otherNodes].map((state) => interners.nodes.idOf(structuredClone(state))),
     nodes,
   );
   assert.deepEqual(

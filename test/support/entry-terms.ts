@@ -1,4 +1,4 @@
-import { addToIndex, countEntriesBetween, noTerm } from "../../model/raft/ids.ts";
+import { asLogIndex, noTerm } from "../../model/raft/ids.ts";
 import type { LogIndex, Term } from "../../model/raft/ids.ts";
 import { lastIndexOfEntries } from "../../model/raft/log.ts";
 import type { LogEntryRun } from "../../model/raft/node.ts";
@@ -8,9 +8,9 @@ export function expandEntryTerms(
   entries: readonly LogEntryRun[],
   after: LogIndex,
 ): readonly Term[] {
-  const count = countEntriesBetween(after, lastIndexOfEntries(entries, after));
+  const count = lastIndexOfEntries(entries, after) - after;
   return Array.from({ length: count }, (_, offset) => {
-    const index = addToIndex(after, offset + 1);
+    const index = asLogIndex(after + offset + 1);
     return entries.find(({ last }) => index <= last)?.term ?? noTerm;
   });
 }

@@ -20,7 +20,7 @@ import { lastIndex } from "../../../model/raft/log.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { StepSelection } from "../../explore/system.ts";
-import { findRaftLogOverlapsUpTo } from "../../properties/invariants.ts";
+import { findFirstLogConflict } from "../../properties/invariants.ts";
 
 const coveredFeatures = [
   ...featureGroups.memberFaults,
@@ -74,4 +74,4 @@ export const keepsEntries = (before: NodeState, after: NodeState): boolean =>
   after.commit >= before.commit &&
   after.log.base.last === before.log.base.last &&
   lastIndex(after.log) >= lastIndex(before.log) &&
-  findRaftLogOverlapsUpTo(before.log, after.log, Infinity).every(({ terms: [a, b] }) => a === b);
+  findFirstLogConflict(before.log, after.log, Infinity) === undefined;

@@ -3,6 +3,7 @@
  * by ID.
  */
 
+import { PairCache } from "../../explore/caches.ts";
 import { Interner } from "../../explore/interner.ts";
 
 /** Identifies a set within one `IntegerSetInterner`. */
@@ -31,16 +32,10 @@ export class IntegerSetInterner {
   readonly #merge = memoizeByIds((a, b) => this.of([...this.elements(a), ...this.elements(b)]));
 }
 
-/** Caches a pure function of one or two IDs. The function must not return undefined. */
+/** Caches a pure function of one or two IDs. */
 export function memoizeByIds<Value>(
   compute: (a: number, b: number) => Value,
 ): (a: number, b?: number) => Value {
-  const rows = new Map<number, Map<number, Value>>();
-  return (a, b = 0) => {
-    let row = rows.get(b);
-    if (row === undefined) rows.set(b, (row = new Map<number, Value>()));
-    let value = row.get(a);
-    if (value === undefined) row.set(a, (value = compute(a, b)));
-    return value;
-  };
+  const cache = new PairCache(compute);
+  return (a, b = 0) => cache.get(a, b);
 }

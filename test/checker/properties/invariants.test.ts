@@ -13,7 +13,7 @@ import type { ClusterInvariant } from "../../../checker/properties/invariants.ts
 import {
   findFirstLogConflict,
   lastEntryIndexOfLog,
-  findRaftLogOverlapsUpTo,
+  findLogOverlap,
 } from "../../../checker/properties/invariants.ts";
 import {
   propertyCatalog,
@@ -327,9 +327,12 @@ test("two logs are compared at exactly the indexes that both contain", (context)
       .filter(([index]) => termsOfB.has(index) && index <= to)
       .sort(([x], [y]) => x - y);
     const expected = both.map(([index, termInA]) => [index, termInA, termsOfB.get(index)]);
-    const actual = findRaftLogOverlapsUpTo(a, b, to).flatMap(({ first, last, terms }) =>
-      Array.from({ length: last - first + 1 }, (_, offset) => [first + offset, ...terms]),
-    );
+    const actual = Array.from({ length: to + 1 }, (_, index) =>
+      [true, false].flatMap((hasEqualTerms) => {
+        const overlap = findLogOverlap(a, b, index, index, hasEqualTerms);
+        return overlap === undefined ? [] : [[overlap.first, ...overlap.terms]];
+      }),
+    ).flat();
     assert.deepEqual(actual, expected);
     const firstConflict = expected.find(([, termInA, termInB]) => termInA !== termInB);
     assert.equal(findFirstLogConflict(a, b, to)?.first, firstConflict?.[0]);

@@ -59,10 +59,12 @@ function readSignature(
   ...options: Parameters<typeof createTermIndexSignatureFunction>
 ) {
   const text = createTermIndexSignatureFunction(...options)(buildMember(fields));
-  const [liveTerms, extents, boundaries, positions, commits, appends, appending] = JSON.parse(
-    text,
-  ) as number[][];
-  return { liveTerms, extents, boundaries, positions, commits, appends, appending };
+  const { extents, boundaries, ...numbers } = JSON.parse(text) as TermIndexSignature;
+  return {
+    ...numbers,
+    extents: extents.map(({ term, first, last }) => [term, first, last]),
+    boundaries: boundaries.map(({ index, before, after }) => [index, before, after]),
+  };
 }
 
 test("a canonical state needs no renumbering, unless the scenario has client reads", () => {

@@ -14,6 +14,7 @@ import { stepWithoutOutput, withTimeoutDraws } from "../../../../model/raft/inpu
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
+import { copyWith } from "../../../../model/raft/update.ts";
 import {
   invertPermutation,
   relabelInput,
@@ -139,9 +140,7 @@ export class AbstractProtocol {
       ? this.#campaign(before, real, rules)
       : this.runMadeUpStep(before, real, rules);
     if (ids !== undefined) result = relabelResult(result, { permutation: invertPermutation(ids) });
-    const outcome = { ...result };
-    outcome.node = eraseHiddenState(result.node, this.rules);
-    return outcome;
+    return copyWith(result, { node: eraseHiddenState(result.node, this.rules) });
   }
 
   /**
@@ -186,13 +185,10 @@ export class AbstractProtocol {
 }
 
 /** Returns `node` with the timers of `source`. */
-export function copyTimers(source: NodeState, node: NodeState): NodeState {
-  const copy = { ...node };
-  copy.electionElapsed = source.electionElapsed;
-  copy.heartbeatElapsed = source.heartbeatElapsed;
-  copy.timeout = source.timeout;
-  return copy;
-}
+export const copyTimers = (
+  { electionElapsed, heartbeatElapsed, timeout }: NodeState,
+  node: NodeState,
+) => copyWith(node, { electionElapsed, heartbeatElapsed, timeout });
 
 const isSameOutcome = (a: RaftStepResult, b: RaftStepResult): boolean =>
   a.panic === b.panic &&

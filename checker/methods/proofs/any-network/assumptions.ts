@@ -91,7 +91,8 @@ export function simulateStep(
     ? createAbstractFollower(image.id, image, earlierTermsPlaceholder, rules)
     : eraseHiddenState(image, rules);
   const relabeled = relabelResult(result, relabeling);
-  const step = { source, outcome: { ...relabeled, node: eraseHiddenState(relabeled.node, rules) } };
+  const outcome = Object.assign(relabeled, { node: eraseHiddenState(relabeled.node, rules) });
+  const step = { source, outcome };
 
   if (!isEntering && covers(stepWithoutOutput(source), step)) return true;
   if (covers(stepWithoutOutput(stepDown(source, rules)), step)) return true;
@@ -141,14 +142,14 @@ function createAbstraction(
 
 /** Lists the distinct nonzero terms of the entries that nodes and messages refer to, ascending. */
 export function listLogTerms(nodes: readonly NodeState[], messages: readonly Message[]): Term[] {
-  const terms = new Set<Term>();
-  for (const { log } of nodes) for (const { term } of log.runs) terms.add(term);
+  const terms: Term[] = [];
+  const add = (term: Term) => term === noTerm || terms.includes(term) || terms.push(term);
+  for (const { log } of nodes) for (const { term } of log.runs) add(term);
   for (const { logTerm, entries } of messages) {
-    terms.add(logTerm);
-    for (const { term } of entries) terms.add(term);
+    add(logTerm);
+    for (const { term } of entries) add(term);
   }
-  terms.delete(noTerm);
-  return [...terms].sort((a, b) => a - b);
+  return terms.length > 1 ? terms.sort((a, b) => a - b) : terms;
 }
 
 const hasCounterpart = (

@@ -5,7 +5,7 @@
  * execution.
  */
 
-import { createStateInterners } from "../../../../model/cluster/member.ts";
+import { messageKey, nodeStateKey } from "../../../../model/cluster/member.ts";
 import { decrementIndex } from "../../../../model/raft/ids.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
@@ -122,7 +122,6 @@ function measureDistances(goals: ReadonlySet<AbstractStateInTerm>): Map<string, 
 export class CounterexampleConcretizer {
   /** The number of actions that the search has tried. */
   actions = 0;
-  readonly #ids = createStateInterners();
 
   constructor(
     readonly local: MemberReachableStatesCache,
@@ -169,15 +168,13 @@ export class CounterexampleConcretizer {
     while (this.actions < this.maxActions) {
       const execution = queuesByCost.find((queue) => queue?.length)?.shift();
       if (execution === undefined || (await this.budget.poll()) !== null) break;
-      const messages = new Map(execution.inFlight.map((sent) => [this.#ids.message(sent), sent]));
+      const messages = new Map(execution.inFlight.map((sent) => [messageKey(sent), sent]));
       for (const step of listSteps(execution, [...messages.values()], term, members[0]!)) {
         const next = this.runner.apply(execution, step);
         this.actions += 1;
         if (next === null) continue;
         if (next.violated !== null) return next;
-        const sendsNothingNew = next.lastSent.every((sent) =>
-          messages.has(this.#ids.message(sent)),
-        );
+        const sendsNothingNew = next.lastSent.every((sent) => messages.has(messageKey(sent)));
         if (sendsNothingNew && isPlainDataEqual(next.nodes, execution.nodes)) continue;
         const nodes = members.map((id) => next.nodes[id - 1]!);
         const key = nodes.map(coreOf).join();
@@ -191,9 +188,9 @@ export class CounterexampleConcretizer {
         const isIdle = (node: NodeState): boolean =>
           node.role === "follower" && node.id !== step.member;
         const summaries = nodes.map((node) =>
-          isIdle(node) ? `c${node.commit}` : this.#ids.node(node),
+          isIdle(node) ? `c${node.commit}` : nodeStateKey(node),
         );
-        const signature = [key, ...summaries, ...next.lastSent.map(this.#ids.message)].join();
+        const signature = [key, ...summaries, ...next.lastSent.map(messageKey)].join();
         if (visited.has(signature)) continue;
         visited.add(signature);
         (queuesByCost[estimateCost(next, distance)] ??= []).push(next);

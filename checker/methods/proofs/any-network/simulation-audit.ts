@@ -15,6 +15,7 @@ import type { InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts"
 import { lastIndex, lastIndexOfEntries } from "../../../../model/raft/log.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState, PeerProgress } from "../../../../model/raft/node.ts";
+import { copyWith } from "../../../../model/raft/update.ts";
 import { relabelInput, relabelMessage, relabelNode } from "../../../../model/reductions/relabel.ts";
 import type { MemberPermutation, Relabeling } from "../../../../model/reductions/relabel.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
@@ -103,7 +104,7 @@ export class SimulationAudit {
   }
 
   /**
-   * Yields after each made-up step that it has tested. Half of the steps repeat an input of the
+   * Tests made-up steps, and yields from time to time. Half of the steps repeat an input of the
    * search, and the others deliver a message that the search omits. Every kind of step is equally
    * likely, however many nodes the search has of that kind.
    */
@@ -125,7 +126,7 @@ export class SimulationAudit {
           this.dice.pick(this.dice.pick(messages)),
         );
       }
-      yield;
+      if (i % 100 === 0) yield;
     }
   }
 
@@ -145,7 +146,7 @@ export class SimulationAudit {
       entryTermOf: (logTerm) => (logTerm < sent.term ? first + earlier.indexOf(logTerm) : term),
     });
     const from = this.dice.pick(listPeerIds(node, this.protocol.rules));
-    this.#testInVariation(node, createDeliveryInput({ ...message, from, to: node.id }));
+    this.#testInVariation(node, createDeliveryInput(Object.assign(message, { from, to: node.id })));
   }
 
   #testInVariation(abstractNode: NodeState, abstractInput: InputWithoutTimeoutDraws): void {
@@ -153,7 +154,7 @@ export class SimulationAudit {
     const calls = this.#callsByRole.get(abstractNode.role) ?? this.#callsByRole.get("follower")!;
     const real = this.dice.pick(calls);
     const relabeling = this.#chooseRelabeling(abstractNode, abstractInput);
-    const node = { ...relabelNode(copyTimers(real.node, abstractNode), relabeling) };
+    const node = copyTimers(real.node, relabelNode(abstractNode, relabeling));
     node.progress = node.progress.map((peer) =>
       peer.id === node.id ? peer : this.#chooseFlowControl(peer, node),
     );
@@ -194,13 +195,13 @@ export class SimulationAudit {
     const unacknowledged = Math.max(0, lastIndex(log) - peer.match);
     const sent = asLogIndex(peer.match + this.dice.roll(unacknowledged + 1));
     const isReplicating = this.dice.roll(2) === 0;
-    const copy = { ...peer };
-    copy.state = isReplicating ? "replicate" : "probe";
-    copy.next = incrementIndex(sent);
-    copy.paused = !isReplicating && this.dice.roll(2) === 0;
-    copy.recentActive = this.dice.roll(2) === 0;
-    copy.inflights = isReplicating && sent > peer.match ? [sent] : [];
-    return copy;
+    return copyWith(peer, {
+      state: isReplicating ? "replicate" : "probe",
+      next: incrementIndex(sent),
+      paused: !isReplicating && this.dice.roll(2) === 0,
+      recentActive: this.dice.roll(2) === 0,
+      inflights: isReplicating && sent > peer.match ? [sent] : [],
+    });
   }
 
   /** Adds the responses that the abstraction erases: rejections, and all pre-votes. */

@@ -19,6 +19,7 @@ import type { NodeId, Term } from "../../../../model/raft/ids.ts";
 import { createPeerProgress } from "../../../../model/raft/peer-progress.ts";
 import { createNode } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
+import { copyWith } from "../../../../model/raft/update.ts";
 import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 
 /** The state that a member carries from one term into the next. */
@@ -60,18 +61,15 @@ export function createIncomingMessage(
  * up with an expired election timer and an expired lease.
  */
 export function eraseHiddenState(node: NodeState, rules: RaftRules): NodeState {
-  // This function is on the hot path. Copy the node first and assign its fields afterward, because
-  // in V8 a plain object spread is faster than a spread that overrides fields.
-  const copy = { ...node };
+  const copy = copyWith(node);
   copy.timeout = rules.electionTick;
   copy.electionElapsed = node.role === "leader" ? 0 : rules.electionTick;
   copy.heartbeatElapsed = 0;
   copy.pendingConfIndex = noIndex;
   copy.votes = node.role === "candidate" ? node.votes.filter(({ granted }) => granted) : [];
   copy.progress = node.progress.map(({ id, match }) => createPeerProgress(id, match, match));
-  if (copy.own === undefined) return copy;
-  const { own: _own, ...withoutOwn } = copy;
-  return withoutOwn;
+  if (copy.own !== undefined) delete copy.own;
+  return copy;
 }
 
 /** Builds an abstract follower that has not voted and has no leader. */
@@ -94,7 +92,9 @@ export function createAbstractFollower(
  */
 export function stepDown(node: NodeState, rules: RaftRules): NodeState {
   const follower = createAbstractFollower(node.id, node, currentTermPlaceholder, rules);
-  return node.term === currentTermPlaceholder ? { ...follower, vote: node.vote } : follower;
+  return node.term === currentTermPlaceholder
+    ? Object.assign(follower, { vote: node.vote })
+    : follower;
 }
 
 /** Builds the MsgApp that carries the leader's entries from `after` (exclusive) to `last`. */
