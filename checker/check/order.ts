@@ -3,6 +3,7 @@
  * README.md lists, for each method, a question that no other one decides.
  */
 
+import { listUncoveredFeatures } from "../../model/cluster/features.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { MethodName } from "../../traces/format/documents.ts";
 import { invariantSearch } from "../methods/exhaustive/invariant-search.ts";
@@ -15,6 +16,7 @@ import { absentMemberProof } from "../methods/proofs/absent-member/method.ts";
 import { termByTermProof } from "../methods/proofs/any-network/method.ts";
 import { anyStateProof } from "../methods/proofs/any-state/method.ts";
 import { untimedProof } from "../methods/proofs/untimed/method.ts";
+import { untimedFeatures } from "../methods/proofs/untimed/model.ts";
 import { trapSearch } from "../methods/recovery/method.ts";
 import { randomSearch } from "../methods/sampling/method.ts";
 import type { Property } from "../properties/properties.ts";
@@ -30,7 +32,10 @@ export const methodOrder: readonly Method[] = [
   anyStateProof,
   // A small model is left to the exhaustive search, which finds shorter lassos than the next two
   // methods. It is worth a longer try for exact worst cases, where a proof could give upper bounds.
-  limitStates(invariantSearch, () => 100_000),
+  // Only that proof decides invariants, so their first try is left out where it does not apply.
+  limitStates(invariantSearch, ({ setup }) =>
+    listUncoveredFeatures(setup, untimedFeatures).length === 0 ? 100_000 : 0,
+  ),
   limitStates(progressSearch, ({ properties, setup }) =>
     properties.some((property) => "unit" in property) && setup.searchConfig.network.delay === "sync"
       ? 200_000
@@ -85,6 +90,7 @@ function limitStates(method: Method, getMaxStates: (question: Question) => numbe
     gaps.length === 0 || (violation !== null && typeof largest !== "number");
   return {
     ...method,
+    plan: (question) => (getMaxStates(question) > 0 ? method.plan(question) : []),
     async run(question, budget) {
       const limit = Math.min(getMaxStates(question), budget.limits.maxStates);
       const outcome = await method.run(question, budget.with({ maxStates: limit, maxFrontier }));
