@@ -4,13 +4,13 @@
  */
 
 import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
-import { toObservableMemberState } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import { listTimeoutAssignments, withFixedTimeouts } from "./fixed-timeouts.ts";
 import { analyzeProgressProperties } from "./progress-analysis.ts";
 import type { Budget } from "../../explore/budget.ts";
+import { exploreStateSpace } from "../../explore/explore.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
@@ -92,20 +92,22 @@ export async function listExercisedInvariants(
 ): Promise<ClusterInvariant[]> {
   const setup = { ...original, searchConfig: withoutStateSpaceReductions(original.searchConfig) };
   const unrestricted = createCluster(setup);
-  const open = new Set(invariants);
+  let open = invariants;
   for (const hasFaults of [false, true]) {
     for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
-      if (open.size === 0) break;
+      if (open.length === 0) break;
       const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
-      const explored = await exploreStateGraph(cluster, limitToOneAssignment(budget));
-      for (let state = 0; state < explored.states && open.size > 0; state += 1) {
-        const localStates = explored.stateAt(state).localStates.map(toObservableMemberState);
-        const observed = { localStates, shared: { campaigns: 0, stepDowns: 0 } };
-        for (const invariant of open) if (invariant.relevant(observed)) open.delete(invariant);
-      }
+      const { relevant } = await exploreStateSpace(cluster, {
+        properties: open,
+        keepsGraph: false,
+        exploresAll: true,
+        budget: limitToOneAssignment(budget),
+        isDecided: (_states, snapshot) => !snapshot().relevant.includes(0),
+      });
+      open = open.filter((_, i) => relevant[i] === 0);
     }
   }
-  return invariants.filter((invariant) => !open.has(invariant));
+  return invariants.filter((invariant) => !open.includes(invariant));
 }
 
 /** Returns a finding for each property that has a lasso. `prefix` is as in `recordProgressTrace`. */

@@ -6,13 +6,13 @@
  */
 
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
-import { findSccs, hasCycle } from "../../exhaustive/scc.ts";
+import { findSccsCached, hasCycle, unionOfLabelsByComponent } from "../../exhaustive/scc.ts";
 import { StateGraphBuilder } from "../../../explore/graph.ts";
 import type { StateGraph } from "../../../explore/graph.ts";
 import type { Budget } from "../../../explore/budget.ts";
 import { ProofFailure } from "../../method.ts";
 import type { UntimedEdge, UntimedMember, UntimedModel, UntimedState } from "./model.ts";
-import { createUntimedCanonicalizer } from "./symmetry.ts";
+import { createStateNumbering } from "./symmetry.ts";
 
 export interface UntimedGraph extends StateGraph {
   readonly memberCount: number;
@@ -24,6 +24,7 @@ export interface UntimedGraph extends StateGraph {
   readonly quiescent: ReadonlyMap<number, UntimedState>;
 }
 
+const statesPerPoll = 64;
 const bitsPerMember = 3;
 const readPosition = (packed: number, i: number): number => (packed >> (bitsPerMember * i)) & 7;
 
@@ -42,24 +43,22 @@ export async function exploreUntimedModel(
   budget: Budget,
 ): Promise<UntimedGraph> {
   const memberCount = model.initial.members.length;
-  const canonicalize = createUntimedCanonicalizer(memberCount);
-  const idsByKey = new Map<string, number>();
+  const order = new Int32Array(memberCount);
+  const numberState = createStateNumbering(order);
   /** The canonical order of the members of each stored state. */
   const orders: number[] = [];
   const unexpanded: { readonly id: number; readonly state: UntimedState }[] = [];
 
   function store(state: UntimedState): { id: number; permutation: number } {
-    const { key, order } = canonicalize(state);
-    const id = idsByKey.get(key) ?? orders.length;
+    const id = numberState(state);
     if (id === orders.length) {
-      idsByKey.set(key, id);
       orders.push(order.reduce((packed, i, rank) => packed | (i << (bitsPerMember * rank)), 0));
       unexpanded.push({ id, state });
       visit(state);
     }
     let permutation = 0;
-    for (const [rank, i] of order.entries())
-      permutation |= readPosition(orders[id]!, rank) << (bitsPerMember * i);
+    for (let rank = 0; rank < memberCount; rank += 1)
+      permutation |= readPosition(orders[id]!, rank) << (bitsPerMember * order[rank]!);
     return { id, permutation };
   }
 
@@ -71,8 +70,8 @@ export async function exploreUntimedModel(
   let count = 0;
   for (const state of initial) store(state);
   for (let next = unexpanded.pop(); next !== undefined; next = unexpanded.pop()) {
-    if (orders.length > maxMapSize) throw new ProofFailure("there are too many states");
-    await budget.pollOrThrow(orders.length);
+    if (count % statesPerPoll === 0 || orders.length >= budget.options.maxStates)
+      await budget.pollOrThrow(orders.length);
     const { id, state } = next;
     while (numbersById.length <= id) numbersById.push(-1);
     numbersById[id] = count;
@@ -103,9 +102,6 @@ const selectMembers = (
   isSelected: (member: UntimedMember) => boolean,
 ): number => members.reduce((bits, member, i) => bits | (Number(isSelected(member)) << i), 0);
 
-/** V8 allows 2^24 entries in a Map. */
-const maxMapSize = 16_000_000;
-
 /** Adds a loop to a state in which every member is down, because no member has to restart. */
 function listEdgesOrIdle(model: UntimedModel, state: UntimedState): readonly UntimedEdge[] {
   const edges = model.listEdges(state);
@@ -129,18 +125,18 @@ export interface FairRecurrence {
  */
 export function findFairRecurrence(graph: UntimedGraph): FairRecurrence {
   if (hasCycle(graph, edgeLabelFlags.time)) throw new ProofFailure("time can stop");
-  const { states, starts, targets, edgeLabels, memberCount } = graph;
-  const { componentOf, count } = findSccs(graph);
+  const { states, starts, targets, memberCount } = graph;
+  const components = findSccsCached(graph, 0);
+  const { componentOf } = components;
   // A thread is a member in a state. Within a component, every edge can be undone by a path, so the
   // threads that one member can reach form an equivalence class.
   const threads = new DisjointSets(states * memberCount);
   const servedThreads: number[] = [];
-  const labelsOf = new Uint8Array(count);
+  const labelsOf = unionOfLabelsByComponent(graph, components, 0);
   for (let state = 0; state < states; state += 1) {
     for (let edge = starts[state]!; edge < starts[state + 1]!; edge += 1) {
       const target = targets[edge]!;
       if (componentOf[target] !== componentOf[state]) continue;
-      labelsOf[componentOf[state]!]! |= edgeLabels[edge]!;
       for (let i = 0; i < memberCount; i += 1) {
         const thread = state * memberCount + i;
         threads.unite(thread, target * memberCount + readPosition(graph.permutations[edge]!, i));

@@ -7,8 +7,9 @@
  * not a running leader is at the limit. Clocks differ by at most S in either direction, so a member
  * below the limit has ticked fewer than T times: it cannot time out, and its lease holds. At the
  * limit nothing is known. The member may time out whenever the network is empty, and its lease may
- * expire, after which it stays expired until a reset. A leader is its own leader, and may check its
- * quorum only at the limit. Every step of the model is therefore a step here, or a tick without an effect.
+ * expire, which is remembered until a reset or an empty network. A leader is its own leader, and may
+ * check its quorum only at the limit. Every step of the model is therefore a step here, or a tick
+ * without an effect.
  *
  * Fairness. In the model, a running member keeps ticking and its timer is bounded, so the timer is
  * reset again and again. A fair execution of the model has a counterpart with the same resets.
@@ -24,10 +25,14 @@
  * persists after the step. (A higher term of x could hide a violation of LeaderCompleteness, but only
  * by a leader other than the hub, which was already a leader with the same log before the step.)
  *
- * Responses. If only responses are in flight, none raises the hub's term, and no write can follow,
- * the hub handles the oldest one first in two cases. Neither step is visible to a property.
- * - It only enters a tally. No set of votes both wins and loses, so the campaign has the same result,
- *   and the response that now decides it can wait as long as the one that did.
+ * Responses. If only responses are in flight and no write can follow, the others can only fail or be
+ * repaired before the hub's next step. That can as well follow the step, and hides no violation by
+ * doing so, unless a repair lets a member receive what the step sends to it. Only the steps of the
+ * hub and of such members are explored. If no response raises the hub's term, it handles the oldest
+ * one first in two cases:
+ * - The hub is no leader. No set of votes both wins and loses, so its campaign has the same result.
+ *   If a fault may intervene, the response must only enter the tally: the one that now decides the
+ *   campaign can then wait as long as the one that did.
  * - The hub is a leader that has committed its log, and nothing can depose it or cut it off. It then
  *   has a separate exchange with each follower, and steps of different exchanges commute.
  *
@@ -52,6 +57,7 @@ import { featureGroups } from "../../../../model/cluster/features.ts";
 import type { Feature } from "../../../../model/cluster/features.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
+import { memoizeByObject } from "../../../../model/memoize.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
 import { lastIndex } from "../../../../model/raft/log.ts";
 import { ProofFailure } from "../../method.ts";
@@ -162,14 +168,14 @@ export class UntimedModel {
    */
   listEdges(state: UntimedState): UntimedEdge[] {
     const edges =
-      this.#listEagerEdges(state) ??
-      this.#renumberTargets(state.members.flatMap((_, i) => this.#listStepsOf(i, state)));
+      this.#listEagerEdges(state) ?? this.#listStepsOf(this.#selectActors(state), state);
     return edges.map((edge) => {
       for (;;) {
         const eager = this.#listEagerEdges(edge.target);
-        if (eager?.length !== 1) return edge;
-        const { target, resets } = eager[0]!;
-        edge = { target, edgeLabels: edge.edgeLabels, resets: edge.resets | resets };
+        // An edge can count only one campaign.
+        if (eager?.length !== 1 || (eager[0]!.edgeLabels & edge.edgeLabels) !== 0) return edge;
+        const { target, edgeLabels, resets } = eager[0]!;
+        edge = { target, edgeLabels: edge.edgeLabels | edgeLabels, resets: edge.resets | resets };
       }
     });
   }
@@ -180,7 +186,7 @@ export class UntimedModel {
     const hub = this.#findHub(state);
     if (hub === null) return null;
     if (this.#isResponseIndependent(state, hub))
-      return this.#renumberTargets(this.#listDeliveriesAt(0, state));
+      return this.#renumberTargets(this.#addDeliveriesAt(0, state, []));
     // A restart of the hub discards only an early response, so that one must not matter to a follower.
     const hubTerm = members[hub]!.node.state.term;
     const mayRestart = budget.restarts > 0 && (budget.crashes > 0 || !members[hub]!.up);
@@ -193,9 +199,26 @@ export class UntimedModel {
       if ((receivers & (1 << to)) !== 0) continue;
       receivers |= 1 << to;
       if (this.#deliver(members[to]!, request).every(isHarmless))
-        return this.#renumberTargets(this.#listStepsOf(to, state));
+        return this.#listStepsOf(1 << to, state);
     }
     return null;
+  }
+
+  /** Returns a bit for each member whose steps must be explored if none is eager. */
+  #selectActors(state: UntimedState): number {
+    const { members, messages, budget } = state;
+    const hub = this.#findHub(state);
+    if (hub === null || !this.#awaitsOnlyResponses(state)) return ~0;
+    let actors = 1 << hub;
+    for (const response of budget.restarts + budget.heals > 0 ? messages : []) {
+      for (const { sent } of this.#deliver(members[hub]!, response))
+        for (const { to } of sent) actors |= 1 << to;
+    }
+    return actors;
+  }
+
+  #awaitsOnlyResponses({ messages, budget }: UntimedState): boolean {
+    return !this.#steps.isModule && budget.proposals === 0 && messages.every(isResponse);
   }
 
   /** Returns the hub, or null if there is none, or a client or a healed partition may end its role. */
@@ -214,22 +237,23 @@ export class UntimedModel {
   }
 
   /** Tests whether the first message is a response that the hub may as well handle first. */
-  #isResponseIndependent({ members, messages, budget }: UntimedState, hub: number): boolean {
+  #isResponseIndependent(state: UntimedState, hub: number): boolean {
+    const { members, messages, budget } = state;
     const { node } = members[hub]!;
     const { id, term, commit, log } = node.state;
-    const isResponse = (sent: UntimedMessage): boolean =>
-      !sent.isRequest && sent.message.type !== "MsgProp" && !raisesTerm(sent, term);
-    if (this.#steps.isModule || budget.proposals > 0 || !messages.every(isResponse)) return false;
+    if (!this.#awaitsOnlyResponses(state) || messages.some((sent) => raisesTerm(sent, term)))
+      return false;
+    const mayIntervene = budget.crashes + budget.restarts + budget.partitions + budget.heals > 0;
     const response = messages[0]!;
     const steps = this.#deliver(members[hub]!, response);
     if (!node.isLeader) {
-      const ended = this.#steps.endElection(node, id);
-      return steps.every(
-        (step) => !step.resetsTimer && this.#steps.endElection(step.node, id) === ended,
-      );
+      const isTally = (step: UntimedStep): boolean =>
+        !step.resetsTimer &&
+        this.#steps.endElection(step.node, id) === this.#steps.endElection(node, id);
+      return !mayIntervene || steps.every(isTally);
     }
     return (
-      budget.crashes + budget.restarts + budget.partitions === 0 &&
+      !mayIntervene &&
       commit === lastIndex(log) &&
       members.every((member) => member.node.state.term <= term) &&
       steps.every(({ sent }) => sent.every(({ to }) => to === response.from))
@@ -245,38 +269,43 @@ export class UntimedModel {
     return renumbered;
   }
 
-  #listStepsOf(i: number, state: UntimedState): UntimedEdge[] {
-    const member = state.members[i]!;
-    if (!member.up) return this.#listRestarts(i, state);
-    const edges = this.#listDeliveries(i, state);
-    if (state.messages.length === 0) edges.push(...this.#listTicks(i, state));
-    if (member.advance !== "none") edges.push(...this.#listAdvances(i, state));
-    if (state.budget.proposals > 0 && member.node.state.lead !== noNode) {
-      const spent = spend(state, "proposals");
-      edges.push(...this.#steps.propose(member.node).map((step) => this.#apply(i, spent, step)));
-    }
-    if (member.isTarget) edges.push(...this.#listFaults(i, state));
-    return edges;
-  }
-
-  /** Lists the delivery and the loss of the first message in each channel to a member. */
-  #listDeliveries(i: number, state: UntimedState): UntimedEdge[] {
+  /** Lists the steps of the members that have a bit in `actors`. */
+  #listStepsOf(actors: number, state: UntimedState): UntimedEdge[] {
+    const { members, messages, budget } = state;
     const edges: UntimedEdge[] = [];
-    let senders = 0;
-    for (let position = 0; position < state.messages.length; position += 1) {
-      const message = state.messages[position]!;
-      if (message.to !== i || (senders & (1 << message.from)) !== 0) continue;
-      senders |= 1 << message.from;
-      edges.push(...this.#listDeliveriesAt(position, state));
+    for (let i = 0; i < members.length; i += 1) {
+      const { node, up, advance, isTarget } = members[i]!;
+      if ((actors & (1 << i)) === 0) continue;
+      if (!up) {
+        edges.push(...this.#listRestarts(i, state));
+        continue;
+      }
+      // The first message in each channel may arrive.
+      for (let position = 0, senders = 0; position < messages.length; position += 1) {
+        const { from, to } = messages[position]!;
+        if (to !== i || (senders & (1 << from)) !== 0) continue;
+        senders |= 1 << from;
+        this.#addDeliveriesAt(position, state, edges);
+      }
+      if (messages.length === 0) edges.push(...this.#listTicks(i, state));
+      if (advance !== "none") edges.push(...this.#listAdvances(i, state));
+      if (budget.proposals > 0 && node.state.lead !== noNode) {
+        for (const step of this.#steps.propose(node))
+          edges.push(this.#apply(i, spend(state, "proposals"), step));
+      }
+      if (isTarget && budget.crashes + budget.partitions + budget.heals > 0)
+        edges.push(...this.#listFaults(i, state));
     }
-    return edges;
+    return this.#renumberTargets(edges);
   }
 
-  #listDeliveriesAt(position: number, { members, messages, budget }: UntimedState): UntimedEdge[] {
+  /** Adds the delivery and the loss of a message to `edges`, and returns that list. */
+  #addDeliveriesAt(position: number, state: UntimedState, edges: UntimedEdge[]): UntimedEdge[] {
+    const { members, messages, budget } = state;
     const message = messages[position]!;
-    const rest = { members, messages: messages.toSpliced(position, 1), budget };
-    const steps = this.#deliver(members[message.to]!, message);
-    const edges = steps.map((step) => this.#apply(message.to, rest, step));
+    const rest = { members, messages: messages.filter((_, i) => i !== position), budget };
+    for (const step of this.#deliver(members[message.to]!, message))
+      edges.push(this.#apply(message.to, rest, step));
     if (budget.losses > 0) edges.push(this.#toEdge(spend(rest, "losses")));
     return edges;
   }
@@ -300,12 +329,12 @@ export class UntimedModel {
     if (reports.length > 0) return reports.map((step) => this.#apply(i, state, step));
     const members = state.members.map((member) =>
       member.node.state.lead === i + 1 && member.silence < this.#silenceLimit
-        ? { ...member, silence: member.silence + 1 }
+        ? changeMember(member, { silence: member.silence + 1 })
         : member,
     );
     const quorumChecks = isAtLimit ? this.#steps.tickLeader(node, true) : [];
     return [...this.#steps.tickLeader(node, false), ...quorumChecks].map((step) =>
-      this.#apply(i, { ...state, members }, step, edgeLabelFlags.time),
+      this.#apply(i, { members, messages: [], budget: state.budget }, step, edgeLabelFlags.time),
     );
   }
 
@@ -330,13 +359,14 @@ export class UntimedModel {
 
   #listFaults(i: number, state: UntimedState): UntimedEdge[] {
     const { crashes, partitions, heals } = state.budget;
-    if (crashes + partitions + heals === 0) return [];
     const { node, isolated, advance } = state.members[i]!;
-    const withoutInbox = { ...state, messages: state.messages.filter(({ to }) => to !== i) };
+    const messages = state.messages.filter(({ to }) => to !== i);
+    const withoutInbox = { members: state.members, messages, budget: state.budget };
     const targets: UntimedState[] = [];
     if (crashes > 0) {
-      const crashed = { node: this.#steps.crash(node), up: false, isLeaseExpired: false };
-      targets.push(update(i, spend(withoutInbox, "crashes"), { ...crashed, advance: "none" }));
+      const down = this.#steps.crash(node);
+      const crashed = { node: down, up: false, isLeaseExpired: false, advance: "none" } as const;
+      targets.push(update(i, spend(withoutInbox, "crashes"), crashed));
     }
     if (partitions > 0 && !isolated) {
       const cut = { isolated: true, advance: selectAdvance(advance !== "none", true) };
@@ -374,12 +404,27 @@ export class UntimedModel {
     const members = state.members.slice();
     members[i] = after;
     const messages = state.messages.slice();
-    for (const message of before.isolated ? [] : step.sent) {
-      const { up, isolated } = members[message.to]!;
-      if (up && !isolated) messages.push(message);
+    for (const message of step.sent) {
+      const receiver = members[message.to]!;
+      if (
+        receiver.up &&
+        !receiver.isolated &&
+        !before.isolated &&
+        !this.#isObsolete(message, receiver)
+      )
+        messages.push(message);
     }
+    const target = { members, messages, budget: state.budget };
+    const { term, role } = step.node.state;
+    const old = before.node.state;
+    const isNormal =
+      messages.length > 0 &&
+      keepsLeader &&
+      term === old.term &&
+      role === old.role &&
+      hasRunningLeader(after, members);
     return {
-      target: this.#normalize({ members, messages, budget: state.budget }),
+      target: isNormal ? target : this.#normalize(target),
       edgeLabels: edgeLabels | step.edgeLabels,
       resets: step.resetsTimer ? 1 << i : 0,
     };
@@ -391,14 +436,19 @@ export class UntimedModel {
 
   /** Removes obsolete responses and votes, and raises the silence of members without a running leader. */
   #normalize({ members, messages, budget }: UntimedState): UntimedState {
-    const live = messages.filter((message) => !this.#isObsolete(message, members[message.to]!));
+    const live: UntimedMessage[] = [];
+    for (const message of messages)
+      if (!this.#isObsolete(message, members[message.to]!)) live.push(message);
     const forgetsVotes = live.length === 0 && !this.#steps.isModule;
-    const normalized = members.map((member) => {
+    const normalized = members.slice();
+    for (let i = 0; i < members.length; i += 1) {
+      const member = members[i]!;
       const node = forgetsVotes ? this.#forgetVotes(member.node, members) : member.node;
       const silence = hasRunningLeader(member, members) ? member.silence : this.#silenceLimit;
-      const isUnchanged = node === member.node && silence === member.silence;
-      return isUnchanged ? member : { ...member, node, silence };
-    });
+      const isLeaseExpired = member.isLeaseExpired && live.length > 0;
+      if (live.length === 0 || silence !== member.silence)
+        normalized[i] = changeMember(member, { node, silence, isLeaseExpired });
+    }
     return { members: normalized, messages: live, budget };
   }
 
@@ -420,8 +470,7 @@ export class UntimedModel {
     if (this.#steps.isModule) return false;
     const { type, term } = response.message;
     const { role, term: receiverTerm } = receiver.node.state;
-    if (response.isRequest || type === "MsgProp" || raisesTerm(response, receiverTerm))
-      return false;
+    if (!isResponse(response) || raisesTerm(response, receiverTerm)) return false;
     const isAwaited =
       type === "MsgPreVoteResp"
         ? role === "preCandidate" || receiver.advance === "late"
@@ -439,6 +488,9 @@ export class UntimedModel {
 export const toModelMembers = ({ members }: UntimedState): Member[] =>
   members.map(({ node, up, isolated }) => ({ ...createMember(node.state), up, isolated }));
 
+const isResponse = ({ isRequest, message }: UntimedMessage): boolean =>
+  !isRequest && message.type !== "MsgProp";
+
 const hubOf = ({ isRequest, from, to }: UntimedMessage): number => (isRequest ? from : to);
 
 const hasRunningLeader = ({ node }: UntimedMember, members: readonly UntimedMember[]): boolean =>
@@ -454,11 +506,31 @@ const raisesTerm = ({ message }: UntimedMessage, receiverTerm: number): boolean 
   message.term > receiverTerm && (message.type !== "MsgPreVoteResp" || message.reject);
 
 const update = (i: number, state: UntimedState, changes: Partial<UntimedMember>): UntimedState => ({
-  ...state,
-  members: state.members.with(i, { ...state.members[i]!, ...changes }),
+  members: state.members.map((member, j) => (j === i ? changeMember(member, changes) : member)),
+  messages: state.messages,
+  budget: state.budget,
 });
 
+/** In V8, this is many times faster than a spread. */
+export const changeMember = (
+  member: UntimedMember,
+  changes: Partial<UntimedMember>,
+): UntimedMember => ({
+  node: changes.node ?? member.node,
+  up: changes.up ?? member.up,
+  isolated: changes.isolated ?? member.isolated,
+  isTarget: member.isTarget,
+  silence: changes.silence ?? member.silence,
+  isLeaseExpired: changes.isLeaseExpired ?? member.isLeaseExpired,
+  advance: changes.advance ?? member.advance,
+});
+
+const listSpentBudgets = memoizeByObject((budget: RemainingBudget) =>
+  untimedBudgetKinds.map((kind) => Object.assign({}, budget, { [kind]: budget[kind] - 1 })),
+);
+
 const spend = (state: UntimedState, kind: (typeof untimedBudgetKinds)[number]): UntimedState => ({
-  ...state,
-  budget: { ...state.budget, [kind]: state.budget[kind] - 1 },
+  members: state.members,
+  messages: state.messages,
+  budget: listSpentBudgets(state.budget)[untimedBudgetKinds.indexOf(kind)]!,
 });

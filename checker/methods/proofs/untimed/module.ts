@@ -20,9 +20,11 @@ import { range } from "es-toolkit";
 import { maxDraws } from "../../../../model/cluster/step-cache.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import { getVariantModuleTransitions } from "../../../../model/cluster/variant-modules.ts";
+import { withTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
+import { copyWith } from "../../../../model/raft/update.ts";
 import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
 import { reconcileEvents } from "../../../variants/audited-transitions.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
@@ -49,14 +51,17 @@ export function adaptModule(
     const draws = range(maxDraws).map(
       (i) => electionTick + ((node.timeout + i * node.electionElapsed) % electionTick),
     );
-    const chosen = { ...input, ...(input.kind === "tick" && { fires: false }), draws };
+    const chosen = withTimeoutDraws(
+      input.kind === "tick" ? { kind: "tick", fires: false } : input,
+      draws,
+    );
     return reconcileEvents(node, chosen, moduleStep(node, chosen, rules));
   };
 
   return {
     step(node, input, rules) {
       const results = listTimeouts(node, input, rules).flatMap((timeout, i) => {
-        const before = { ...node, timeout, timeoutOpen: false };
+        const before = copyWith(node, { timeout, timeoutOpen: false });
         if (!isSymmetric) return [stepWithTimeout(before, input, rules)];
         return listRenamings(node, input, rules, i).map((renaming) =>
           stepRenamed(stepWithTimeout, renaming, before, input, rules),
@@ -118,9 +123,10 @@ function mergeResults(
   { timeout, timeoutOpen }: NodeState,
   rules: RaftRules,
 ): RaftStepResult | null {
+  const timer = { timeout, timeoutOpen };
   const merged = results.map((result) => {
     assertTimerInRange(result.node, rules);
-    return { ...result, node: { ...result.node, timeout, timeoutOpen } };
+    return copyWith(result, { node: copyWith(result.node, timer) });
   });
   return new Set(merged.map(stepResultKey)).size === 1 ? merged[0]! : null;
 }

@@ -5,7 +5,7 @@
  */
 
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
-import { createMember, toObservableMemberState } from "../../../../model/cluster/member.ts";
+import { toObservableMemberState } from "../../../../model/cluster/member.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
@@ -14,9 +14,11 @@ import { createCluster } from "../../../../model/reductions/compose.ts";
 import { countEdgesWithLabel, findWorstCasePath } from "../../exhaustive/worst-case.ts";
 import { isLibraryVariant } from "../../../variants/load.ts";
 import type { Budget } from "../../../explore/budget.ts";
+import { RowTable } from "../../../explore/row-table.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { VariantModuleContractError } from "../../../variants/step-call.ts";
 import { assertCovered, ProofFailure } from "../../method.ts";
+import { observeNode, unreadSharedState } from "../../sampling/runner.ts";
 import { proveWriteCommits } from "./client-write.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
 import type { UntimedGraph } from "./graph.ts";
@@ -73,7 +75,7 @@ export async function proveWithoutTickCounters(
   // Term 0 is never renumbered.
   const lowestTerm = Math.min(...nodes.map(({ term }) => term));
   const normalizes = lowestTerm > 0 && cluster.memberRules.some(({ preVote }) => !preVote);
-  const monitor = new InvariantMonitor(goals.invariants);
+  const monitor = new InvariantMonitor(goals.invariants, nodes.length);
   const countTerms = ({ term, log }: NodeState): number => (normalizes ? log.runs.length : term);
   const maxTerms = Math.max(...nodes.map(countTerms)) + estimateElections(setup);
   const onStep = (before: NodeState, after: NodeState, wasUp = true): void => {
@@ -139,27 +141,29 @@ function countAtMost(graph: UntimedGraph, label: number): number {
   return result.kind === "bounded" ? result.worst : Infinity;
 }
 
-const observeNode = (node: NodeState) => toObservableMemberState(createMember(node));
-
 /** Evaluates invariants on the states and steps of the untimed model. */
 class InvariantMonitor {
   readonly #unviolated: Set<ClusterInvariant>;
   readonly #exercised = new Set<ClusterInvariant>();
-  readonly #checkedObservations = new Set<string>();
+  readonly #checkedObservations: RowTable;
+  readonly #row: Int32Array;
   readonly #numberObservation = createNumbering();
 
-  constructor(invariants: readonly ClusterInvariant[]) {
+  constructor(invariants: readonly ClusterInvariant[], memberCount: number) {
     this.#unviolated = new Set(invariants);
+    this.#checkedObservations = new RowTable(memberCount);
+    this.#row = new Int32Array(memberCount);
   }
 
   check(state: UntimedState): void {
     if (this.#unviolated.size === 0) return;
-    const ids = state.members.map(({ node, up }) => (up ? 1 : -1) * this.#identify(node));
-    const key = ids.sort((a, b) => a - b).join();
-    if (this.#checkedObservations.has(key)) return;
-    this.#checkedObservations.add(key);
+    state.members.forEach(
+      ({ node, up }, i) => (this.#row[i] = (up ? 1 : -1) * this.#identify(node)),
+    );
+    const { count } = this.#checkedObservations;
+    if (this.#checkedObservations.add(this.#row.sort()) < count) return;
     const localStates = toModelMembers(state).map(toObservableMemberState);
-    const observed = { localStates, shared: { campaigns: 0, stepDowns: 0 } };
+    const observed = { localStates, shared: unreadSharedState };
     for (const invariant of this.#unviolated) {
       if ((invariant.checkState?.(observed) ?? null) !== null) this.#unviolated.delete(invariant);
       if (!this.#exercised.has(invariant) && invariant.relevant(observed))

@@ -24,7 +24,8 @@ import type { CanonicalStateRelabeling } from "../../../../model/cluster/system.
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import { createCanonicalizer } from "../../../../model/reductions/canonical.ts";
 import { ProofFailure } from "../../method.ts";
-import type { UntimedState } from "./model.ts";
+import { changeMember } from "./model.ts";
+import type { UntimedMember, UntimedState } from "./model.ts";
 import type { UntimedMessage, UntimedNode, UntimedSteps } from "./steps.ts";
 
 type Renumbering = (state: UntimedState) => UntimedState;
@@ -77,16 +78,14 @@ function createRenumbering({ apply }: CanonicalStateRelabeling, steps: UntimedSt
   const renumberNode = memoizeByObject((node: UntimedNode) =>
     steps.intern(apply(0, toMember(node, [])).node),
   );
-  const renumbered = new Map<UntimedMessage, UntimedMessage>();
+  const renumbered: UntimedMessage[] = [];
+  const renumberMessage = (sent: UntimedMessage, { node }: UntimedMember): UntimedMessage =>
+    (renumbered[sent.id] ??= steps.internMessage(
+      apply(0, toMember(node, [sent])).inbox[0]!.message,
+    ));
   return ({ members, messages, budget }) => ({
-    members: members.map((member) => ({ ...member, node: renumberNode(member.node) })),
-    messages: messages.map((message) => {
-      if (!renumbered.has(message)) {
-        const { inbox } = apply(0, toMember(members[0]!.node, [message]));
-        renumbered.set(message, steps.internMessage(inbox[0]!.message));
-      }
-      return renumbered.get(message)!;
-    }),
+    members: members.map((member) => changeMember(member, { node: renumberNode(member.node) })),
+    messages: messages.map((sent) => renumberMessage(sent, members[0]!)),
     budget,
   });
 }

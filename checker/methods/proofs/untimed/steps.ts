@@ -27,6 +27,7 @@ import type { NodeState } from "../../../../model/raft/node.ts";
 import { countImmediateRestartTicks } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import { createSnapshotStatusMessage, stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { copyWith } from "../../../../model/raft/update.ts";
 import {
   invertPermutation,
   relabelInput,
@@ -35,6 +36,7 @@ import {
   relabelResult,
 } from "../../../../model/reductions/relabel.ts";
 import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
+import { RowTable } from "../../../explore/row-table.ts";
 import { stepResultKey } from "../../../variants/step-call.ts";
 import { isRequest, isResponse, keepsEntries } from "../../exhaustive/delivery-order.ts";
 import { ProofFailure } from "../../method.ts";
@@ -96,6 +98,8 @@ export interface UntimedStep {
   readonly isMonotonic: boolean;
 }
 
+const withoutMemberIds = { id: noNode, vote: noNode, lead: noNode, votes: [], progress: [] };
+
 /** The ranges of `electionElapsed` in which a step is run. */
 type TimerRange = "any" | "beforeQuorumCheck" | "atQuorumCheck" | "atTimeout";
 
@@ -109,7 +113,8 @@ export class UntimedSteps {
   /** The combinations of a node's shape and an input's shape that have been tested for symmetry. */
   readonly #symmetricKinds = new Set<string>();
   readonly #quietNodes = new Set<UntimedNode>();
-  readonly #nodes = new Map<string, UntimedNode>();
+  readonly #nodes: UntimedNode[] = [];
+  readonly #nodeRows: RowTable;
   readonly #messages = new Map<string, UntimedMessage>();
   readonly #identify = createNumbering();
 
@@ -128,56 +133,60 @@ export class UntimedSteps {
     this.#isSymmetric = isSymmetric;
     this.#memberRules = memberRules;
     this.#onStep = onStep;
+    this.#nodeRows = new RowTable(memberRules.length + 1);
   }
 
   /** Returns the node without its election timer. */
   intern(timed: NodeState): UntimedNode {
     const rules = this.#rulesOf(timed);
-    const state = { ...timed, electionElapsed: 0, timeout: rules.electionTick, timeoutOpen: true };
-    const key = nodeStateKey(state);
-    const known = this.#nodes.get(key);
-    if (known !== undefined) return known;
-    const anonymous = { ...state, id: noNode, vote: noNode, lead: noNode, votes: [], progress: [] };
+    const timer = { electionElapsed: 0, timeout: rules.electionTick, timeoutOpen: true };
+    const state = copyWith(timed, timer);
     const kind = this.#isSymmetric ? this.#memberRules.indexOf(rules) : state.id;
-    const node: UntimedNode = {
-      state,
-      isLeader: state.role === "leader",
-      shape: this.#identify(`${kind} ${nodeStateKey(anonymous)}`),
-      relations: rules.members.map((id) => {
-        const vote = state.votes.find(({ from }) => from === id);
-        const progress = state.progress.find((peer) => peer.id === id);
-        const peer = progress && progressKey({ ...progress, id: noNode });
-        return this.#identify([state.vote === id, state.lead === id, vote?.granted, peer].join());
-      }),
-      steps: new Map(),
-      afterElection: [],
-    };
-    this.#nodes.set(key, node);
-    return node;
+    const anonymous = copyWith(state, withoutMemberIds);
+    const relations = rules.members.map((id) => {
+      const vote = state.votes.find(({ from }) => from === id);
+      const progress = state.progress.find((peer) => peer.id === id);
+      const peer = progress && progressKey(copyWith(progress, { id: noNode }));
+      return this.#identify(
+        `${state.id === id} ${state.vote === id} ${state.lead === id} ${vote?.granted} ${peer}`,
+      );
+    });
+    return this.#find(this.#identify(`${kind} ${nodeStateKey(anonymous)}`), relations, () => state);
+  }
+
+  /** Returns the node with these parts, which determine its state. */
+  #find(shape: number, relations: readonly number[], createState: () => NodeState): UntimedNode {
+    const number = this.#nodeRows.add(Int32Array.of(shape, ...relations));
+    if (number === this.#nodes.length) {
+      const state = createState();
+      const isLeader = state.role === "leader";
+      this.#nodes.push({ state, isLeader, shape, relations, steps: new Map(), afterElection: [] });
+    }
+    return this.#nodes[number]!;
+  }
+
+  #rename({ state, shape, relations }: UntimedNode, permutation: MemberPermutation): UntimedNode {
+    const moved = relations.map((_, i) => relations[permutation.indexOf(i)]!);
+    return this.#find(shape, moved, () => relabelNode(state, { permutation }));
   }
 
   deliver(node: UntimedNode, { message, id }: UntimedMessage): readonly UntimedStep[] {
-    return node.steps.get(id) ?? this.#compute(node, id, { kind: "deliver", message }, "any");
+    return node.steps.get(id) ?? this.#listSteps(node, id, { kind: "deliver", message }, "any");
   }
 
   propose(node: UntimedNode): readonly UntimedStep[] {
-    return node.steps.get("propose") ?? this.#compute(node, "propose", { kind: "propose" }, "any");
+    return this.#listSteps(node, "propose", { kind: "propose" }, "any");
   }
 
   /** A leader's tick on which it sends heartbeats, with or without a quorum check before them. */
   tickLeader(node: UntimedNode, checksQuorum: boolean): readonly UntimedStep[] {
     const timers = checksQuorum ? "atQuorumCheck" : "beforeQuorumCheck";
-    return (
-      node.steps.get(timers) ?? this.#compute(node, timers, { kind: "tick", fires: false }, timers)
-    );
+    return this.#listSteps(node, timers, { kind: "tick", fires: false }, timers);
   }
 
   /** The tick on which the election timeout of a non-leader expires. */
   timeOut(node: UntimedNode): readonly UntimedStep[] {
-    return (
-      node.steps.get("timeout") ??
-      this.#compute(node, "timeout", { kind: "tick", fires: true }, "atTimeout")
-    );
+    return this.#listSteps(node, "timeout", { kind: "tick", fires: true }, "atTimeout");
   }
 
   /** The server's reports about unanswered snapshots, which precede the leader's next tick. */
@@ -212,10 +221,7 @@ export class UntimedSteps {
 
   restart(node: UntimedNode): readonly UntimedStep[] {
     const advance = countImmediateRestartTicks(this.#rulesOf(node.state));
-    return (
-      node.steps.get("restart") ??
-      this.#compute(node, "restart", { kind: "restart", advance }, "any")
-    );
+    return this.#listSteps(node, "restart", { kind: "restart", advance }, "any");
   }
 
   /** Checks that a tick on which no timeout expires changes only the timer of a non-leader. */
@@ -250,12 +256,13 @@ export class UntimedSteps {
   }
 
   /** Lists the steps on an input. Of those that differ only in member IDs, one is run and the others are renamed. */
-  #compute(
+  #listSteps(
     node: UntimedNode,
     key: string | number,
     input: InputWithoutTimeoutDraws,
     timers: TimerRange,
   ): readonly UntimedStep[] {
+    if (node.steps.has(key)) return node.steps.get(key)!;
     const sender = input.kind === "deliver" ? input.message.from : noNode;
     const { relations, state } = node;
     const front = uniq([state.id, sender])
@@ -272,16 +279,16 @@ export class UntimedSteps {
       steps = this.#runAtEachTimerValue(node, key, input, timers);
     } else {
       const [forth, back] = [{ permutation: invertPermutation(order) }, { permutation: order }];
-      const first = this.intern(relabelNode(node.state, forth));
+      const first = this.#rename(node, forth.permutation);
       const renamed = relabelInput(input, forth);
       const renamedKey = renamed.kind === "deliver" ? this.internMessage(renamed.message).id : key;
-      const known =
-        first.steps.get(renamedKey) ?? this.#compute(first, renamedKey, renamed, timers);
-      steps = known.map((step) => ({
-        ...step,
-        node: this.intern(relabelNode(step.node.state, back)),
-        sent: step.sent.map(({ message }) => this.internMessage(relabelMessage(message, back))),
-      }));
+      const known = this.#listSteps(first, renamedKey, renamed, timers);
+      steps = known.map((step) =>
+        copyWith(step, {
+          node: this.#rename(step.node, order),
+          sent: step.sent.map(({ message }) => this.internMessage(relabelMessage(message, back))),
+        }),
+      );
     }
     node.steps.set(key, steps);
     return steps;
@@ -299,7 +306,8 @@ export class UntimedSteps {
     const kind = `${node.shape} ${input.kind === "deliver" ? this.internMessage(input.message).shape : key}`;
     const steps: UntimedStep[] = [];
     for (const electionElapsed of listTimerValues(timers, node, rules, this.isModule)) {
-      const before = { ...node.state, electionElapsed };
+      const before = copyWith(node.state);
+      before.electionElapsed = electionElapsed;
       const step = this.#run(before, input);
       if (!step.resetsTimer && (timers === "atTimeout" || timers === "atQuorumCheck"))
         throw new ProofFailure("an expired timer is not reset");
@@ -319,7 +327,7 @@ export class UntimedSteps {
         const isPossibleInLease = step.isPossibleInLease || steps[position]!.isPossibleInLease;
         const isPossibleAfterLease =
           step.isPossibleAfterLease || steps[position]!.isPossibleAfterLease;
-        steps[position] = { ...step, isPossibleInLease, isPossibleAfterLease };
+        steps[position] = Object.assign(step, { isPossibleInLease, isPossibleAfterLease });
       }
     }
     return steps;
@@ -347,6 +355,8 @@ export class UntimedSteps {
       if (!result.sent.every(isRequest))
         throw new ProofFailure("a response causes more than requests");
     }
+    if (input.kind === "restart" && sent.length > 0)
+      throw new ProofFailure("a restart sends messages");
     const node = this.intern(after);
     return {
       node,
@@ -421,7 +431,7 @@ export function stepRenamed(
   const relabeling = { permutation };
   const renamed = step(relabelNode(node, relabeling), relabelInput(input, relabeling), rules);
   const result = relabelResult(renamed, { permutation: invertPermutation(permutation) });
-  return { ...result, sent: result.sent.toSorted((a, b) => a.to - b.to) };
+  return Object.assign(result, { sent: result.sent.toSorted((a, b) => a.to - b.to) });
 }
 
 const hasSameEffect = (a: UntimedStep, b: UntimedStep): boolean =>

@@ -1,85 +1,81 @@
 /**
- * Serializes an untimed state with its members in a canonical order. Two states have the same key
- * only if they are equal up to a permutation of members, which preserves behavior (see
- * model/reductions/symmetry.ts). The order comes from color refinement, and members that it cannot
- * distinguish keep their positions. That can only leave equivalent states apart.
+ * Numbers untimed states up to symmetry. Two states have the same number only if they are equal up
+ * to a permutation of members, which preserves behavior (see model/reductions/symmetry.ts). The
+ * canonical order comes from color refinement, and members that it cannot distinguish keep their
+ * positions. That can only leave equivalent states apart.
+ *
+ * As in the exact search, a state is stored as a row of IDs: one per member, and one for the budget.
  */
 
-import { ProofFailure } from "../../method.ts";
+import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
+import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
+import { PairCache } from "../../../explore/caches.ts";
+import { mixHash, RowTable } from "../../../explore/row-table.ts";
 import { untimedBudgetKinds } from "./model.ts";
 import type { UntimedMember, UntimedState } from "./model.ts";
 
-export interface CanonicalForm {
-  readonly key: string;
-  /** The process indexes, in the order in which the key lists the members. */
-  readonly order: readonly number[];
-}
-
-/** A key has one UTF-16 code unit per number. */
-const codeLimit = 2 ** 16;
 const refinementRounds = 2;
 
-/** Returns a function that computes canonical forms. Keys of different functions are unrelated. */
-export function createUntimedCanonicalizer(size: number): (state: UntimedState) => CanonicalForm {
-  /** Identifies a sequence of messages by the ID of its prefix and the shape of its last message. */
-  const sequences = new Map<number, number>();
-  /** The sequence in the channel from `i` to `j` is at `i * size + j`. An empty one is 0. */
-  const channels = new Int32Array(size * size);
+/**
+ * Returns a function that numbers states from 0, in order of first appearance. It writes the process
+ * indexes of the state to `order`, in the canonical order.
+ */
+export function createStateNumbering(order: Int32Array): (state: UntimedState) => number {
+  const size = order.length;
+  const [stateRow, memberRow] = [new Int32Array(size + 1), new Int32Array(size + 2)];
+  const [stateRows, memberRows] = [new RowTable(size + 1), new RowTable(size + 2)];
+  const numberText = createNumbering();
+  const identifyBudget = memoizeByObject((budget: RemainingBudget) =>
+    numberText(untimedBudgetKinds.map((kind) => budget[kind]).join()),
+  );
+  /** At `i * size + j`, identifies what `i` records about `j`, and the messages from `i` to `j`. */
+  const links = new Int32Array(size * size);
+  let lastLink = 0;
+  const appendMessage = new PairCache(() => (lastLink -= 1));
+  const [colors, previous] = [new Int32Array(size), new Int32Array(size)];
 
-  function identifyChannels({ messages }: UntimedState): void {
-    channels.fill(0);
-    for (const { from, to, shape } of messages) {
-      const extended = channels[from * size + to]! * codeLimit + toCode(shape);
-      if (!sequences.has(extended)) sequences.set(extended, toCode(sequences.size + 1));
-      channels[from * size + to] = sequences.get(extended)!;
+  /** Combines the color of each member with the colors of the others and its links with them. */
+  function refineColors(): void {
+    for (let i = 0; i < size; i += 1) previous[i] = colors[i]!;
+    for (let i = 0; i < size; i += 1) {
+      let color = mixHash(previous[i]!, links[i * size + i]!);
+      for (let j = 0; j < size; j += 1)
+        color += mixHash(mixHash(previous[j]!, links[i * size + j]!), links[j * size + i]!) >> 4;
+      colors[i] = color;
     }
   }
 
-  /** Combines the color of each member with the colors of the others and its relations to them. */
-  const refineColors = ({ members }: UntimedState, colors: readonly number[]): number[] =>
-    members.map(({ node }, i) => {
-      let color = hashPair(colors[i]!, node.relations[i]!);
-      for (let j = 0; j < size; j += 1) {
-        const outgoing = hashPair(node.relations[j]!, channels[i * size + j]!);
-        const incoming = hashPair(members[j]!.node.relations[i]!, channels[j * size + i]!);
-        color = (color + hashPair(hashPair(colors[j]!, outgoing), incoming)) | 0;
-      }
-      return color;
-    });
-
-  return (state) => {
-    const { members, budget } = state;
-    identifyChannels(state);
-    let colors = members.map((member) => hashPair(member.node.shape, encodeCondition(member)));
-    for (let round = 0; round < refinementRounds; round += 1) colors = refineColors(state, colors);
-    const order = members.map((_, i) => i).sort((a, b) => colors[a]! - colors[b]!);
-    const codes = untimedBudgetKinds.map((kind) => toCode(budget[kind]));
-    for (const i of order) {
-      const member = members[i]!;
-      codes.push(toCode(member.node.shape), toCode(encodeCondition(member)));
-      for (const j of order) codes.push(toCode(member.node.relations[j]!), channels[i * size + j]!);
+  return ({ members, messages, budget }) => {
+    for (let i = 0; i < size; i += 1) {
+      const { shape, relations } = members[i]!.node;
+      colors[i] = mixHash(mixHash(1, shape), encodeCondition(members[i]!));
+      for (let j = 0; j < size; j += 1) links[i * size + j] = relations[j]!;
     }
-    return { key: String.fromCharCode(...codes), order };
+    for (const { from, to, shape } of messages)
+      links[from * size + to] = appendMessage.get(links[from * size + to]!, shape);
+    for (let round = 0; round < refinementRounds; round += 1) refineColors();
+    for (let i = 0; i < size; i += 1) {
+      let rank = i;
+      for (; rank > 0 && colors[order[rank - 1]!]! > colors[i]!; rank -= 1)
+        order[rank] = order[rank - 1]!;
+      order[rank] = i;
+    }
+    for (let rank = 0; rank < size; rank += 1) {
+      const i = order[rank]!;
+      for (let other = 0; other < size; other += 1)
+        memberRow[other] = links[i * size + order[other]!]!;
+      memberRow[size] = members[i]!.node.shape;
+      memberRow[size + 1] = encodeCondition(members[i]!);
+      stateRow[rank] = memberRows.add(memberRow);
+    }
+    stateRow[size] = identifyBudget(budget);
+    return stateRows.add(stateRow);
   };
 }
-
-const advanceCodes = { none: 0, pending: 1, late: 2 };
 
 /** Packs the fields of a member other than its node into one number. */
 function encodeCondition(member: UntimedMember): number {
   const { up, isolated, isTarget, isLeaseExpired, advance, silence } = member;
-  const flags =
-    Number(up) + 2 * Number(isolated) + 4 * Number(isTarget) + 8 * Number(isLeaseExpired);
-  return flags + 16 * advanceCodes[advance] + 64 * silence;
-}
-
-function toCode(value: number): number {
-  if (value >= codeLimit) throw new ProofFailure("there are too many distinct nodes or messages");
-  return value;
-}
-
-/** A multiplicative hash, with the golden-ratio constant. It is not symmetric in its arguments. */
-function hashPair(first: number, second: number): number {
-  const product = Math.imul(Math.imul(first, 0x9e3779b1) ^ second, 0x9e3779b1);
-  return product ^ (product >>> 15);
+  const flags = (up ? 1 : 0) + (isolated ? 2 : 0) + (isTarget ? 4 : 0) + (isLeaseExpired ? 8 : 0);
+  return flags + (advance === "pending" ? 16 : 0) + (advance === "late" ? 32 : 0) + 64 * silence;
 }

@@ -8,6 +8,7 @@ import type { ModelOptions } from "../../../../traces/format/options.ts";
 import {
   compareWithExactSearch,
   exampleModule,
+  lostTerm,
   provesNoPanic,
   testAgainstExecutions,
   testAgainstUnreducedModel,
@@ -45,6 +46,8 @@ testAgainstUnreducedModel([
   ["etcd-3.5", { crashes: 1, restarts: 1, electionTick: 3 }],
   ["etcd-3.6", { partitions: 1, heals: 1, electionTick: 3 }],
   ["etcd-3.6", { proposals: 1, electionTick: 3 }],
+  ["etcd-3.6", { members: 4, crashes: 1, restarts: 1, electionTick: 3 }],
+  ["etcd-3.5", { scenario: lostTerm, crashes: 1, restarts: 1 }],
 ]);
 
 testAgainstExecutions({

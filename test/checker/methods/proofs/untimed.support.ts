@@ -10,6 +10,12 @@ import { invariantSearch } from "../../../../checker/methods/exhaustive/invarian
 import type { Finding, Method, Question } from "../../../../checker/methods/method.ts";
 import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
 import { withoutStateSpaceReductions } from "../../../../checker/methods/exhaustive/reductions.ts";
+import {
+  countEdgesWithLabel,
+  findWorstCasePath,
+} from "../../../../checker/methods/exhaustive/worst-case.ts";
+import { unreadSharedState } from "../../../../checker/methods/sampling/runner.ts";
+import { safetyProperties } from "../../../../checker/properties/properties.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/method.ts";
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
 import { resolveProperties } from "../../../../checker/check/options/user-files.ts";
@@ -31,6 +37,8 @@ import type { UntimedRules } from "../../../../checker/methods/proofs/untimed/st
 import { loadVariantModuleObject } from "../../../../checker/variants/load.ts";
 import type { VariantModule } from "../../../../checker/variants/types.ts";
 import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
+import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
+import { toObservableMemberState } from "../../../../model/cluster/member.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
 import { listUncoveredFeatures } from "../../../../model/cluster/features.ts";
 import { tryProof } from "../../../support/proofs.ts";
@@ -101,6 +109,22 @@ export async function provesNoPanic(condition: Condition, options: ModelOptions)
 
 export const exampleModule = (name: string): string =>
   `checker/examples/variants/${name}.variant.ts`;
+
+const withLog = (last: number) => ({ log: [{ term: 1, last }], commit: 1 });
+
+/** a lost its disk after c had voted for it. With that vote, it wins b's term a second time. */
+export const lostTerm = {
+  format: "quorate-scenario",
+  version: 2,
+  name: "lost-term",
+  extends: "rejoin",
+  electionTick: 3,
+  cluster: [
+    { name: "a", term: 1, ...withLog(1) },
+    { name: "b", term: 2, vote: "a", log: [{ term: 1, last: 2 }], commit: 2 },
+    { name: "c", term: 2, vote: "a", ...withLog(1) },
+  ],
+} as const;
 
 /** Generates setups within the proof's reach. Most have PreVote, with which it proves more. */
 const arbitrarySetup = fc
@@ -176,7 +200,7 @@ function describeAnonymously(
 
 /**
  * Compares the untimed model with the one for a module that has the same rules. That one keeps its
- * votes, and handles responses in every order.
+ * votes, and handles responses in every order, with the faults of all members in between.
  */
 export function testAgainstUnreducedModel(
   models: readonly (readonly [string, ModelOptions])[],
@@ -184,7 +208,7 @@ export function testAgainstUnreducedModel(
   for (const [variant, options] of models) {
     const { scenario, ...named } = options;
     const name = typeof scenario === "object" ? scenario.name : scenario;
-    test(`the reductions keep every state without messages: ${variant} ${name ?? "rejoin"} ${JSON.stringify(named)}`, async () => {
+    test(`the reductions keep every state without messages, violation and bound: ${variant} ${name ?? "rejoin"} ${JSON.stringify(named)}`, async () => {
       const setup = resolveModelOptions(variant, options);
       const cluster = createCluster(setup);
       const step: UntimedRules["step"] = (node, input, rules) =>
@@ -193,14 +217,27 @@ export function testAgainstUnreducedModel(
         const steps = new UntimedSteps(cluster.memberRules, () => undefined, rules);
         const model = new UntimedModel(setup, cluster, steps);
         const budget = limitStates(Infinity);
-        const graph = await exploreUntimedModel(model, [model.initial], () => undefined, budget);
+        const violated = new Set<string>();
+        const visit = (state: UntimedState): void => {
+          const localStates = toModelMembers(state).map(toObservableMemberState);
+          for (const { name, checkState } of safetyProperties)
+            if (checkState?.({ localStates, shared: unreadSharedState })) violated.add(name);
+        };
+        const graph = await exploreUntimedModel(model, [model.initial], visit, budget);
+        const bounds = [edgeLabelFlags.campaign, edgeLabelFlags.stepDown].map((label) => {
+          const weights = countEdgesWithLabel(graph, label);
+          const result = findWorstCasePath(graph, { weights, until: null, endsWith: 0 });
+          return result.kind === "bounded" ? result.worst : Infinity;
+        });
         const describe = (state: UntimedState): string =>
           describeAnonymously(toModelMembers(state), state.budget, setup.variant.rules);
         const kept = [[...graph.quiescent.values()], findFairRecurrence(graph).states];
-        return { size: graph.states, kept: kept.map((states) => new Set(states.map(describe))) };
+        const described = kept.map((states) => new Set(states.map(describe)));
+        return { size: graph.states, kept: { described, violated, bounds } };
       }
       const [reduced, full] = [await explore({ step }), await explore({ step, audit() {} })];
       assert.ok(reduced.size < full.size);
+      assert.equal(full.kept.violated.size > 0, name === "lost-term");
       assert.deepEqual(reduced.kept, full.kept);
     });
   }

@@ -15,6 +15,7 @@ import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import { asNodeId } from "../../../../model/raft/ids.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import { stepWithoutOutput, withTimeoutDraws } from "../../../../model/raft/inputs.ts";
+import { createMessage } from "../../../../model/raft/message.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
@@ -24,6 +25,7 @@ import {
   listFindings,
   exampleModule,
   limitStates,
+  lostTerm,
   provable,
   provesNoPanic,
   testAgainstExecutions,
@@ -109,6 +111,16 @@ test("declines where its argument does not apply", async () => {
   }
 });
 
+test("gives up if a restart sends messages", () => {
+  const setup = resolveModelOptions("etcd-3.5", {});
+  const steps = replaceRules(setup, (node, input, rules) => ({
+    ...stepNodeUnfrozen(node, input, rules),
+    sent: input.kind === "restart" ? [createMessage(asNodeId(3), "MsgHeartbeatResp", node)] : [],
+  }));
+  const { node } = createCluster(setup).initial[0].localStates[0]!;
+  assert.throws(() => steps.restart(steps.intern(node)), /a restart sends messages/);
+});
+
 test("gives up if the step function breaks an assumption", async () => {
   const setup = resolveModelOptions("etcd-3.5", { proposals: 1, electionTick: 10 });
   const cluster = createCluster(setup);
@@ -161,22 +173,6 @@ test("proves nothing about a module with its own timeouts", async () => {
   for (const name of ["backoff", "loser-waits", "witness"])
     assert.deepEqual(await listProved(exampleModule(name), { electionTick: 3 }), [], name);
 });
-
-const withLog = (last: number) => ({ log: [{ term: 1, last }], commit: 1 });
-
-/** a lost its disk after c had voted for it. With that vote, it wins b's term a second time. */
-const lostTerm = {
-  format: "quorate-scenario",
-  version: 2,
-  name: "lost-term",
-  extends: "rejoin",
-  electionTick: 3,
-  cluster: [
-    { name: "a", term: 1, ...withLog(1) },
-    { name: "b", term: 2, vote: "a", log: [{ term: 1, last: 2 }], commit: 2 },
-    { name: "c", term: 2, vote: "a", ...withLog(1) },
-  ],
-} as const;
 
 test("does not prove an invariant that a lost disk violates", async () => {
   const setup = resolveModelOptions("etcd-3.5", { scenario: lostTerm });
