@@ -1,5 +1,7 @@
 /** Answers one question by running methods, in the order of order.ts, until nothing is undecided. */
 
+import { setImmediate } from "node:timers/promises";
+
 import type { MethodKind, MethodName, Verdict } from "../../traces/format/documents.ts";
 import { BudgetSpentError } from "../explore/budget.ts";
 import type { Budget } from "../explore/budget.ts";
@@ -84,7 +86,12 @@ function mayChangeVerdict(
 
 async function runMethod(method: Method, question: Question, budget: Budget): Promise<MethodRun> {
   const isModule = listModuleStatements(question.setup.variant) !== null;
-  const run = () => method.run(question, budget).catch(describeFailure);
+  // Ctrl-C arrives through the event loop, and a proof may compute for long before it first polls.
+  await setImmediate();
+  const run = async (): Promise<MethodOutcome> =>
+    method.kind === "proof" && budget.options.isInterrupted()
+      ? describeFailure(new BudgetSpentError("interrupted"))
+      : await method.run(question, budget).catch(describeFailure);
   const [running, coverage] = isModule ? recordCoverage(run) : [run(), null];
   const outcome = await running;
   budget.progress.done();
