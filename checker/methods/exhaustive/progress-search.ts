@@ -129,9 +129,13 @@ const firstCheckpointStates = 50_000;
 
 /**
  * Returns the number of states at which to analyze the graph next. These checkpoints are spaced
- * geometrically, so together they cost about as much as the final analysis.
+ * geometrically, so together they cost about as much as the final analysis. They are rarer for worst
+ * cases without a limit, which they cannot end early, but only bound if the time runs out.
  */
-const nextCheckpoint = (states: number): number => states * (states < 500_000 ? 2 : 4);
+function nextCheckpoint(states: number, properties: readonly ProgressProperty[]): number {
+  if (properties.every((each) => "unit" in each && each.max === undefined)) return 8 * states;
+  return states * (states < 500_000 ? 2 : 4);
+}
 
 /** The number of new states after which their executions are followed beyond the frontier. */
 const continuationStates = 1_000_000;
@@ -213,7 +217,7 @@ class IncrementalAnalysis {
   async update(states: number, snapshot: () => ClusterSearchResult): Promise<boolean> {
     const known = listRefuted(this.#findings);
     if (states >= this.#checkpoint) {
-      this.#checkpoint = nextCheckpoint(states);
+      this.#checkpoint = nextCheckpoint(states, this.properties);
       this.#analyze(snapshot());
     }
     if (states >= this.#continuedStates + continuationStates) await this.#continue(snapshot());
