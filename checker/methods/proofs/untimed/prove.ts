@@ -157,9 +157,7 @@ class InvariantMonitor {
 
   check(state: UntimedState): void {
     if (this.#unviolated.size === 0) return;
-    state.members.forEach(
-      ({ node, up }, i) => (this.#row[i] = (up ? 1 : -1) * this.#identify(node)),
-    );
+    this.#row.set(state.members.map(({ node, up }) => (up ? 1 : -1) * this.#identify(node)));
     const { count } = this.#checkedObservations;
     if (this.#checkedObservations.add(this.#row.sort()) < count) return;
     const localStates = toModelMembers(state).map(toObservableMemberState);
