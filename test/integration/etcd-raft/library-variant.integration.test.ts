@@ -163,6 +163,8 @@ test("a state that Raft forbids is a panic, and a former leader keeps its progre
     [/r\.state = StateCandidate/, `$&; ${inTerm(14, "for {}")}`],
     [/r\.state = StateCandidate/, `$&; ${inTerm(15, "r.electionElapsed = -1")}`],
     [/r\.state = StateCandidate/, `$&; ${inTerm(16, "r.trk.Progress[2].Match = 1")}`],
+    [/r\.state = StateCandidate/, `$&; ${inTerm(17, "r.tick = r.tickHeartbeat")}`],
+    [/r\.state = StateCandidate/, `$&; ${inTerm(18, "r.raftLog.committed--")}`],
   );
   const variant = resolveVariant(library);
   const message = (term: number) => buildMessage("MsgTimeoutNow", { term });
@@ -178,6 +180,8 @@ test("a state that Raft forbids is a panic, and a former leader keeps its progre
   assert.match(campaign(13).panic!, /the handler of another role/);
   assert.match(campaign(14).panic!, /the step does not end/);
   assert.match(campaign(15).panic!, /node\.electionElapsed/);
+  assert.match(campaign(17).panic!, /ticks go to the handler of another role/);
+  assert.match(campaign(18).panic!, /the commit index is below an applied entry/);
   assert.equal(campaign(16).node.progress[1]!.match, 1);
 });
 
@@ -206,6 +210,7 @@ test("a patch is unknown if code did not run, or belongs to something that the m
   const library = patchLibrary(
     context,
     [/\t\tcs\.VotersOutgoing,/, ""],
+    [/c\.CommittedIndex\(ro\)/, "c[0].CommittedIndex(ro)", "read_only.go"],
     [/r\.hup\(campaignTransfer\)/, "if r.promotable() { r.campaign(campaignTransfer) }"],
     [/if m\.GetType\(\) == pb\.MsgAppResp \|\| .*/, "if m.GetTo() == r.id {"],
     [/r\.lead = None\n\t\t\}\n\tcase pb\.MsgTimeoutNow/, "\n}\ncase pb.MsgTimeoutNow"],
@@ -216,9 +221,13 @@ test("a patch is unknown if code did not run, or belongs to something that the m
   for (const feature of ["joint consensus", "delayed application", "asynchronous storage"])
     assert.match(
       reason!,
-      new RegExp(`raft\\.go:[\\d, ]+ belongs to ${feature}, which the model lacks`),
+      new RegExp(`\\.go:[\\d, ]+ belongs to ${feature}, which the model lacks`),
     );
-  assert.match(reason!, /the removed code at raft@v3\.7\.0\/raft\.go:[\d, ]+ never ran in the release/);
+  assert.match(
+    reason!,
+    /the removed code at raft@v3\.7\.0\/raft\.go:[\d, ]+ never ran in the release/,
+  );
+  assert.match(reason!, /read_only\.go:\d+ belongs to joint consensus/);
   assert.match(reason!, /node\.go:\d+ never ran/);
 });
 

@@ -18,7 +18,7 @@ var missingFeatures = []struct {
 	pattern *regexp.Regexp
 }{
 	{"asynchronous storage", regexp.MustCompile(`(?i)async|AfterAppend|OnAdvance|Storage(Append|Apply)|InProgress|stable(Snap)?To|truncateAndAppend`)},
-	{"joint consensus", regexp.MustCompile(`(?i)joint|outgoing|AutoLeave|LearnersNext|Voters\[1\]`)},
+	{"joint consensus", regexp.MustCompile(`(?i)joint|outgoing|AutoLeave|LearnersNext|Voters\[`)},
 	{"delayed application", regexp.MustCompile(`(?i)applied|applying`)},
 	{"limits in bytes", regexp.MustCompile(`(?i)uncommitted\w*Size|max\w*Bytes|limitSize`)},
 }
@@ -44,7 +44,7 @@ func listChanges(released, patched []site) (added, removed []site) {
 	functions := map[string][2][]site{}
 	for side, sites := range [][]site{released, patched} {
 		for _, s := range slices.DeleteFunc(sites, func(s site) bool { return s.isIncidental }) {
-			s.Feature = findFeature(append([]string{s.function, s.code}, s.conditions...)...)
+			s.Feature = findFeature(append([]string{s.function, s.code, s.parameterTypes}, s.conditions...)...)
 			versions := functions[s.function]
 			versions[side] = append(versions[side], s)
 			functions[s.function] = versions

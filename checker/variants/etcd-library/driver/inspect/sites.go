@@ -29,6 +29,8 @@ type site struct {
 	// code omits the bodies of branches. conditions has the code of those around the site.
 	code       string
 	conditions []string
+	// parameterTypes are the types of those parameters of the function that the code uses.
+	parameterTypes string
 	// isIncidental marks code that is no part of the protocol.
 	isIncidental bool
 }
@@ -37,6 +39,7 @@ var (
 	incidentalFunction = regexp.MustCompile(`\b(String|MarshalJSON|[dD]escribe\w*|Config\.validate)$`)
 	// A panic that runs is a counterexample, so an assertion is not expected to run.
 	incidentalCall = regexp.MustCompile(`^(defer )?(panic\(|trace[A-Z]|(\w+\.)*(logger|l|getLogger\(\))\.(Debug|Info|Warning|Error|Fatal|Panic)f?\()`)
+	word           = regexp.MustCompile(`\w+`)
 	nestedLine     = regexp.MustCompile(`\n(\t|case |default:).*`)
 )
 
@@ -97,6 +100,12 @@ func describeSite(node ast.Node, stack []ast.Node, probe int) site {
 	}
 	if _, isBlock := node.(*ast.BlockStmt); !isBlock {
 		s.code = formatOwnCode(node)
+	}
+	words := word.FindAllString(s.code, -1)
+	for _, parameter := range function.Type.Params.List {
+		if slices.ContainsFunc(parameter.Names, func(name *ast.Ident) bool { return slices.Contains(words, name.Name) }) {
+			s.parameterTypes += formatOwnCode(parameter.Type) + " "
+		}
 	}
 	return s
 }

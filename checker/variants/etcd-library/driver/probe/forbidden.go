@@ -26,6 +26,7 @@ func (s *probeServer) checkDurability() {
 	probeForbid(r.Term > s.hardState.GetTerm(), "the term is not on stable storage")
 	probeForbid(r.Vote != None && r.Vote != s.hardState.GetVote(), "the vote is not on stable storage")
 	probeForbid(len(r.raftLog.unstable.entries) > 0, "entries are not on stable storage")
+	probeForbid(r.raftLog.committed < s.applied, "the commit index is below an applied entry")
 }
 
 func (s *probeServer) checkSync(ready Ready) {
@@ -33,8 +34,22 @@ func (s *probeServer) checkSync(ready Ready) {
 	probeForbid(!ready.MustSync && (isChanged || len(ready.Entries) > 0), "a term, a vote or an entry is written without MustSync")
 }
 
-// checkRoles compares what the library believes about each member with the committed log.
-func (s *probeServer) checkRoles(node probeNode) {
+// checkHandlers tests that ticks and messages do not go to the handlers of another role.
+func (s *probeServer) checkHandlers() {
+	r := s.raw.raft
+	address := func(handler any) uintptr { return reflect.ValueOf(handler).Pointer() }
+	for _, handler := range probeHandlers {
+		probeForbid(address(r.step) == address(handler) && address(handler) != address(probeHandlers[r.state]), "messages go to the handler of another role")
+	}
+	wrongTick := r.tickHeartbeat
+	if r.state == StateLeader {
+		wrongTick = r.tickElection
+	}
+	probeForbid(address(r.tick) == address(wrongTick), "ticks go to the handler of another role")
+}
+
+// checkMembership compares what the library believes about each member with the committed log.
+func (s *probeServer) checkMembership(node probeNode) {
 	r, standings := s.raw.raft, node.listStandings(s.rules.Members)
 	for id := uint64(1); id <= s.rules.Members; id++ {
 		pr := r.trk.Progress[id]
@@ -45,10 +60,6 @@ func (s *probeServer) checkRoles(node probeNode) {
 		if !isRight {
 			panic(fmt.Sprintf("forbidden state: the tracker disagrees with the log, in which member %d is %s", id, probeStandingNames[standings[id]]))
 		}
-	}
-	address := func(handler stepFunc) uintptr { return reflect.ValueOf(handler).Pointer() }
-	for _, handler := range probeHandlers {
-		probeForbid(address(r.step) == address(handler) && address(handler) != address(probeHandlers[r.state]), "messages go to the handler of another role")
 	}
 }
 

@@ -107,7 +107,8 @@ func (s *probeServer) run(node *probeNode, input probeInput) (result probeResult
 	}
 	s.result.Node = s.save()
 	s.checkDurability()
-	s.checkRoles(s.result.Node)
+	s.checkHandlers()
+	s.checkMembership(s.result.Node)
 	return
 }
 
