@@ -101,6 +101,7 @@ const featureNames: Partial<Record<Feature, string>> = {
   flappingLinks: "flapping links",
   pauseTicks: "pauses",
   unlimitedFaults: "faults that never stop",
+  maxInflight: "a small window of appends",
   memberOverrides: "members with their own rules",
 };
 

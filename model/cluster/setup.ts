@@ -22,6 +22,6 @@ export const resolveSetupRules = ({
   members: defaultMemberIdentities(scenario.members).map(({ node }) => node),
   electionTick: scenario.electionTick,
   heartbeatTick: 1,
-  maxInflight: 256,
+  maxInflight: scenario.maxInflight ?? 256,
   oneEntryPerAppend: scenario.oneEntryPerAppend,
 });

@@ -34,6 +34,7 @@ import {
   formatValueForError,
 } from "../../../traces/format/read.ts";
 import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
+import { pickDefined } from "../../../traces/format/options.ts";
 import { describeSystemError } from "../../../traces/format/write.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
 import {
@@ -157,6 +158,7 @@ function buildScenario(text: string, where: string): Scenario {
       targets?.map((name, i) => findMemberNumber(name, names, `${where}: targets[${i}]`)) ??
       selectDefaultTargets(base, cluster),
     oneEntryPerAppend: oneEntryPerAppend ?? base.oneEntryPerAppend,
+    ...pickDefined(file, ["maxInflight"]),
     ...parseFaultFields(file, names, where),
     ...(cluster === null ? {} : { cluster }),
     ...parseMembershipFields(file, names, where),

@@ -61,7 +61,7 @@ export async function shrinkSchedule(
       const scenario = { ...setup.scenario, [name]: plain.scenario[name] };
       attempt({ start: { setup: { ...setup, scenario }, draw } });
     }
-    for (const fields of [["cluster"], ["voters", "learners"]] as const) {
+    for (const fields of [["cluster"], ["maxInflight"], ["voters", "learners"]] as const) {
       const { setup, draw } = best.start;
       attempt({ start: { setup: { ...setup, scenario: omit(setup.scenario, fields) }, draw } });
     }

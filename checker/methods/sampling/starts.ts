@@ -79,6 +79,8 @@ function drawCluster(empty: Scenario, last: number, dice: Dice): Scenario {
     name: "random-search",
     description,
     ...(last > 0 && { cluster }),
+    // No execution is long enough to fill etcd's usual window of appends.
+    ...(dice.happens(25) && { maxInflight: 1 + dice.roll(2) }),
   };
   if (dice.happens(60)) return fixed;
   const voters = ids.slice(0, Math.max(2, members - dice.pick([0, 1, 2, 2])));
