@@ -58,6 +58,10 @@ export const recoveryGoals: readonly RecoveryGoal[] = [
   },
 ];
 
+/** Tests whether a goal can be asked of a cluster. A change needs three members whose membership is not fixed. */
+export const isGoalApplicable = ({ request }: RecoveryGoal, members: readonly Member[]): boolean =>
+  request !== "change" || (members.length > 2 && members[0]!.node.applied !== undefined);
+
 /** Tests whether the leader's members all follow it, and have committed its entire log. */
 export function isCaughtUp(members: readonly Member[]): boolean {
   const linked = listMembersLinkedToLeader(members);

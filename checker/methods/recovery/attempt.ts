@@ -6,7 +6,12 @@ import { listArbitraryChanges } from "../../../model/cluster/membership-changes.
 import type { NodeId } from "../../../model/raft/ids.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import { isRemovedLeader, mustRecover, recoveryGoals } from "../../properties/recovery.ts";
+import {
+  isGoalApplicable,
+  isRemovedLeader,
+  mustRecover,
+  recoveryGoals,
+} from "../../properties/recovery.ts";
 import type { RecoveryGoal } from "../../properties/recovery.ts";
 import type { Dice } from "../sampling/dice.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../sampling/runner.ts";
@@ -67,12 +72,12 @@ export class RecoveryAttempt {
    */
   run(): RecoveryGoal | null {
     const { rules } = this.runner;
-    const { reads, nodes } = this.execution;
-    // An execution has reads and a changing membership only if its scenario has a budget for them.
+    const members = listMembers(this.execution, this.down);
+    // An execution has reads only if its scenario has a budget for them.
     const goals = new Set(
       recoveryGoals
-        .filter(({ request }) => request !== "read" || reads !== null)
-        .filter(({ request }) => request !== "change" || nodes[0]!.applied !== undefined),
+        .filter(({ request }) => request !== "read" || this.execution.reads !== null)
+        .filter((goal) => isGoalApplicable(goal, members)),
     );
     for (let ticks = 0; ; ticks += 1) {
       this.down = this.down.concat(

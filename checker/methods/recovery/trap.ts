@@ -27,7 +27,7 @@ import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { searchBreadthFirst } from "../../explore/bfs.ts";
 import { Search } from "../../explore/search.ts";
 import type { InvariantProperty } from "../../explore/system.ts";
-import { eventuallyRecovers, mustRecover } from "../../properties/recovery.ts";
+import { eventuallyRecovers, isGoalApplicable, mustRecover } from "../../properties/recovery.ts";
 import type { RecoveryGoal } from "../../properties/recovery.ts";
 import { TermNormalizationError } from "../../variants/normalization-audit.ts";
 import type { VariantSteps } from "../../variants/step-call.ts";
@@ -126,9 +126,7 @@ export function deriveTrapClaim(
   goal: RecoveryGoal,
   step: number,
 ): Pick<Trace, "claim" | "reason"> | null {
-  // No change can be requested of a fixed membership, or of fewer than three members.
-  const canChange = localStates.length > 2 && localStates[0]!.node.applied !== undefined;
-  if (goal.request === "change" && !canChange) return null;
+  if (!isGoalApplicable(goal, localStates)) return null;
   const { outcome, states } = searchWayOut(setup, localStates, goal);
   if (outcome !== "trap") return null;
   return {
