@@ -61,10 +61,10 @@ export function findUncheckedCode(
       ? null
       : "no checked step of the module differed from the built-in one";
 
-  const notes = (library?.options ?? []).map(
-    (name) => `the new option Config.${name} had its zero value`,
-  );
-  if (unsearched.length > 0)
+  const notes = [...(library?.notes ?? [])];
+  if (sampled.length > 0 && unreached.length === 0 && unsearched.length > 0)
+    notes.push(`only random executions ran the statements at ${formatLocations(unsearched)}`);
+  else if (unsearched.length > 0)
     notes.push(
       `no exhaustive search or proof executed the statements at ${formatLocations(unsearched)}`,
     );

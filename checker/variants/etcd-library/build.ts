@@ -47,8 +47,8 @@ export interface BuiltLibrary {
   readonly patched: BuiltDriver | null;
   /** The lines that the patch adds or changes. */
   readonly addedLines: string;
-  /** The fields that the patch adds to `Config`. */
-  readonly options: readonly string[];
+  /** What every verdict on the patch assumes. */
+  readonly notes: readonly string[];
 }
 
 /** The output of driver/inspect/main.go. */
@@ -106,6 +106,8 @@ export function buildEtcdLibrary(directory?: string): BuiltLibrary {
   const inspection = JSON.parse(run(failure, ["go", "run", "./inspect"], { input })) as Inspection;
 
   const { added, removed } = omitIgnoredSites(inspection, patched);
+  const exempt =
+    inspection.added.length + inspection.removed.length - added.length - removed.length;
   const toStatement = ({ line, feature, probe }: Site, file: string, i: number) => ({
     file,
     line,
@@ -131,7 +133,10 @@ export function buildEtcdLibrary(directory?: string): BuiltLibrary {
             statements: added.map((site, i) => toStatement(site, join(name, site.file), i)),
           },
     addedLines: difference(listLines(patched), listLines(released)).join("\n"),
-    options: inspection.options,
+    notes: [
+      ...inspection.options.map((option) => `the new option Config.${option} had its zero value`),
+      ...(exempt > 0 ? ["comments exempt some of the changed code from having to run"] : []),
+    ],
   };
 }
 

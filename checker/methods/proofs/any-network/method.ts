@@ -69,7 +69,10 @@ function listGaps(property: ClusterInvariant, outcome: AsyncSafetyOutcome): stri
   const { counterexamples, suspected, brokenAssumption, unexercised, vacuous } = outcome;
   if (counterexamples.size > 0) return ["another invariant is violated"];
   if (suspected.includes(property))
-    return ["violated in the abstraction, but no concrete counterexample was found"];
+    return [
+      "violated in the abstraction, but no concrete counterexample was found; " +
+        "that may be a false alarm of the proof, or a rare bug that another --seed finds",
+    ];
   if (suspected.length > 0) {
     const names = suspected.map(({ name }) => name).join(", ");
     return [`depends on invariants that may be violated: ${names}`];

@@ -6,6 +6,9 @@ package raft
 
 import (
 	"fmt"
+	"path"
+	"runtime"
+	"strings"
 
 	ran "go.etcd.io/raft/v3/quorate_ran"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -77,6 +80,10 @@ func (s *probeServer) run(node *probeNode, input probeInput) (result probeResult
 	defer func() {
 		if cause := recover(); cause != nil {
 			s.result.Panic, s.result.Sent = new(fmt.Sprint(cause)), []probeMessage{}
+			// Unlike the library's own panics, a nil pointer or a bad index does not say where it is.
+			if _, isRuntimeError := cause.(runtime.Error); isRuntimeError {
+				*s.result.Panic += probeLocatePanic()
+			}
 		}
 		result = s.result
 	}()
@@ -197,6 +204,16 @@ func probeDraw(n int) int {
 		return 0
 	}
 	return s.draws[s.result.Drawn-1] - n
+}
+
+// probeLocatePanic returns the innermost line of the library in the stack of a deferred function.
+func probeLocatePanic() string {
+	for depth := 2; ; depth++ {
+		_, file, line, ok := runtime.Caller(depth)
+		if !ok || strings.HasPrefix(file, "go.etcd.io/raft/") {
+			return fmt.Sprintf(" (%s:%d)", path.Base(file), line)
+		}
+	}
 }
 
 func probeCheck(err error) {
