@@ -46,6 +46,12 @@ const stepsAfterFailure = 30_000;
 /** The number of initial states. Each one is built once, and used for many executions. */
 const maxStarts = 300;
 
+/**
+ * No execution fills etcd's usual window of appends, so this last part of the search starts afresh
+ * with a small one. If the two are mixed, its states crowd out those that lead to other bugs.
+ */
+const smallWindowShare = 0.15;
+
 /** The steps between two executions that are repeated with the checks of a module's contract. */
 const stepsBetweenContractChecks = 30_000;
 
@@ -57,8 +63,9 @@ export class RandomSearch {
   differingSteps = 0;
 
   readonly #dice: Dice;
-  readonly #saved: SavedDifferences;
-  readonly #runners: ScheduleRunner[] = [];
+  #saved: SavedDifferences;
+  #runners: ScheduleRunner[] = [];
+  #hasSmallWindow = false;
   /** The invariants without a counterexample. All runners share this list. */
   readonly #undecided: ClusterInvariant[];
   #maxSteps: number;
@@ -87,6 +94,11 @@ export class RandomSearch {
     while (this.steps < this.#maxSteps && this.#undecided.length > 0) {
       stopReason = await this.budget.poll(this.steps);
       if (stopReason !== null) break;
+      if (!this.#hasSmallWindow && this.steps > (1 - smallWindowShare) * this.request.maxSteps) {
+        this.#hasSmallWindow = true;
+        this.#runners = [];
+        this.#saved = new SavedDifferences(this.#dice);
+      }
       try {
         const { runner, execution } = this.#runExecution();
         const { violated: property } = execution;
@@ -129,7 +141,7 @@ export class RandomSearch {
 
   #pickRunner(): ScheduleRunner {
     if (this.#runners.length === maxStarts) return this.#dice.pick(this.#runners);
-    const start = drawStart(this.request, this.#dice);
+    const start = drawStart(this.request, this.#dice, this.#hasSmallWindow);
     this.#runners.push(new ScheduleRunner(start, this.#step, this.#undecided));
     return this.#runners.at(-1)!;
   }

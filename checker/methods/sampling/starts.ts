@@ -42,7 +42,11 @@ export const hasSafeReads = ({ readOnly, earlyRead, repeatedRead }: VersionRules
   readOnly !== "leaseBased" && earlyRead !== "answered" && repeatedRead !== "sameId";
 
 /** Draws a start. A budget of 1 in its scenario allows any number of requests of that kind. */
-export function drawStart(options: SamplingOptions, dice: Dice): ScheduleStart {
+export function drawStart(
+  options: SamplingOptions,
+  dice: Dice,
+  hasSmallWindow = false,
+): ScheduleStart {
   const { setup, electionTicks, sizes } = options;
   // Start just below notable numbers too, so that the execution crosses them.
   const drawNumber = (): number =>
@@ -56,6 +60,7 @@ export function drawStart(options: SamplingOptions, dice: Dice): ScheduleStart {
   if (sizes !== undefined) {
     const reads = Number(hasSafeReads(setup.variant.rules));
     const budgets = { ...scenario.budgets, reads, transfers: 1, compactions: 1 };
+    if (hasSmallWindow) scenario = { ...scenario, maxInflight: 1 + dice.roll(2) };
     scenario = drawCluster({ ...scenario, budgets, members: dice.pick(sizes) }, drawNumber(), dice);
   }
   return { setup: { ...setup, scenario }, draw: dice.roll(2 ** 30) };
@@ -79,8 +84,6 @@ function drawCluster(empty: Scenario, last: number, dice: Dice): Scenario {
     name: "random-search",
     description,
     ...(last > 0 && { cluster }),
-    // No execution is long enough to fill etcd's usual window of appends.
-    ...(dice.happens(25) && { maxInflight: 1 + dice.roll(2) }),
   };
   if (dice.happens(60)) return fixed;
   const voters = ids.slice(0, Math.max(2, members - dice.pick([0, 1, 2, 2])));
