@@ -530,11 +530,10 @@ function describeStepDowns({ events, outage, analysis, nameOf }: OutageContext):
   return statements;
 }
 
-const formatRequests = (votes: readonly { readonly isPreVote: boolean }[]): string =>
-  formatCountWithNoun(
-    votes.length,
-    votes.every(({ isPreVote }) => isPreVote) ? "pre-vote request" : "vote request",
-  );
+function formatRequests(votes: readonly { readonly isPreVote: boolean }[]): string {
+  const kinds = uniq(votes.map(({ isPreVote }) => (isPreVote ? "pre-vote" : "vote"))).sort();
+  return formatCountWithNoun(votes.length, `${kinds.join(" and ")} request`);
+}
 
 function describeIgnoredVotes({ events, analysis, nameOf }: OutageContext): Statement[] {
   const listVoters = (votes: readonly LoggedElectionEvent[]): string =>

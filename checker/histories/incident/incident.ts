@@ -150,6 +150,9 @@ export async function checkIncident(
     improvement.preVote = "unknown";
     improvement.conclusion = "Unknown: the logs do not show whether PreVote is on.";
   }
+  if (outage.cause.kind === "leaderStalled")
+    improvement.conclusion +=
+      " The model does not explain the stall. A shorter election timeout would let more stalls depose the leader.";
   return { ...result, model: { ...checked, improvement, scenario } };
 }
 

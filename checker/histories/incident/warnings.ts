@@ -47,8 +47,10 @@ function placeWarnings({ history, order }: LogAnalysis): PlacedWarning[] {
     });
   });
   // Files may overlap.
-  return uniqBy(placed, ({ member, timestamp, location, text }) =>
-    [member, timestamp?.ms ?? location.line, text].join(" "),
+  return uniqBy(
+    sortBy(placed, [({ timeMs }) => timeMs ?? Infinity]),
+    ({ member, timestamp, location, text }) =>
+      [member, timestamp?.ms ?? location.line, text].join(" "),
   );
 }
 

@@ -37,7 +37,8 @@ export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
     if (counterexamples.size === 0 && scope.kind === "anyNetwork")
       return { findings: [], searches };
     let gap = "a sample cannot show that a property holds";
-    if (counterexamples.size > 0) gap = "another invariant is violated";
+    if (counterexamples.size > 0)
+      gap = "the search ended early, because another invariant is violated";
     else if (stopReason !== null) gap = `the search ${stopDescriptions[stopReason]}`;
     const findings = properties.map((property): Finding => {
       const trace = counterexamples.get(property);
