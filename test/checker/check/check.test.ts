@@ -7,13 +7,11 @@ import { setImmediate } from "node:timers/promises";
 import { answerQuestion } from "../../../checker/check/answer.ts";
 import { check } from "../../../checker/check/check.ts";
 import type { QuestionRunner } from "../../../checker/check/check.ts";
-import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
-import { buildCheckReport } from "../../../checker/check/results.ts";
-import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { scaleSamples } from "../../support/api.ts";
+import { runQuorate } from "../cli/in-process.ts";
 
 const small = { members: 2, maxEntries: 1, electionTick: 3 };
 
@@ -50,15 +48,19 @@ test("no search for lassos runs once a stable leader is proved", async () => {
 });
 
 test("a proof that declines keeps its row, says why, and does not affect the exit code", async () => {
-  const questions = scaleSamples(resolveQuestions("etcd-3.6+no-prevote", small), 0.2);
-  const report = buildCheckReport([
-    await check(
-      questions.filter(({ scope }) => scope.kind !== "sample"),
-      new Budget(),
-    ),
-  ]);
-  const out = formatCheckReport(report, [], false).join("\n");
-  const code = computeCheckExitCode(report.results.filter(({ verdict }) => verdict !== "violated"));
+  const args = [
+    "etcd-3.6+no-prevote",
+    "--members",
+    "2",
+    "--max-entries",
+    "1",
+    "--election-tick",
+    "3",
+  ];
+  const expected = ["EventuallyStableLeader", "ElectionRounds", "EventuallyCommitted"].flatMap(
+    (name) => ["--expect", `${name}=violated`],
+  );
+  const { code, out } = await runQuorate("check", ...args, ...expected, "--quiet");
   assert.match(out, /^EventuallyStableLeader +any state, delay 0, 2 members +not proved/m);
   assert.match(out.replaceAll(/\s+/g, " "), /gave up, because it needs PreVote/);
   assert.match(out, /^Safety .* holds +proof$/m);

@@ -30,16 +30,7 @@ import type { MemberFixtureOverrides } from "../../support/builders.ts";
 const largeGap = 2 ** 20;
 const serialize = (fields: Partial<TermIndexSignature>, termsMayDiverge = false) =>
   serializeTermIndexSignature(
-    {
-      liveTerms: [1],
-      extents: [],
-      boundaries: [],
-      positions: [],
-      commits: [],
-      appends: [],
-      appending: [],
-      ...fields,
-    },
+    { ...(JSON.parse(emptyTermIndexSignature) as TermIndexSignature), liveTerms: [1], ...fields },
     termsMayDiverge,
   );
 const renumber = (
