@@ -81,12 +81,10 @@ export class TraceFileSaver {
   }
 }
 
-/** Returns the name that a trace would have for each result that no limit left open. */
+/** Returns the name that a trace would have for each result that is not unknown. */
 const listDecidedNames = ({ results, checks }: CheckResult): string[] =>
   checks.flatMap(({ variant, scope, scenarioSettings: { name: scenario } }) =>
     results
-      .filter(
-        (result) => result.scope === scope && (result.verdict !== "unknown" || result.optional),
-      )
+      .filter((result) => result.scope === scope && result.verdict !== "unknown")
       .map(({ property }) => formatTraceFileName({ variant, scenario, claim: { property } })),
   );
