@@ -72,7 +72,7 @@ export function findUncheckedCode(
     notes.push("only random executions had steps that differed from the built-in ones");
   const common = { unreached: toLocations(unreached), notes };
   if (sampled.length > 0) return { ...common, gap: missed ?? unchanged, vacuity: null };
-  notes.push(...[describeMissedCode(unmodeled) ?? []].flat());
+  if (unmodeled.length > 0) notes.push(describeMissedCode(unmodeled)!);
   return { ...common, gap: null, vacuity: unchanged };
 }
 

@@ -90,11 +90,13 @@ export class RandomSearch {
    * @throws VariantModuleContractError if a module breaks its contract, and no invariant is violated.
    */
   async run(): Promise<SearchStopReason | null> {
+    const { sizes, maxSteps } = this.request;
+    const firstSmallWindowStep = sizes === undefined ? Infinity : (1 - smallWindowShare) * maxSteps;
     let stopReason: SearchStopReason | null = null;
     while (this.steps < this.#maxSteps && this.#undecided.length > 0) {
       stopReason = await this.budget.poll(this.steps);
       if (stopReason !== null) break;
-      if (!this.#hasSmallWindow && this.steps > (1 - smallWindowShare) * this.request.maxSteps) {
+      if (!this.#hasSmallWindow && this.steps > firstSmallWindowStep) {
         this.#hasSmallWindow = true;
         this.#runners = [];
         this.#saved = new SavedDifferences(this.#dice);
