@@ -73,7 +73,7 @@ function keepsMajority(members: readonly Member[], scenario: Scenario): boolean 
  * Tests the inductive invariants of Raft (Raft §5.4.3) that a hand-written state may lack although
  * it violates no safety property yet, as after the loss of a disk.
  */
-function staysSafe(nodes: readonly NodeState[]): boolean {
+export function staysSafe(nodes: readonly NodeState[]): boolean {
   const quorum = quorumSize(nodes.length);
   const leaders = nodes.filter(({ role }) => role === "leader");
   const lastTermOf = ({ log }: NodeState) => logs.lastTerm(log);

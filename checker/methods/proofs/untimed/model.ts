@@ -9,7 +9,7 @@
  * limit nothing is known. The member may time out whenever the network is empty, and its lease may
  * expire, which is remembered until a reset or an empty network. A leader is its own leader, and may
  * check its quorum only at the limit. Every step of the model is therefore a step here, or a tick
- * without an effect.
+ * without an effect. If the timeout is as short as 2S, the limit is 0, and every member is at it.
  *
  * Fairness. In the model, a running member keeps ticking and its timer is bounded, so the timer is
  * reset again and again. A fair execution of the model has a counterpart with the same resets.
@@ -121,6 +121,19 @@ export const untimedFeatures: readonly Feature[] = [
   "expiries",
 ];
 
+/**
+ * Returns the limit of a member's silence, in ticks. A higher one would add states without excluding
+ * executions, because a connected follower misses at most `loss` heartbeats in a row.
+ */
+export function computeSilenceLimit(
+  { searchConfig: { network } }: ModelSetup,
+  { memberRules }: ClusterTransitionSystem,
+): number {
+  const shortestTimeout = Math.min(...memberRules.map((rules) => rules.electionTick));
+  const certainLease = shortestTimeout - Math.max(1, 2 * Number(network.skew));
+  return Math.max(0, Math.min(network.loss + 1, certainLease));
+}
+
 /** The transition relation. Its methods may throw {@link ProofFailure}. */
 export class UntimedModel {
   readonly initial: UntimedState;
@@ -136,15 +149,10 @@ export class UntimedModel {
     steps: UntimedSteps,
     renumber: ((state: UntimedState) => readonly UntimedState[]) | null = null,
   ) {
-    const { loss, skew } = setup.searchConfig.network;
-    const shortestTimeout = Math.min(...cluster.memberRules.map((rules) => rules.electionTick));
     this.#cluster = cluster;
     this.#steps = steps;
     this.#renumber = renumber;
-    // A higher limit would add states without excluding executions: a connected follower misses at
-    // most `loss` heartbeats in a row.
-    this.#silenceLimit = Math.min(loss + 1, shortestTimeout - Math.max(1, 2 * Number(skew)));
-    if (this.#silenceLimit < 1) throw new ProofFailure("the election timeout is too short");
+    this.#silenceLimit = computeSilenceLimit(setup, cluster);
     const [{ localStates, shared }] = cluster.initial;
     for (const [i, { node, up }] of localStates.entries())
       if (up) assertTimerInRange(node, cluster.memberRules[i]!);

@@ -22,10 +22,10 @@ import { observeNode, unreadSharedState } from "../../sampling/runner.ts";
 import { proveWriteCommits } from "./client-write.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
 import type { UntimedGraph } from "./graph.ts";
-import { toModelMembers, untimedFeatures, UntimedModel } from "./model.ts";
+import { computeSilenceLimit, toModelMembers, untimedFeatures, UntimedModel } from "./model.ts";
 import type { UntimedState } from "./model.ts";
 import { adaptModule } from "./module.ts";
-import { createRenumberer } from "./renumber.ts";
+import { avoidTermZero, createRenumberer } from "./renumber.ts";
 import { SymmetryBroken, UntimedSteps } from "./steps.ts";
 import type { UntimedNode } from "./steps.ts";
 
@@ -62,11 +62,12 @@ export interface UntimedGoals {
  * @throws BudgetSpentError if a limit was reached.
  */
 export async function proveWithoutTickCounters(
-  setup: ModelSetup,
+  requested: ModelSetup,
   goals: UntimedGoals,
   budget: Budget,
   isSymmetric = true,
 ): Promise<UntimedProof> {
+  const setup = avoidTermZero(requested);
   assertCovered(setup, untimedFeatures);
   if (isLibraryVariant(setup.variant)) throw new ProofFailure("it does not cover etcd's library");
   if (setup.scenario.members < 2) throw new ProofFailure("it needs two or more members");
@@ -74,7 +75,10 @@ export async function proveWithoutTickCounters(
   const nodes = cluster.initial[0].localStates.map(({ node }) => node);
   // Term 0 is never renumbered.
   const lowestTerm = Math.min(...nodes.map(({ term }) => term));
-  const normalizes = lowestTerm > 0 && cluster.memberRules.some(({ preVote }) => !preVote);
+  const mayElectForever =
+    cluster.memberRules.some(({ preVote }) => !preVote) ||
+    computeSilenceLimit(setup, cluster) === 0;
+  const normalizes = lowestTerm > 0 && mayElectForever;
   const monitor = new InvariantMonitor(goals.invariants, nodes.length);
   const countTerms = ({ term, log }: NodeState): number => (normalizes ? log.runs.length : term);
   const maxTerms = Math.max(...nodes.map(countTerms)) + estimateElections(setup);

@@ -1,7 +1,7 @@
 /**
- * Term normalization of untimed states. Without PreVote, a member that may time out at any moment
- * can raise its term forever, so the untimed model is finite only up to the numbering of terms and
- * log indexes.
+ * Term normalization of untimed states. Without PreVote, or without a lease that is certain to hold,
+ * members can raise their terms forever, so the untimed model is finite only up to the numbering of
+ * terms and log indexes.
  *
  * The state is renumbered after every step, as in the exact search (model/reductions/canonical.ts).
  * That argument concerns only the nodes and the messages, and nothing else in an untimed state
@@ -12,34 +12,59 @@
  * Every execution therefore has a path with the same labels and timer resets, through states that
  * agree with its own in the order of terms and indexes, which is all that properties read. A gap may
  * shrink forever on a path that no execution follows, but that can only prevent a proof.
+ *
+ * A member that is down or cut off would keep the terms of all later entries apart. They are merged
+ * nevertheless (`AbstractedLogDetail`), which is sound if no member can be elected in the term of an
+ * existing entry. The built-in rules preserve that, since a member keeps its vote in a restart. So
+ * terms are merged if the initial state has this property, and never for a module.
  */
 
 import { memoize } from "es-toolkit";
 
 import { overrideSearchConfig } from "../../../../model/cluster/config.ts";
+import { createInitialState } from "../../../../model/cluster/initial-state.ts";
 import { createMember } from "../../../../model/cluster/member.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
+import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { CanonicalStateRelabeling } from "../../../../model/cluster/system.ts";
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import { createCanonicalizer } from "../../../../model/reductions/canonical.ts";
 import { ProofFailure } from "../../method.ts";
+import { staysSafe } from "../any-state/applicability.ts";
 import { changeMember } from "./model.ts";
 import type { UntimedMember, UntimedState } from "./model.ts";
 import type { UntimedMessage, UntimedNode, UntimedSteps } from "./steps.ts";
 
 type Renumbering = (state: UntimedState) => UntimedState;
 
+/**
+ * Starts a new cluster in term 1, because term 0 is never renumbered. That only shifts the terms of
+ * each execution, unless a member sends a message in term 0, which would count as a local one. With
+ * empty logs, the built-in rules do so only to grant a pre-vote in the voter's own term.
+ */
+export function avoidTermZero(setup: ModelSetup): ModelSetup {
+  const { scenario, variant } = setup;
+  const { module, preVote, preVoteGrantTerm } = variant.rules;
+  const isNew = scenario.start === "bootstrap" && !scenario.cluster && scenario.term === 0;
+  const maySendTermZero = module !== undefined || (preVote && preVoteGrantTerm !== "requests");
+  if (!isNew || maySendTermZero || scenario.memberOverrides !== undefined) return setup;
+  return { ...setup, scenario: { ...scenario, term: 1 } };
+}
+
 /** Returns a function that lists the one or two canonical forms of a state. It may throw {@link ProofFailure}. */
 export function createRenumberer(
-  { scenario, searchConfig }: ModelSetup,
+  setup: ModelSetup,
   steps: UntimedSteps,
 ): (state: UntimedState) => readonly UntimedState[] {
+  const { scenario, searchConfig } = setup;
+  const { localStates } = createInitialState(resolveSetupRules(setup), scenario, searchConfig);
+  const mergesTerms = !steps.isModule && staysSafe(localStates.map(({ node }) => node));
   const canonical = createCanonicalizer(scenario.members, {
     normalizesTerms: true,
     classes: [],
     searchConfig: overrideSearchConfig(searchConfig, { abstraction: "safety" }),
-    abstracted: "nothing",
+    abstracted: mergesTerms ? "terms" : "nothing",
     termsMayDiverge: true,
     areCrashesPermanent: false,
     hasClients: false,

@@ -6,8 +6,11 @@ import test from "node:test";
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import {
+  ask,
   compareWithExactSearch,
   exampleModule,
+  limitStates,
+  listFindings,
   lostTerm,
   provesNoPanic,
   testAgainstExecutions,
@@ -39,6 +42,14 @@ test("the exact search never contradicts the proof for modules, or without PreVo
   }
 });
 
+test("proves the safety of a new cluster whose timeout is too short for a lease to be certain", async () => {
+  for (const variant of ["etcd-3.4", "etcd-3.6"]) {
+    const setup = resolveModelOptions(variant, { scenario: "bootstrap" });
+    assert.equal((await listFindings(ask(setup, ["safety"]), limitStates(30_000))).length, 10);
+    await compareWithExactSearch(setup);
+  }
+});
+
 testAgainstUnreducedModel([
   ["etcd-3.6", { members: 5 }],
   ["etcd-3.4+prevote", { members: 4, loss: 1 }],
@@ -60,6 +71,8 @@ testAgainstExecutions({
     ["etcd-3.1.4+prevote", { scenario: "leader-crash", electionTick: 6, skew: 2 }],
     ["etcd-3.6", { scenario: "rejoin-far-behind", loss: 1 }],
     ["etcd-3.4", { scenario: "partition" }],
+    ["etcd-3.4", { scenario: "leader-crash" }],
+    ["etcd-3.6", { crashes: 1, restarts: 1, electionTick: 2 }],
   ],
   walks: 40,
 });

@@ -25,6 +25,7 @@ import {
   findFairRecurrence,
 } from "../../../../checker/methods/proofs/untimed/graph.ts";
 import {
+  computeSilenceLimit,
   untimedFeatures,
   toModelMembers,
   untimedBudgetKinds,
@@ -128,7 +129,7 @@ export const lostTerm = {
 
 /** Generates setups within the proof's reach. Most have PreVote, with which it proves more. */
 const arbitrarySetup = fc
-  .tuple(arbitraryModelConfig, fc.integer({ min: 3, max: 5 }), fc.nat(3))
+  .tuple(arbitraryModelConfig, fc.integer({ min: 2, max: 5 }), fc.nat(3))
   .map(([{ variant, scenario, loss, skew }, electionTick, choice]) => {
     const { broken, flappingLinks, pauseTicks, unlimitedFaults, ...covered } = scenario;
     const setup = tryResolveModel({
@@ -265,7 +266,8 @@ export function testAgainstExecutions({
       const setup = { ...reduced, searchConfig: withoutStateSpaceReductions(reduced.searchConfig) };
       const cluster = createCluster(setup);
       const steps = new UntimedSteps(cluster.memberRules, () => undefined);
-      const renumber = setup.variant.rules.preVote ? null : createRenumberer(setup, steps);
+      const hasLease = setup.variant.rules.preVote && computeSilenceLimit(setup, cluster) > 0;
+      const renumber = hasLease ? null : createRenumberer(setup, steps);
       const model = new UntimedModel(setup, cluster, steps, renumber);
       const graph = await exploreUntimedModel(
         model,

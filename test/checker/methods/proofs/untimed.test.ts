@@ -8,6 +8,7 @@ import { untimedProof } from "../../../../checker/methods/proofs/untimed/method.
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
 import { exploreUntimedModel } from "../../../../checker/methods/proofs/untimed/graph.ts";
 import { UntimedModel } from "../../../../checker/methods/proofs/untimed/model.ts";
+import { avoidTermZero } from "../../../../checker/methods/proofs/untimed/renumber.ts";
 import { UntimedSteps } from "../../../../checker/methods/proofs/untimed/steps.ts";
 import { electionSafetyInvariant } from "../../../../checker/properties/invariants.ts";
 import type { Scenario } from "../../../../model/cluster/scenarios.ts";
@@ -174,14 +175,28 @@ test("proves nothing about a module with its own timeouts", async () => {
     assert.deepEqual(await listProved(exampleModule(name), { electionTick: 3 }), [], name);
 });
 
-test("does not prove an invariant that a lost disk violates", async () => {
-  const setup = resolveModelOptions("etcd-3.5", { scenario: lostTerm });
-  const { results } = await checkSetup(setup, ["LeaderCompleteness"]);
-  assert.equal(results[0]!.verdict, "violated");
-  assert.deepEqual(
-    await listFindings(ask(setup, ["LeaderCompleteness"]), limitStates(Infinity)),
-    [],
-  );
+for (const variant of ["etcd-3.4", "etcd-3.5"]) {
+  test(`does not prove an invariant that a lost disk violates: ${variant}`, async () => {
+    const setup = resolveModelOptions(variant, { scenario: lostTerm });
+    const { results } = await checkSetup(setup, ["LeaderCompleteness"]);
+    assert.equal(results[0]!.verdict, "violated");
+    assert.deepEqual(
+      await listFindings(ask(setup, ["LeaderCompleteness"]), limitStates(Infinity)),
+      [],
+    );
+  });
+}
+
+test("starts a new cluster in term 1 exactly if no member sends a message in term 0", () => {
+  for (const variant of ["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.7"]) {
+    const setup = resolveModelOptions(variant, { scenario: "bootstrap" });
+    const cluster = createCluster(setup);
+    const steps = new UntimedSteps(cluster.memberRules, () => undefined);
+    const [voter, candidate] = cluster.initial[0].localStates.map(({ node }) => steps.intern(node));
+    const [request] = steps.timeOut(candidate!)[0]!.sent;
+    const [response] = steps.deliver(voter!, request!)[0]!.sent;
+    assert.equal(avoidTermZero(setup).scenario.term, response!.message.term, variant);
+  }
 });
 
 testAgainstUnreducedModel([
