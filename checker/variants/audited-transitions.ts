@@ -28,7 +28,11 @@ import {
   groupStepResultsIgnoringTimeout,
   mergeOutcomesByTimeoutRange,
 } from "./timeouts.ts";
-import { VariantModuleContractError, describeFirstDifference, stepResultKey } from "./step-call.ts";
+import {
+  VariantModuleContractError,
+  describeFirstDifference,
+  isSameStepResult,
+} from "./step-call.ts";
 import type {
   InputWithChosenTimeouts,
   ConcreteTimeoutStepFunction,
@@ -118,7 +122,7 @@ function createStepAudit(
 
   function assertRepeatable(call: StepFunctionCall): void {
     const repeated = step(call.node, call.input, call.rules);
-    if (stepResultKey(repeated) === stepResultKey(call.result)) return;
+    if (isSameStepResult(repeated, call.result)) return;
     const difference = describeFirstDifference(repeated, call.result);
     throw new VariantModuleContractError(
       file,
@@ -210,6 +214,7 @@ export function reconcileEvents(
     if (hasHappened && !isLogged) events = [...events, { kind, node: id, term }];
     if (!hasHappened && isLogged) events = events.filter((event) => event.kind !== kind);
   }
-  if (input.kind !== "tick") events = events.filter(({ kind }) => kind !== "quorumNotActive");
-  return copyWith(result, { events });
+  if (input.kind !== "tick" && events.some(({ kind }) => kind === "quorumNotActive"))
+    events = events.filter(({ kind }) => kind !== "quorumNotActive");
+  return events === result.events ? result : copyWith(result, { events });
 }

@@ -49,7 +49,10 @@ export function send<R extends Result>(
   fields: Partial<Message> = {},
 ): R {
   const create = createMessage as (...args: unknown[]) => Message;
-  return { ...result, sent: [...result.sent, create(to, type, result.node, fields)] };
+  return {
+    ...result,
+    sent: [...result.sent, Object.assign(create(to, type, result.node), fields)],
+  };
 }
 
 /**

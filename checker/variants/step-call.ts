@@ -6,6 +6,7 @@ import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { findJsonDifference } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
+import { isPlainDataEqual } from "./plain-data.ts";
 
 /** An input whose random election timeouts have been chosen. */
 export type InputWithChosenTimeouts = InputWithoutTimeoutDraws & {
@@ -88,6 +89,16 @@ export function stepResultKey({ node, sent, events, panic, readStates }: RaftSte
   if (panic !== null) return "panic";
   const kinds = events.map(({ kind }) => kind).join();
   return `${nodeStateKey(node)}|${sent.map(messageKey).join()}|${kinds}|${JSON.stringify(readStates)}`;
+}
+
+/** Tests whether two results have the same {@link stepResultKey}, usually without computing it. */
+export function isSameStepResult(a: RaftStepResult, b: RaftStepResult): boolean {
+  const isIdentical =
+    a.panic === b.panic &&
+    a.events.length === b.events.length &&
+    a.events.every(({ kind }, i) => kind === b.events[i]!.kind) &&
+    isPlainDataEqual([a.node, a.sent, a.readStates], [b.node, b.sent, b.readStates]);
+  return isIdentical || stepResultKey(a) === stepResultKey(b);
 }
 
 /** Describes the first field in which two values differ, such as "node.term is 3 instead of 2". */

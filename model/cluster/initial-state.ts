@@ -12,7 +12,7 @@ import type { SearchConfig } from "./config.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import { crashMember } from "./member-transition.ts";
 import type { PersistentState } from "../raft/restart.ts";
-import { lastIndex, mergeEntryRuns, termAt } from "../raft/log.ts";
+import { createRun, lastIndex, mergeEntryRuns, termAt } from "../raft/log.ts";
 import { compactLog, membershipOf } from "../raft/membership.ts";
 import { getVariantModuleTransitions } from "./variant-modules.ts";
 import {
@@ -101,7 +101,7 @@ function createMembers(
   return memberRules.map((rules, processIndex) => {
     const spec = specs[processIndex]!;
     const { base, runs } = logOf(spec);
-    const log = { base: membership === undefined ? base : { ...base, membership }, runs };
+    const log = { base: membership ? { term: noTerm, last: noIndex, membership } : base, runs };
     const disk: PersistentState = {
       term: asTerm(spec.term),
       vote: asNodeId(spec.vote),
@@ -130,7 +130,7 @@ const emptyBase = { term: noTerm, last: noIndex };
 const logOf = ({ log }: MemberSpec): RaftLog => ({
   base: emptyBase,
   runs: mergeEntryRuns(
-    log.map((run) => ({ ...run, term: asTerm(run.term), last: asLogIndex(run.last) })),
+    log.map(({ term, last, change }) => createRun(asTerm(term), asLogIndex(last), change)),
   ),
 });
 

@@ -18,8 +18,9 @@ export const resolveSetupRules = ({
   variant,
   scenario,
 }: Pick<ModelSetup, "variant" | "scenario">): RaftRules => ({
-  ...variant.rules,
   members: defaultMemberIdentities(scenario.members).map(({ node }) => node),
+  // As the first field, a spread would give each result its own hidden class (see raft/update.ts).
+  ...variant.rules,
   electionTick: scenario.electionTick,
   heartbeatTick: 1,
   maxInflight: scenario.maxInflight ?? 256,

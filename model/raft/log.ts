@@ -7,7 +7,8 @@ import { minIndex, incrementIndex, noTerm, decrementIndex } from "./ids.ts";
 import type { CompactionPoint, ConfChange, RaftLog, LogEntryRun } from "./node.ts";
 import type { LogIndex, Term } from "./ids.ts";
 
-const lastRun = (log: RaftLog): CompactionPoint => log.runs.at(-1) ?? log.base;
+const lastRun = ({ base, runs }: RaftLog): CompactionPoint =>
+  runs.length === 0 ? base : runs[runs.length - 1]!;
 
 export const lastIndex = (log: RaftLog): LogIndex => lastRun(log).last;
 export const lastTerm = (log: RaftLog): Term => lastRun(log).term;
@@ -84,11 +85,12 @@ export function mergeEntryRuns(
   return runs.every(isEnd) ? runs : runs.filter(isEnd);
 }
 
+export const createRun = (term: Term, last: LogIndex, change?: ConfChange): LogEntryRun =>
+  change === undefined ? { term, last } : { term, last, change };
+
 /** Returns the log with one more entry. */
-export function appendSingleEntry(log: RaftLog, term: Term, change?: ConfChange): RaftLog {
-  const entry = { term, last: incrementIndex(lastIndex(log)) };
-  return appendEntryRuns(log, [change === undefined ? entry : { ...entry, change }]);
-}
+export const appendSingleEntry = (log: RaftLog, term: Term, change?: ConfChange): RaftLog =>
+  appendEntryRuns(log, [createRun(term, incrementIndex(lastIndex(log)), change)]);
 
 /**
  * Returns the first index at which one of `entries` is missing from the log or has a different term

@@ -8,6 +8,7 @@ import { quorumSize } from "./node.ts";
 import type { ConfChange, RaftLog, Membership, NodeState } from "./node.ts";
 import type { LogIndex, NodeId } from "./ids.ts";
 import { entriesAfter, lastIndex, termAt } from "./log.ts";
+import { copyNode } from "./update.ts";
 import type { RaftRules, ClusterSettings } from "./rules.ts";
 
 /** Returns the voters and learners that are in effect at this member. */
@@ -97,15 +98,15 @@ export function isConfChangeInEffect(
 export function compactNode(node: NodeState): NodeState | null {
   const { log, commit, applied = commit } = node;
   const hasEntries = applied > log.base.last && applied <= lastIndex(log);
-  return hasEntries ? { ...node, log: compactLog(log, applied) } : null;
+  return hasEntries ? copyNode(node, { log: compactLog(log, applied) }) : null;
 }
 
 /** Returns the log, compacted up to and including an index. */
 export function compactLog(log: RaftLog, to: LogIndex): RaftLog {
   const membership = membershipAt(log, to);
-  const base = { term: termAt(log, to), last: to };
+  const term = termAt(log, to);
   return {
-    base: membership === undefined ? base : { ...base, membership },
+    base: membership === undefined ? { term, last: to } : { term, last: to, membership },
     runs: entriesAfter(log, to),
   };
 }

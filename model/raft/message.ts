@@ -3,6 +3,7 @@
 import type { CompactionPoint, Membership, NodeState, LogEntryRun } from "./node.ts";
 import type { LogIndex, NodeId, Term } from "./ids.ts";
 import { noIndex, noTerm } from "./ids.ts";
+import type { Writable } from "./update.ts";
 
 export const messageTypes = [
   "MsgProp",
@@ -70,17 +71,20 @@ export const createMessage = (
   type: MessageType,
   sender: Pick<NodeState, "id" | "term">,
   fields: Partial<Message> = {},
-): Message => ({
-  type,
-  from: sender.id,
-  to,
-  term: sender.term,
-  logTerm: noTerm,
-  index: noIndex,
-  commit: noIndex,
-  reject: false,
-  rejectHint: noIndex,
-  entries: [],
-  context: "",
-  ...fields,
-});
+): Message => {
+  const message: Writable<Message> = {
+    type,
+    from: fields.from ?? sender.id,
+    to,
+    term: fields.term ?? sender.term,
+    logTerm: fields.logTerm ?? noTerm,
+    index: fields.index ?? noIndex,
+    commit: fields.commit ?? noIndex,
+    reject: fields.reject ?? false,
+    rejectHint: fields.rejectHint ?? noIndex,
+    entries: fields.entries ?? [],
+    context: fields.context ?? "",
+  };
+  if (fields.membership !== undefined) message.membership = fields.membership;
+  return message;
+};

@@ -7,7 +7,7 @@ import { asLogIndex, maxIndex, minIndex, incrementIndex, noIndex, decrementIndex
 import type { RaftLog, NodeState, PeerProgress } from "./node.ts";
 import type { LogIndex, NodeId } from "./ids.ts";
 import type { RaftRules, ClusterSettings } from "./rules.ts";
-import { copyWith } from "./update.ts";
+import { copyProgress } from "./update.ts";
 
 /**
  * Creates the initial progress of a peer, for a leader whose log ends at `last` (raft.go `reset`).
@@ -55,7 +55,7 @@ export function becomeReplicate({
   recentActive,
   sentCommit,
 }: PeerProgress): PeerProgress {
-  const peer = copyWith(createPeerProgress(id, match, match), {
+  const peer = copyProgress(createPeerProgress(id, match, match), {
     state: "replicate",
     recentActive,
   });
@@ -70,7 +70,7 @@ export function becomeReplicate({
 export function becomeProbe(peer: PeerProgress): PeerProgress {
   const { match, pendingSnapshot = noIndex } = peer;
   const next = incrementIndex(maxIndex(match, pendingSnapshot));
-  return withCappedCommit(copyWith(becomeReplicate(peer), { next, state: "probe" }));
+  return withCappedCommit(copyProgress(becomeReplicate(peer), { next, state: "probe" }));
 }
 
 /** Enters the snapshot state, in which no appends are sent (`BecomeSnapshot`). */
@@ -79,7 +79,7 @@ export const becomeSnapshot = (
   index: LogIndex,
   { snapshotEnds }: RaftRules,
 ): PeerProgress =>
-  copyWith(peer, {
+  copyProgress(peer, {
     state: "snapshot",
     paused: false,
     inflights: [],
@@ -91,7 +91,7 @@ export const becomeSnapshot = (
 
 /** Raises the match index. A lower index has no effect (`MaybeUpdate`). */
 export const updateMatchIndex = (peer: PeerProgress, index: LogIndex): PeerProgress =>
-  copyWith(peer, {
+  copyProgress(peer, {
     match: maxIndex(peer.match, index),
     next: maxIndex(peer.next, incrementIndex(index)),
     paused: peer.paused && index <= peer.match,
@@ -110,7 +110,7 @@ export function updateProgressOnAppendAck(
     peer.state === "probe" || (peer.state === "snapshot" && !stillNeedsPendingSnapshot);
   return startsReplicating
     ? becomeReplicate(peer)
-    : copyWith(peer, { inflights: peer.inflights.filter((last) => last > index) });
+    : copyProgress(peer, { inflights: peer.inflights.filter((last) => last > index) });
 }
 
 /** Tests whether the peer still needs its pending snapshot (`RaftRules.snapshotEnds`). */
@@ -134,13 +134,15 @@ export function maybeDecreaseNext(
 ): PeerProgress | null {
   if (peer.state === "replicate") {
     const isStale = rejected <= peer.match;
-    return isStale ? null : withCappedCommit(copyWith(peer, { next: incrementIndex(peer.match) }));
+    return isStale
+      ? null
+      : withCappedCommit(copyProgress(peer, { next: incrementIndex(peer.match) }));
   }
   const isStale = decrementIndex(peer.next) !== rejected;
   if (isStale) return null;
   const minNext = staleRejection === "aboveMatch" ? incrementIndex(peer.match) : asLogIndex(1);
   const next = maxIndex(minNext, minIndex(rejected, incrementIndex(hint)));
-  return withCappedCommit(copyWith(peer, { next, paused: false }));
+  return withCappedCommit(copyProgress(peer, { next, paused: false }));
 }
 
 /**
@@ -153,14 +155,16 @@ export function recordSentEntries(
   rules: RaftRules,
 ): PeerProgress {
   const isReplicating = peer.state === "replicate";
-  if (!isReplicating) return last === null ? peer : copyWith(peer, { paused: true });
+  if (!isReplicating) return last === null ? peer : copyProgress(peer, { paused: true });
   const after =
     last === null
       ? peer
-      : copyWith(peer, { next: incrementIndex(last), inflights: [...peer.inflights, last] });
+      : copyProgress(peer, { next: incrementIndex(last), inflights: [...peer.inflights, last] });
   // From 3.6 on, an append that fills the window also pauses the peer.
   const usesPausedFlag = rules.fullWindow === "emptyAppend";
-  return usesPausedFlag ? copyWith(after, { paused: isInflightWindowFull(after, rules) }) : after;
+  return usesPausedFlag
+    ? copyProgress(after, { paused: isInflightWindowFull(after, rules) })
+    : after;
 }
 
 /** Allows one more append after a heartbeat response (`FreeFirstOne`). */
@@ -168,7 +172,7 @@ export function updateProgressOnHeartbeatAck(peer: PeerProgress, rules: RaftRule
   const isFull = peer.state === "replicate" && isInflightWindowFull(peer, rules);
   const freesOne = isFull && rules.fullWindow !== "emptyAppend";
   const inflights = freesOne ? peer.inflights.slice(1) : peer.inflights;
-  return copyWith(peer, { recentActive: true, paused: false, inflights });
+  return copyProgress(peer, { recentActive: true, paused: false, inflights });
 }
 
 /**
@@ -180,7 +184,7 @@ export const withSentCommit = (
   commit: LogIndex,
   { commitUpdate }: RaftRules,
 ): PeerProgress =>
-  commitUpdate === "ifCommitAdvances" ? copyWith(peer, { sentCommit: commit }) : peer;
+  commitUpdate === "ifCommitAdvances" ? copyProgress(peer, { sentCommit: commit }) : peer;
 
 /** Tests whether a message could advance the peer's commit index (3.6, `CanBumpCommit`). */
 export const canBumpCommit = (
@@ -192,7 +196,7 @@ export const canBumpCommit = (
 const withCappedCommit = (peer: PeerProgress): PeerProgress =>
   peer.sentCommit === undefined
     ? peer
-    : copyWith(peer, { sentCommit: minIndex(peer.sentCommit, decrementIndex(peer.next)) });
+    : copyProgress(peer, { sentCommit: minIndex(peer.sentCommit, decrementIndex(peer.next)) });
 
 /**
  * Returns the highest index that a quorum of these voters has replicated (raft.go `maybeCommit`).

@@ -1,8 +1,59 @@
+/**
+ * Copies states with other values in some fields. In Node 20, a spread is slow, and gives equal
+ * objects different hidden classes, which slows down all code that reads them.
+ */
+
+import type { NodeState, PeerProgress } from "./node.ts";
+
 export type Writable<T> = { -readonly [Field in keyof T]: T[Field] };
 
-/**
- * Returns a shallow copy with other values in some fields. In Node 20, a spread is slower, and gives
- * equal objects different hidden classes, which slows down all code that reads them.
- */
+/** A copy of `T` that lists every field except `Optional`, so that a new field causes a compile error. */
+export type Copy<T, Optional extends keyof T> = Record<Exclude<keyof T, Optional>, unknown> &
+  Writable<T>;
+
+/** Returns a shallow copy of any object. The functions below are faster, and keep one hidden class. */
 export const copyWith = <T extends object>(value: T, changes?: NoInfer<Partial<T>>): Writable<T> =>
   Object.assign({}, value, changes);
+
+export function copyNode(node: NodeState, changes?: Partial<NodeState>): Writable<NodeState> {
+  const copy: Copy<NodeState, "applied" | "reads" | "own" | "maxTimeout"> = {
+    id: node.id,
+    term: node.term,
+    vote: node.vote,
+    lead: node.lead,
+    role: node.role,
+    electionElapsed: node.electionElapsed,
+    heartbeatElapsed: node.heartbeatElapsed,
+    timeout: node.timeout,
+    timeoutOpen: node.timeoutOpen,
+    votes: node.votes,
+    leadTransferee: node.leadTransferee,
+    pendingConfIndex: node.pendingConfIndex,
+    commit: node.commit,
+    log: node.log,
+    progress: node.progress,
+  };
+  if (node.own !== undefined) copy.own = node.own;
+  if (node.applied !== undefined) copy.applied = node.applied;
+  if (node.reads !== undefined) copy.reads = node.reads;
+  if (node.maxTimeout !== undefined) copy.maxTimeout = node.maxTimeout;
+  return changes === undefined ? copy : Object.assign(copy, changes);
+}
+
+export function copyProgress(
+  peer: PeerProgress,
+  changes: Partial<PeerProgress>,
+): Writable<PeerProgress> {
+  const copy: Copy<PeerProgress, "sentCommit" | "pendingSnapshot"> = {
+    id: peer.id,
+    match: peer.match,
+    next: peer.next,
+    state: peer.state,
+    paused: peer.paused,
+    recentActive: peer.recentActive,
+    inflights: peer.inflights,
+  };
+  if (peer.sentCommit !== undefined) copy.sentCommit = peer.sentCommit;
+  if (peer.pendingSnapshot !== undefined) copy.pendingSnapshot = peer.pendingSnapshot;
+  return Object.assign(copy, changes);
+}

@@ -10,6 +10,7 @@ import type { InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts
 import { mergeEntryRuns } from "../raft/log.ts";
 import type { Message } from "../raft/message.ts";
 import type {
+  CompactionPoint,
   LogEntryRun,
   NodeState,
   PeerProgress,
@@ -17,7 +18,8 @@ import type {
   ReadIndexQueue,
   ReadRequest,
 } from "../raft/node.ts";
-import { copyWith } from "../raft/update.ts";
+import { copyProgress, copyWith } from "../raft/update.ts";
+import type { Copy } from "../raft/update.ts";
 
 /**
  * A permutation of members. Process `i` becomes process `permutation[i]`, and member `i + 1` is
@@ -45,14 +47,6 @@ export interface Relabeling {
   /** Whether to merge adjacent runs that get the same term, unless a membership change ends one. */
   readonly mergesRuns?: boolean;
 }
-
-/**
- * A copy of `T` that lists every field except `Optional`, so that adding a field causes a compile
- * error until the functions below handle it.
- */
-type Copy<T, Optional extends keyof T> = Record<Exclude<keyof T, Optional>, unknown> & {
-  -readonly [Field in keyof T]: T[Field];
-};
 
 /** Creates a function that relabels members. It sorts the inbox and the broken links again. */
 export function createMemberRelabeler(
@@ -121,9 +115,9 @@ export function relabelNode(node: NodeState, relabeling: Relabeling): NodeState 
     log: relabelLog(node.log, relabeling),
     progress,
   };
+  if (node.own !== undefined) copy.own = node.own;
   if (node.applied !== undefined) copy.applied = mapIndex(node.applied, relabeling);
   if (node.reads !== undefined) copy.reads = relabelReads(node.reads, relabeling);
-  if (node.own !== undefined) copy.own = node.own;
   if (node.maxTimeout !== undefined) copy.maxTimeout = node.maxTimeout;
   return copy;
 }
@@ -164,7 +158,7 @@ export const relabelResult = (result: RaftStepResult, relabeling: Relabeling): R
   });
 
 function relabelProgress(peer: PeerProgress, relabeling: Relabeling): PeerProgress {
-  const copy = copyWith(peer, { id: mapId(peer.id, relabeling) });
+  const copy = copyProgress(peer, { id: mapId(peer.id, relabeling) });
   if (relabeling.indexOf === undefined) return copy;
   for (const field of ["match", "next", "sentCommit", "pendingSnapshot"] as const) {
     if (peer[field] !== undefined) copy[field] = mapIndex(peer[field], relabeling);
@@ -200,11 +194,15 @@ function relabelRuns(runs: readonly LogEntryRun[], relabeling: Relabeling): read
   return merged.map((run) => relabelRun(run, relabeling));
 }
 
-const relabelRun = <Run extends LogEntryRun>(run: Run, relabeling: Relabeling): Run =>
-  Object.assign({}, run, {
+function relabelRun(run: LogEntryRun & CompactionPoint, relabeling: Relabeling) {
+  const copy: Copy<typeof run, "change" | "membership"> = {
     term: mapEntryTerm(run.term, relabeling),
     last: mapIndex(run.last, relabeling),
-  });
+  };
+  if (run.change !== undefined) copy.change = run.change;
+  if (run.membership !== undefined) copy.membership = run.membership;
+  return copy;
+}
 
 const keepsEntries = ({ entryTermOf, indexOf }: Relabeling): boolean =>
   entryTermOf === undefined && indexOf === undefined;

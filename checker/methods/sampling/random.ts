@@ -157,7 +157,10 @@ export class Nemesis {
     const { dice, profile } = this;
     this.delayPending();
     // Of two messages, forget the one of the more common type.
-    const counts = countBy(this.delayed, ({ type }) => type);
+    const counts = countBy(
+      this.delayed.length > maxMessages ? this.delayed : [],
+      ({ type }) => type,
+    );
     while (this.delayed.length > maxMessages) {
       const [i, j] = [dice.roll(this.delayed.length), dice.roll(this.delayed.length)];
       this.delayed.splice(counts[this.delayed[i]!.type] > counts[this.delayed[j]!.type] ? i : j, 1);

@@ -22,6 +22,7 @@ import type { ConfChange, NodeState, RaftLog } from "../../../model/raft/node.ts
 import { countImmediateRestartTicks } from "../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { createSnapshotStatusMessage } from "../../../model/raft/step.ts";
+import { copyNode } from "../../../model/raft/update.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../variants/step-call.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
@@ -127,10 +128,12 @@ export function listViolatedInvariants(
   const isSameTerm = node.term === before.term && node.vote === before.vote;
   const isUnchanged = isSameLog && isSameTerm && node.role === before.role && panic === null;
   if (isUnchanged || properties.length === 0) return [];
-  const earlier = { ...observeNode(before), up: input.kind !== "restart" };
-  const after = panic === null ? observeNode(node) : { ...observeNode(node), panic };
-  // An invariant compares at most two members at a time, and the other pairs have not changed.
-  const groups = others.map((other) =>
+  const earlier = Object.assign(observeNode(before), { up: input.kind !== "restart" });
+  const after = Object.assign(observeNode(node), { panic });
+  // An invariant compares at most two members at a time, and the other pairs have not changed. Two
+  // members can come into conflict only by a new log or commit index, a new leader, or a lower term.
+  const mayConflict = !isSameLog || node.role === "leader" || node.term < before.term;
+  const groups = (mayConflict ? others : []).map((other) =>
     other.id === node.id ? [after] : [after, observeNode(other)],
   );
   const states = (groups.length > 0 ? groups : [[after]]).map((localStates) => ({
@@ -168,11 +171,9 @@ export class ScheduleRunner {
       start.setup.searchConfig,
     );
     const timeouts = drawTimeouts(start.draw, rules, rules.members.length);
-    const nodes = localStates.map(({ node }, i) => ({
-      ...node,
-      timeout: timeouts[i]!,
-      timeoutOpen: false,
-    }));
+    const nodes = localStates.map(({ node }, i) =>
+      copyNode(node, { timeout: timeouts[i]!, timeoutOpen: false }),
+    );
     const { clients } = shared;
     const reads = clients === undefined ? null : { loops: nodes.map(() => undefined), clients };
     this.rules = rules;

@@ -14,7 +14,7 @@ import { stepWithoutOutput, withTimeoutDraws } from "../../../../model/raft/inpu
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
-import { copyWith } from "../../../../model/raft/update.ts";
+import { copyNode, copyWith } from "../../../../model/raft/update.ts";
 import {
   invertPermutation,
   relabelInput,
@@ -188,7 +188,7 @@ export class AbstractProtocol {
 export const copyTimers = (
   { electionElapsed, heartbeatElapsed, timeout }: NodeState,
   node: NodeState,
-) => copyWith(node, { electionElapsed, heartbeatElapsed, timeout });
+) => copyNode(node, { electionElapsed, heartbeatElapsed, timeout });
 
 const isSameOutcome = (a: RaftStepResult, b: RaftStepResult): boolean =>
   a.panic === b.panic &&

@@ -15,7 +15,7 @@ import type { InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts"
 import { lastIndex, lastIndexOfEntries } from "../../../../model/raft/log.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState, PeerProgress } from "../../../../model/raft/node.ts";
-import { copyWith } from "../../../../model/raft/update.ts";
+import { copyProgress } from "../../../../model/raft/update.ts";
 import { relabelInput, relabelMessage, relabelNode } from "../../../../model/reductions/relabel.ts";
 import type { MemberPermutation, Relabeling } from "../../../../model/reductions/relabel.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
@@ -195,7 +195,7 @@ export class SimulationAudit {
     const unacknowledged = Math.max(0, lastIndex(log) - peer.match);
     const sent = asLogIndex(peer.match + this.dice.roll(unacknowledged + 1));
     const isReplicating = this.dice.roll(2) === 0;
-    return copyWith(peer, {
+    return copyProgress(peer, {
       state: isReplicating ? "replicate" : "probe",
       next: incrementIndex(sent),
       paused: !isReplicating && this.dice.roll(2) === 0,

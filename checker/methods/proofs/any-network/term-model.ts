@@ -19,7 +19,7 @@ import type { NodeId, Term } from "../../../../model/raft/ids.ts";
 import { createPeerProgress } from "../../../../model/raft/peer-progress.ts";
 import { createNode } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
-import { copyWith } from "../../../../model/raft/update.ts";
+import { copyNode } from "../../../../model/raft/update.ts";
 import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 
 /** The state that a member carries from one term into the next. */
@@ -61,7 +61,7 @@ export function createIncomingMessage(
  * up with an expired election timer and an expired lease.
  */
 export function eraseHiddenState(node: NodeState, rules: RaftRules): NodeState {
-  const copy = copyWith(node);
+  const copy = copyNode(node);
   copy.timeout = rules.electionTick;
   copy.electionElapsed = node.role === "leader" ? 0 : rules.electionTick;
   copy.heartbeatElapsed = 0;

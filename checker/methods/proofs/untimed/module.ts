@@ -24,11 +24,11 @@ import { withTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
-import { copyWith } from "../../../../model/raft/update.ts";
+import { copyNode, copyWith } from "../../../../model/raft/update.ts";
 import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
 import { reconcileEvents } from "../../../variants/audited-transitions.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
-import { stepResultKey } from "../../../variants/step-call.ts";
+import { isSameStepResult } from "../../../variants/step-call.ts";
 import { ProofFailure } from "../../method.ts";
 import { assertTimerInRange, stepRenamed, SymmetryBroken } from "./steps.ts";
 import type { UntimedRules } from "./steps.ts";
@@ -61,7 +61,7 @@ export function adaptModule(
   return {
     step(node, input, rules) {
       const results = listTimeouts(node, input, rules).flatMap((timeout, i) => {
-        const before = copyWith(node, { timeout, timeoutOpen: false });
+        const before = copyNode(node, { timeout, timeoutOpen: false });
         if (!isSymmetric) return [stepWithTimeout(before, input, rules)];
         return listRenamings(node, input, rules, i).map((renaming) =>
           stepRenamed(stepWithTimeout, renaming, before, input, rules),
@@ -126,7 +126,7 @@ function mergeResults(
   const timer = { timeout, timeoutOpen };
   const merged = results.map((result) => {
     assertTimerInRange(result.node, rules);
-    return copyWith(result, { node: copyWith(result.node, timer) });
+    return copyWith(result, { node: copyNode(result.node, timer) });
   });
-  return new Set(merged.map(stepResultKey)).size === 1 ? merged[0]! : null;
+  return merged.every((result) => isSameStepResult(result, merged[0]!)) ? merged[0]! : null;
 }
