@@ -121,19 +121,6 @@ export const untimedFeatures: readonly Feature[] = [
   "expiries",
 ];
 
-/**
- * Returns the limit of a member's silence, in ticks. A higher one would add states without excluding
- * executions, because a connected follower misses at most `loss` heartbeats in a row.
- */
-export function computeSilenceLimit(
-  { searchConfig: { network } }: ModelSetup,
-  { memberRules }: ClusterTransitionSystem,
-): number {
-  const shortestTimeout = Math.min(...memberRules.map((rules) => rules.electionTick));
-  const certainLease = shortestTimeout - Math.max(1, 2 * Number(network.skew));
-  return Math.max(0, Math.min(network.loss + 1, certainLease));
-}
-
 /** The transition relation. Its methods may throw {@link ProofFailure}. */
 export class UntimedModel {
   readonly initial: UntimedState;
@@ -152,7 +139,12 @@ export class UntimedModel {
     this.#cluster = cluster;
     this.#steps = steps;
     this.#renumber = renumber;
-    this.#silenceLimit = computeSilenceLimit(setup, cluster);
+    const { loss, skew } = setup.searchConfig.network;
+    const shortestTimeout = Math.min(...cluster.memberRules.map((rules) => rules.electionTick));
+    const certainLease = Math.max(0, shortestTimeout - Math.max(1, 2 * Number(skew)));
+    // A higher limit would add states without excluding executions: a connected follower misses at
+    // most `loss` heartbeats in a row.
+    this.#silenceLimit = Math.min(loss + 1, certainLease);
     const [{ localStates, shared }] = cluster.initial;
     for (const [i, { node, up }] of localStates.entries())
       if (up) assertTimerInRange(node, cluster.memberRules[i]!);
@@ -179,7 +171,7 @@ export class UntimedModel {
       this.#listEagerEdges(state) ?? this.#listStepsOf(this.#selectActors(state), state);
     return edges.map((edge) => {
       for (;;) {
-        const eager = this.#listEagerEdges(edge.target);
+        const eager = this.#listEagerEdges(edge.target, true);
         // An edge can count only one campaign.
         if (eager?.length !== 1 || (eager[0]!.edgeLabels & edge.edgeLabels) !== 0) return edge;
         const { target, edgeLabels, resets } = eager[0]!;
@@ -188,15 +180,19 @@ export class UntimedModel {
     });
   }
 
-  /** Lists the edges of one member that may be explored instead of all others, if there are any. */
-  #listEagerEdges(state: UntimedState): UntimedEdge[] | null {
+  /**
+   * Lists the edges of one member that may be explored instead of all others, if there are any.
+   *
+   * @param needsSingle - Whether to return null instead, if a fault or a write is among them.
+   */
+  #listEagerEdges(state: UntimedState, needsSingle = false): UntimedEdge[] | null {
     const { members, messages, budget } = state;
-    const hub = this.#findHub(state);
+    const hub = needsSingle && budget.losses > 0 ? null : this.#findHub(state);
     if (hub === null) return null;
     if (this.#isResponseIndependent(state, hub))
       return this.#renumberTargets(this.#addDeliveriesAt(0, state, []));
     // A restart of the hub discards only an early response, so that one must not matter to a follower.
-    const hubTerm = members[hub]!.node.state.term;
+    const hubTerm = members[hub]!.node.term;
     const mayRestart = budget.restarts > 0 && (budget.crashes > 0 || !members[hub]!.up);
     if (this.#steps.isModule && mayRestart) return null;
     const isHarmless = ({ isMonotonic, sent }: UntimedStep): boolean =>
@@ -206,8 +202,11 @@ export class UntimedModel {
       const { to } = request;
       if ((receivers & (1 << to)) !== 0) continue;
       receivers |= 1 << to;
-      if (this.#deliver(members[to]!, request).every(isHarmless))
-        return this.#listStepsOf(1 << to, state);
+      const { node, isTarget } = members[to]!;
+      if (!this.#deliver(members[to]!, request).every(isHarmless)) continue;
+      const mayFail = isTarget && budget.crashes + budget.partitions > 0;
+      const mayPropose = budget.proposals > 0 && node.lead !== noNode;
+      return needsSingle && (mayFail || mayPropose) ? null : this.#listStepsOf(1 << to, state);
     }
     return null;
   }
@@ -237,10 +236,9 @@ export class UntimedModel {
     // A partition of the hub that heals at once would discard an early response, but not a late one.
     const mayHeal = budget.heals > 0 && (budget.partitions > 0 || members[hub]!.isolated);
     if (mayHeal || members.some(({ advance }) => advance === "late")) return null;
-    if (budget.proposals === 0 && messages.every(({ message }) => message.type !== "MsgProp"))
-      return hub;
+    if (budget.proposals === 0 && messages.every(({ type }) => type !== "MsgProp")) return hub;
     // A write that goes to another leader would make that leader send requests.
-    const mayLeave = members.some(({ node }) => ![noNode, hub + 1].includes(node.state.lead));
+    const mayLeave = members.some(({ node }) => node.lead !== noNode && node.lead !== hub + 1);
     return mayLeave || this.#steps.isModule ? null : hub;
   }
 
@@ -263,7 +261,7 @@ export class UntimedModel {
     return (
       !mayIntervene &&
       commit === lastIndex(log) &&
-      members.every((member) => member.node.state.term <= term) &&
+      members.every((member) => member.node.term <= term) &&
       steps.every(({ sent }) => sent.every(({ to }) => to === response.from))
     );
   }
@@ -297,7 +295,7 @@ export class UntimedModel {
       }
       if (messages.length === 0) edges.push(...this.#listTicks(i, state));
       if (advance !== "none") edges.push(...this.#listAdvances(i, state));
-      if (budget.proposals > 0 && node.state.lead !== noNode) {
+      if (budget.proposals > 0 && node.lead !== noNode) {
         for (const step of this.#steps.propose(node))
           edges.push(this.#apply(i, spend(state, "proposals"), step));
       }
@@ -336,7 +334,7 @@ export class UntimedModel {
     const reports = this.#steps.reportSnapshots(node);
     if (reports.length > 0) return reports.map((step) => this.#apply(i, state, step));
     const members = state.members.map((member) =>
-      member.node.state.lead === i + 1 && member.silence < this.#silenceLimit
+      member.node.lead === i + 1 && member.silence < this.#silenceLimit
         ? changeMember(member, { silence: member.silence + 1 })
         : member,
     );
@@ -397,7 +395,7 @@ export class UntimedModel {
   /** Applies a Raft step of a member, and sends its messages. */
   #apply(i: number, state: UntimedState, step: UntimedStep, edgeLabels = 0): UntimedEdge {
     const before = state.members[i]!;
-    const keepsLeader = step.node.state.lead === before.node.state.lead;
+    const keepsLeader = step.node.lead === before.node.lead;
     const kept = keepsLeader ? before.silence : this.#silenceLimit;
     const after: UntimedMember = {
       node: step.node,
@@ -423,8 +421,8 @@ export class UntimedModel {
         messages.push(message);
     }
     const target = { members, messages, budget: state.budget };
-    const { term, role } = step.node.state;
-    const old = before.node.state;
+    const { term, role } = step.node;
+    const old = before.node;
     const isNormal =
       messages.length > 0 &&
       keepsLeader &&
@@ -465,8 +463,8 @@ export class UntimedModel {
     // A candidate that has lost its disk may ask for the same vote again.
     const isUnread =
       vote === noNode
-        ? members.every((other) => other.node.state.term >= term)
-        : members[vote - 1]!.node.state.term >= term;
+        ? members.every((other) => other.node.term >= term)
+        : members[vote - 1]!.node.term >= term;
     return this.#steps.endElection(node, isUnread ? id : vote);
   }
 
@@ -476,8 +474,8 @@ export class UntimedModel {
    */
   #isObsolete(response: UntimedMessage, receiver: UntimedMember): boolean {
     if (this.#steps.isModule) return false;
-    const { type, term } = response.message;
-    const { role, term: receiverTerm } = receiver.node.state;
+    const { type, term } = response;
+    const { role, term: receiverTerm } = receiver.node;
     if (!isResponse(response) || raisesTerm(response, receiverTerm)) return false;
     const isAwaited =
       type === "MsgPreVoteResp"
@@ -496,13 +494,13 @@ export class UntimedModel {
 export const toModelMembers = ({ members }: UntimedState): Member[] =>
   members.map(({ node, up, isolated }) => ({ ...createMember(node.state), up, isolated }));
 
-const isResponse = ({ isRequest, message }: UntimedMessage): boolean =>
-  !isRequest && message.type !== "MsgProp";
+const isResponse = ({ isRequest, type }: UntimedMessage): boolean =>
+  !isRequest && type !== "MsgProp";
 
 const hubOf = ({ isRequest, from, to }: UntimedMessage): number => (isRequest ? from : to);
 
 const hasRunningLeader = ({ node }: UntimedMember, members: readonly UntimedMember[]): boolean =>
-  node.state.lead !== noNode && members[node.state.lead - 1]!.node.isLeader;
+  node.lead !== noNode && members[node.lead - 1]!.node.isLeader;
 
 function selectAdvance(isPending: boolean, isIsolated: boolean): UntimedMember["advance"] {
   if (!isPending) return "none";
@@ -510,8 +508,8 @@ function selectAdvance(isPending: boolean, isIsolated: boolean): UntimedMember["
 }
 
 /** Tests whether a response would make a receiver in this term move to a higher one. */
-const raisesTerm = ({ message }: UntimedMessage, receiverTerm: number): boolean =>
-  message.term > receiverTerm && (message.type !== "MsgPreVoteResp" || message.reject);
+const raisesTerm = ({ type, term, message }: UntimedMessage, receiverTerm: number): boolean =>
+  term > receiverTerm && (type !== "MsgPreVoteResp" || message.reject);
 
 const update = (i: number, state: UntimedState, changes: Partial<UntimedMember>): UntimedState => ({
   members: state.members.map((member, j) => (j === i ? changeMember(member, changes) : member)),

@@ -22,7 +22,7 @@ import { observeNode, unreadSharedState } from "../../sampling/runner.ts";
 import { proveWriteCommits } from "./client-write.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
 import type { UntimedGraph } from "./graph.ts";
-import { computeSilenceLimit, toModelMembers, untimedFeatures, UntimedModel } from "./model.ts";
+import { toModelMembers, untimedFeatures, UntimedModel } from "./model.ts";
 import type { UntimedState } from "./model.ts";
 import { adaptModule } from "./module.ts";
 import { avoidTermZero, createRenumberer } from "./renumber.ts";
@@ -75,10 +75,9 @@ export async function proveWithoutTickCounters(
   const nodes = cluster.initial[0].localStates.map(({ node }) => node);
   // Term 0 is never renumbered.
   const lowestTerm = Math.min(...nodes.map(({ term }) => term));
-  const mayElectForever =
-    cluster.memberRules.some(({ preVote }) => !preVote) ||
-    computeSilenceLimit(setup, cluster) === 0;
-  const normalizes = lowestTerm > 0 && mayElectForever;
+  // A module is audited for normalization, and may fail that. With PreVote it can do without.
+  const isOptional = cluster.memberRules.every(({ preVote, module }) => preVote && module);
+  const normalizes = lowestTerm > 0 && !isOptional;
   const monitor = new InvariantMonitor(goals.invariants, nodes.length);
   const countTerms = ({ term, log }: NodeState): number => (normalizes ? log.runs.length : term);
   const maxTerms = Math.max(...nodes.map(countTerms)) + estimateElections(setup);

@@ -1,7 +1,7 @@
 /**
  * Term normalization of untimed states. Without PreVote, or without a lease that is certain to hold,
  * members can raise their terms forever, so the untimed model is finite only up to the numbering of
- * terms and log indexes.
+ * terms and log indexes. With both, it still merges the states after different numbers of elections.
  *
  * The state is renumbered after every step, as in the exact search (model/reductions/canonical.ts).
  * That argument concerns only the nodes and the messages, and nothing else in an untimed state
@@ -28,10 +28,11 @@ import type { Member } from "../../../../model/cluster/member.ts";
 import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { CanonicalStateRelabeling } from "../../../../model/cluster/system.ts";
-import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
+import { createNumbering } from "../../../../model/memoize.ts";
 import { createCanonicalizer } from "../../../../model/reductions/canonical.ts";
 import { ProofFailure } from "../../method.ts";
 import { staysSafe } from "../any-state/applicability.ts";
+import { IntegerSetInterner, memoizeByIds } from "../id-sets.ts";
 import { changeMember } from "./model.ts";
 import type { UntimedMember, UntimedState } from "./model.ts";
 import type { UntimedMessage, UntimedNode, UntimedSteps } from "./steps.ts";
@@ -70,14 +71,14 @@ export function createRenumberer(
     hasClients: false,
   })!;
   const identify = createNumbering();
-  const identifyNode = memoizeByObject((node: UntimedNode) =>
-    identify(canonical.signature(0, toMember(node, []))),
-  );
+  const nodeSignatures: number[] = [];
   const toRenumbering = memoize(
     (form: CanonicalStateRelabeling) => createRenumbering(form, steps),
     { getCacheKey: ({ key }) => key },
   );
-  const bySignatures = new Map<string, readonly Renumbering[]>();
+  const sets = new IntegerSetInterner();
+  const addToSet = memoizeByIds((set, signature) => sets.union(set, sets.of([signature])));
+  const renumberingsBySet: (readonly Renumbering[])[] = [];
 
   function listRenumberings({ members, messages }: UntimedState): Renumbering[] {
     const relabeling = canonical.relabeling(
@@ -90,19 +91,22 @@ export function createRenumberer(
   }
 
   return (state) => {
-    const ids = state.members.map(({ node }) => identifyNode(node));
-    for (const { shape } of state.messages) ids.push(-shape);
-    const key = ids.sort((a, b) => a - b).join();
-    let renumberings = bySignatures.get(key);
-    if (renumberings === undefined) bySignatures.set(key, (renumberings = listRenumberings(state)));
+    // The numbering depends only on the set of the nodes' signatures and the messages' shapes.
+    let set = sets.empty;
+    for (const { node } of state.members) {
+      nodeSignatures[node.number] ??= identify(canonical.signature(0, toMember(node, [])));
+      set = addToSet(set, nodeSignatures[node.number]);
+    }
+    for (const { shape } of state.messages) set = addToSet(set, -shape);
+    const renumberings = (renumberingsBySet[set] ??= listRenumberings(state));
     return renumberings.map((renumber) => renumber(state));
   };
 }
 
 function createRenumbering({ apply }: CanonicalStateRelabeling, steps: UntimedSteps): Renumbering {
-  const renumberNode = memoizeByObject((node: UntimedNode) =>
-    steps.intern(apply(0, toMember(node, [])).node),
-  );
+  const nodes: UntimedNode[] = [];
+  const renumberNode = (node: UntimedNode): UntimedNode =>
+    (nodes[node.number] ??= steps.intern(apply(0, toMember(node, [])).node));
   const renumbered: UntimedMessage[] = [];
   const renumberMessage = (sent: UntimedMessage, { node }: UntimedMember): UntimedMessage =>
     (renumbered[sent.id] ??= steps.internMessage(

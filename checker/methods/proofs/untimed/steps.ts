@@ -27,7 +27,7 @@ import type { NodeState } from "../../../../model/raft/node.ts";
 import { countImmediateRestartTicks } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import { createSnapshotStatusMessage, stepNodeUnfrozen } from "../../../../model/raft/step.ts";
-import { copyWith } from "../../../../model/raft/update.ts";
+import { copyNode, copyProgress, copyWith } from "../../../../model/raft/update.ts";
 import {
   invertPermutation,
   relabelInput,
@@ -60,8 +60,13 @@ export interface UntimedRules {
 const stepBuiltIn: UntimedRules["step"] = (node, input, rules) =>
   stepNodeUnfrozen(node, withTimeoutDraws(input, "open"), rules);
 
-/** A node without its election timer. Equal nodes are the same object. */
-export interface UntimedNode {
+/**
+ * A node without its election timer. Equal nodes are the same object. It repeats the fields that
+ * every step reads, which saves a cache miss.
+ */
+export interface UntimedNode extends Pick<NodeState, "term" | "role" | "lead"> {
+  /** Numbers the nodes from 0. */
+  readonly number: number;
   readonly state: NodeState;
   readonly isLeader: boolean;
   /** Identifies the node's rules and the fields that contain no member ID. */
@@ -75,7 +80,7 @@ export interface UntimedNode {
 }
 
 /** A message whose ends are process indexes. Equal messages are the same object. */
-export interface UntimedMessage {
+export interface UntimedMessage extends Pick<Message, "type" | "term"> {
   readonly message: Message;
   readonly id: number;
   readonly from: number;
@@ -140,13 +145,13 @@ export class UntimedSteps {
   intern(timed: NodeState): UntimedNode {
     const rules = this.#rulesOf(timed);
     const timer = { electionElapsed: 0, timeout: rules.electionTick, timeoutOpen: true };
-    const state = copyWith(timed, timer);
+    const state = copyNode(timed, timer);
     const kind = this.#isSymmetric ? this.#memberRules.indexOf(rules) : state.id;
-    const anonymous = copyWith(state, withoutMemberIds);
+    const anonymous = copyNode(state, withoutMemberIds);
     const relations = rules.members.map((id) => {
       const vote = state.votes.find(({ from }) => from === id);
       const progress = state.progress.find((peer) => peer.id === id);
-      const peer = progress && progressKey(copyWith(progress, { id: noNode }));
+      const peer = progress && progressKey(copyProgress(progress, { id: noNode }));
       return this.#identify(
         `${state.id === id} ${state.vote === id} ${state.lead === id} ${vote?.granted} ${peer}`,
       );
@@ -159,8 +164,20 @@ export class UntimedSteps {
     const number = this.#nodeRows.add(Int32Array.of(shape, ...relations));
     if (number === this.#nodes.length) {
       const state = createState();
-      const isLeader = state.role === "leader";
-      this.#nodes.push({ state, isLeader, shape, relations, steps: new Map(), afterElection: [] });
+      const { term, role, lead } = state;
+      const isLeader = role === "leader";
+      this.#nodes.push({
+        number,
+        term,
+        role,
+        lead,
+        state,
+        isLeader,
+        shape,
+        relations,
+        steps: new Map(),
+        afterElection: [],
+      });
     }
     return this.#nodes[number]!;
   }
@@ -306,7 +323,7 @@ export class UntimedSteps {
     const kind = `${node.shape} ${input.kind === "deliver" ? this.internMessage(input.message).shape : key}`;
     const steps: UntimedStep[] = [];
     for (const electionElapsed of listTimerValues(timers, node, rules, this.isModule)) {
-      const before = copyWith(node.state);
+      const before = copyNode(node.state);
       before.electionElapsed = electionElapsed;
       const step = this.#run(before, input);
       if (!step.resetsTimer && (timers === "atTimeout" || timers === "atQuorumCheck"))
@@ -378,6 +395,8 @@ export class UntimedSteps {
     const known = this.#messages.get(key);
     if (known !== undefined) return known;
     const interned = {
+      type: message.type,
+      term: message.term,
       message,
       id: this.#messages.size + 1,
       from: message.from - 1,

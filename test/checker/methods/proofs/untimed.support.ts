@@ -25,7 +25,6 @@ import {
   findFairRecurrence,
 } from "../../../../checker/methods/proofs/untimed/graph.ts";
 import {
-  computeSilenceLimit,
   untimedFeatures,
   toModelMembers,
   untimedBudgetKinds,
@@ -266,8 +265,7 @@ export function testAgainstExecutions({
       const setup = { ...reduced, searchConfig: withoutStateSpaceReductions(reduced.searchConfig) };
       const cluster = createCluster(setup);
       const steps = new UntimedSteps(cluster.memberRules, () => undefined);
-      const hasLease = setup.variant.rules.preVote && computeSilenceLimit(setup, cluster) > 0;
-      const renumber = hasLease ? null : createRenumberer(setup, steps);
+      const renumber = createRenumberer(setup, steps);
       const model = new UntimedModel(setup, cluster, steps, renumber);
       const graph = await exploreUntimedModel(
         model,
@@ -276,7 +274,7 @@ export function testAgainstExecutions({
         limitStates(Infinity),
       );
       function describe(state: UntimedState): string {
-        const [canonical] = renumber?.(state) ?? [state];
+        const [canonical] = renumber(state);
         return describeAnonymously(toModelMembers(canonical!), state.budget, setup.variant.rules);
       }
       const known = new Set([...graph.quiescent.values()].map(describe));
