@@ -97,7 +97,7 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
   readonly maxCampaigns?: number;
   /**
    * The maximum length of a log in the check of safety on any network. That check runs only if no
-   * `scenario` is given. Default: 2.
+   * `scenario` is given. Default: 2, or 1 if a check of 7 members adds it to the default scenario.
    */
   readonly maxEntries?: number;
   /**
@@ -256,7 +256,7 @@ const boundOptions = {
   capacity: defineCount("maximum number of messages in flight on each link", positiveInteger),
   maxCampaigns: defineCount("maximum number of campaigns (election rounds) per execution"),
   maxEntries: defineCount(
-    "maximum log length when checking safety on any network; default: 2",
+    "maximum log length when checking safety on any network; default: 2, or 1 in a default check of 7 members",
     positiveInteger,
   ),
   seed: defineCount(

@@ -4,6 +4,7 @@
  * until a concrete trace confirms it.
  */
 
+import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import type { Trace } from "../../../../traces/format/documents.ts";
 import type { Budget, SearchStopReason } from "../../../explore/budget.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
@@ -68,6 +69,12 @@ export interface AsyncSafetyOutcome extends SearchOutcome {
 const auditSize = { realSteps: 7500, madeUpSteps: 15_000 };
 
 /**
+ * The part of that sample that the built-in rules get. For them, the assumption also follows from
+ * reading the code, and the project's tests take the whole sample with random rules.
+ */
+const builtInAuditShare = 0.2;
+
+/**
  * Limits on the confirmation of suspected violations: the boundaries examined per invariant, and
  * the concrete actions tried per member, in one attempt and in all of them. The random search takes
  * over where these limits end.
@@ -92,13 +99,14 @@ export async function checkAsyncSafety(
 ): Promise<AsyncSafetyOutcome> {
   const { setup, step, maxEntries, seed, effort } = request;
   const scale = maxEntries * effort;
+  const share = step === stepNodeUnfrozen ? builtInAuditShare : 1;
   const protocol = new AbstractProtocol(resolveSetupRules(setup), step);
   const audit = new SimulationAudit(protocol, maxEntries, listNotableTerms(setup), new Dice(seed));
   // The executions go first, because they find most refinements before any search is wasted.
   for (const { states } of generateExecutions(request, audit.testRealStep)) {
     audit.noteExercised(states.at(-1)!.nodes);
     // Try for longer to exercise every invariant, in case elections rarely succeed.
-    const maxSteps = auditSize.realSteps * scale * (audit.unexercised.length > 0 ? 3 : 1);
+    const maxSteps = auditSize.realSteps * scale * (audit.unexercised.length > 0 ? 3 : share);
     if (audit.steps >= maxSteps || audit.brokenAssumption !== null) break;
     if ((await budget.poll()) !== null) break;
   }
@@ -115,7 +123,7 @@ export async function checkAsyncSafety(
     const hasFailed = (): boolean =>
       stopReason !== null || outcome.suspected.length > 0 || findBrokenAssumption() !== null;
 
-    const tests = audit.testMadeUpSteps(local.steps, auditSize.madeUpSteps * scale);
+    const tests = audit.testMadeUpSteps(local.steps, auditSize.madeUpSteps * scale * share);
     while (!hasFailed() && runWithoutCoverage(() => tests.next()).done !== true)
       stopReason = await budget.poll();
     if (!hasFailed() && protocol.refinements > refinements) continue;

@@ -5,6 +5,8 @@
  * is computed and checked only once.
  */
 
+import { memoize } from "es-toolkit";
+
 import { messageKey, nodeStateKey } from "../../../../model/cluster/member.ts";
 import type { ObservableMemberState } from "../../../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
@@ -267,12 +269,16 @@ export class MemberReachableStatesCache {
     const inputs = [...listSpontaneousInputs(node, rules), ...rivals];
     const transitions = inputs.flatMap((input) => this.#apply(id, input));
     transitions.push({ target: this.#nodes.idOf(stepDown(node, rules)), sent: [], violated: 0 });
-    if (node.role === "leader") {
-      const sent = listPossibleAppends(node, rules).map((append) => this.#messages.idOf(append));
-      transitions.push({ target: id, sent, violated: 0 });
-    }
+    if (node.role === "leader")
+      transitions.push({ target: id, sent: this.#listAppends(node), violated: 0 });
     return transitions;
   });
+
+  readonly #listAppends = memoize(
+    (leader: NodeState) =>
+      listPossibleAppends(leader, this.protocol.rules).map((sent) => this.#messages.idOf(sent)),
+    { getCacheKey: ({ log, commit }) => `${logEntriesKey(log)} ${commit}` },
+  );
 
   #apply(source: number, input: InputWithoutTimeoutDraws): LocalTransition[] {
     const node = this.#nodes.valueOf(source);

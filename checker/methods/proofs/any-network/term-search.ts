@@ -48,6 +48,8 @@
  * it also follows from reading the code. If an assumption fails, nothing is verified.
  */
 
+import { uniqBy } from "es-toolkit";
+
 import { noIndex } from "../../../../model/raft/ids.ts";
 import { emptyLog } from "../../sampling/runner.ts";
 import type { InternedSetId } from "../id-sets.ts";
@@ -201,7 +203,7 @@ export class TermByTermSearch {
           states.add(state);
           yield { boundary, state };
         }
-        for (const { key, closures } of states) {
+        for (const { key, closures } of uniqBy([...states], describeEndsInAnyOrder)) {
           this.#add(
             closures.map(({ replica }) => replica),
             { boundary, stateKey: key },
@@ -238,6 +240,12 @@ export class TermByTermSearch {
     this.#queue.add(added);
   }
 }
+
+const describeEndsInAnyOrder = ({ closures }: AbstractStateInTerm): string =>
+  closures
+    .map(({ core, replica }) => `${core}:${replica.commit}`)
+    .sort()
+    .join();
 
 const countTerms = ({ previous }: ClusterStateAtTermStart): number =>
   previous === null ? 1 : 1 + countTerms(previous.boundary);

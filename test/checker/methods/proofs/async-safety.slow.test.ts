@@ -3,6 +3,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import { mapValues } from "es-toolkit";
+import fc from "fast-check";
+
 import type { BrokenAssumption } from "../../../../checker/methods/proofs/any-network/assumptions.ts";
 import type { AsyncSafetyRequest } from "../../../../checker/methods/proofs/any-network/async-safety.ts";
 import { termMonotonicInvariant } from "../../../../checker/properties/invariants.ts";
@@ -19,6 +22,7 @@ import {
   testDefaultCheckOnMutants,
 } from "./async-safety.support.ts";
 import { createMutantStep } from "../../../support/mutants.ts";
+import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
 
 type StepFunction = AsyncSafetyRequest["step"];
 
@@ -145,6 +149,27 @@ test("safety holds for every value of every rule", async () => {
     }
   }
   assert.deepEqual(unverified, []);
+});
+
+test("the proof's assumptions hold for random rules on the whole sample that a module gets", async (context) => {
+  const definitions = { ...requiredRuleDefinitions, ...optionalRuleDefinitions };
+  const arbitraryRules = fc.record(
+    mapValues(definitions, ({ values }) => fc.constantFrom<unknown>(...values)),
+  );
+  const { variant } = createAsyncNetworkSetup("etcd-3.5");
+  await fc.assert(
+    fc.asyncProperty(arbitraryRules, fc.boolean(), async (chosen, preVote) => {
+      const rules = Object.assign({}, variant.rules, chosen, { preVote });
+      const setup = createAsyncNetworkSetup({ ...variant, rules });
+      const outcome = await search({
+        setup,
+        maxEntries: 2,
+        step: (...call) => stepNodeUnfrozen(...call),
+      });
+      assert.ok(isVerified(outcome) && outcome.testedSteps >= 45_000);
+    }),
+    createSeededFastCheckOptions(context, 3),
+  );
 });
 
 test("stepNodeUnfrozen agrees with stepNode, and leaves its argument unchanged", async () => {
