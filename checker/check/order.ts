@@ -84,6 +84,9 @@ function limitEffortBeforeProof(
 /** A search with a wider level seldom ends within the limits above, and shows that much sooner. */
 const maxFrontier = 4000;
 
+/** The proofs that follow run a module at every timer value, so its first tries may take longer. */
+const moduleFactor = 5;
+
 /** Returns a method that gives up at a number of states, and then reports only what is final. */
 function limitStates(method: Method, getMaxStates: (question: Question) => number): Method {
   const isFinal = ({ gaps, violation, largest }: Finding): boolean =>
@@ -92,7 +95,8 @@ function limitStates(method: Method, getMaxStates: (question: Question) => numbe
     ...method,
     plan: (question) => (getMaxStates(question) > 0 ? method.plan(question) : []),
     async run(question, budget) {
-      const limit = Math.min(getMaxStates(question), budget.limits.maxStates);
+      const factor = question.setup.variant.rules.module === undefined ? 1 : moduleFactor;
+      const limit = Math.min(factor * getMaxStates(question), budget.limits.maxStates);
       const outcome = await method.run(question, budget.with({ maxStates: limit, maxFrontier }));
       if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
       const findings = outcome.findings.filter(isFinal);

@@ -1,9 +1,11 @@
 /** The state of one breadth-first search, which the loop in bfs.ts updates. */
 
 import { CachedSystem } from "./cached-system.ts";
+import { ProjectionCache } from "./caches.ts";
 import { CachedCanonicalizer } from "./canonicalizer.ts";
 import { ComponentTable } from "./components.ts";
 import { StateGraphBuilder } from "./graph.ts";
+import { Interner } from "./interner.ts";
 import { InvariantChecker } from "./invariant-checker.ts";
 import { IntegerList } from "./memory.ts";
 import { RowTable } from "./row-table.ts";
@@ -122,6 +124,23 @@ export class Search<LocalState, Shared, Observation, SharedObservation> {
       for (let i = 0; i < row.length; i += 1) flags[state]! |= componentFlags[row[i]!]!;
     }
     return flags;
+  }
+
+  /** Flags the states that satisfy a predicate, which must read only what `keyOf` distinguishes. */
+  flagStatesByKey(
+    keyOf: (localState: LocalState) => string,
+    isFlagged: (localStates: readonly LocalState[]) => boolean,
+  ): Uint8Array {
+    const { components } = this;
+    const representatives = new Interner(keyOf);
+    const flags = new ProjectionCache(
+      components.processCount,
+      (id) => (components.isShared(id) ? 0 : representatives.idOf(components.localStateOf(id))),
+      (ids) => Number(isFlagged(ids.map((id) => representatives.valueOf(id)))),
+    );
+    return new Uint8Array(this.states).map((_, state) =>
+      flags.get(this.visited.read(state, this.#row), 0),
+    );
   }
 
   #createViolation(

@@ -13,6 +13,11 @@ import {
 import { assumesFairTimeouts, awaitsElectionMessage } from "../../../model/cluster/collisions.ts";
 import type { NetworkModel } from "../../../model/cluster/config.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
+import { nodeStateKey } from "../../../model/cluster/member.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { memoizeByObject } from "../../../model/memoize.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+import { copyNode } from "../../../model/raft/update.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import type { StateGraph } from "../../explore/graph.ts";
 import { countEdgesWithLabel, findWorstCasePath } from "./worst-case.ts";
@@ -90,9 +95,7 @@ export function analyzeProgressProperties(
   const exceptions = { labels: hasFairTimeouts ? edgeLabelFlags.collision : 0, max: collisions };
   const findLongestTime = once(() => findLongestRecovery(graph, flags, explored, exceptions));
   const flagGoals = (goal: typeof hasLeaderWithQuorum): Uint8Array =>
-    goal === hasLeaderWithQuorum
-      ? hasLeader
-      : flagStatesWhere(explored, ({ localStates }) => goal(localStates));
+    goal === hasLeaderWithQuorum ? hasLeader : explored.flagStatesByKey(toGoalKey, goal);
 
   const analyze = (property: ProgressProperty): GraphFinding => {
     const { violation } = property;
@@ -206,26 +209,25 @@ const fairness = {
 };
 
 /** Flags the states that have a leader with a quorum. */
-export function flagStatesWithLeader(explored: ClusterSearchResult): Uint8Array {
-  const candidates = explored.flagStates(
-    (_processIndex, { up, node }) => up && node.role === "leader",
-  );
-  return flagStatesWhere(
-    explored,
-    ({ localStates }) => hasLeaderWithQuorum(localStates),
-    candidates,
-  );
-}
+export const flagStatesWithLeader = (explored: ClusterSearchResult): Uint8Array =>
+  explored.flagStatesByKey(toGoalKey, hasLeaderWithQuorum);
 
-/** Flags the states that satisfy a predicate. Only the `candidates` are tested. */
+/** Identifies what the goal of a progress property can read of a member: no timer and no message. */
+const toGoalKey = ({ node, up, isolated, broken }: Member): string =>
+  `${toUntimedNodeKey(node)} ${up} ${isolated} ${JSON.stringify(broken)}`;
+
+const toUntimedNodeKey = memoizeByObject((node: NodeState) =>
+  nodeStateKey(copyNode(node, { electionElapsed: 0, timeout: 0, timeoutOpen: false })),
+);
+
+/** Flags the states that satisfy a predicate. */
 export function flagStatesWhere(
   { graph, states, stateAt }: ClusterSearchResult,
   predicate: (state: ModelClusterState) => boolean,
-  candidates: Uint8Array = new Uint8Array(states).fill(1),
 ): Uint8Array {
-  return candidates.map((isCandidate, state) => {
+  return new Uint8Array(states).map((_, state) => {
     if ((state & 0xffff) === 0) graph?.throwIfAborted?.();
-    return Number(isCandidate !== 0 && predicate(stateAt(state)));
+    return Number(predicate(stateAt(state)));
   });
 }
 

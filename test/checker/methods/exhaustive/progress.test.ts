@@ -60,6 +60,8 @@ function buildSearch(
       Uint8Array.from(members, (localStates) =>
         Number(localStates.some((member, i) => isFlagged(i, member))),
       ),
+    flagStatesByKey: (_keyOf, isFlagged) =>
+      Uint8Array.from(members, (localStates) => Number(isFlagged(localStates))),
     ...fields,
   };
   return result as ClusterSearchResult;
