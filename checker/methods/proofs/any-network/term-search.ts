@@ -44,8 +44,8 @@
  * steps 1 to 4 say about a member is one assumption, `simulation`: each concrete step, under any
  * naming of the members, has a counterpart among the transitions of the search (`simulateStep` in
  * `assumptions.ts`). There are infinitely many concrete steps, so this assumption is tested on a
- * sample of them (`simulation-audit.ts`), in the same way for every step function. For `model/raft`
- * it also follows from reading the code. If an assumption fails, nothing is verified.
+ * sample of them (`simulation-audit.ts`). For `model/raft` it also follows from reading the code,
+ * so that sample is smaller. If an assumption fails, nothing is verified.
  */
 
 import { uniqBy } from "es-toolkit";
