@@ -69,6 +69,7 @@ export class Simulator {
   /** The first panic in any run. */
   panic: string | null = null;
   readonly #members: readonly Member[];
+  readonly #initial: readonly (LinkedState | null)[];
   readonly #stopped: readonly Member[];
   readonly #isLinked: readonly (readonly boolean[])[];
   readonly #isFollowingFinal: boolean;
@@ -90,6 +91,7 @@ export class Simulator {
     this.tickMs = scenario.tickMs;
     this.timeoutMs = Math.max(...timeoutsMs);
     this.#members = cluster.initial[0].localStates;
+    this.#initial = this.#members.map(({ up, node }) => (up ? this.graph.intern(node) : null));
     this.#stopped = this.#members.map((member) => ({ ...member, up: false }));
     this.#isLinked = this.#members.map((from) =>
       this.#members.map((to) => [from, to].every((end) => isLinkUp(end, from.node.id, to.node.id))),
@@ -101,7 +103,7 @@ export class Simulator {
 
   start(): Run {
     const run: Run = {
-      states: this.#members.map(({ up, node }) => (up ? this.graph.intern(node) : null)),
+      states: [...this.#initial],
       clocks: this.#members
         .map((_, member) => ({ member, phaseMs: (1 - this.random()) * this.tickMs }))
         .sort((a, b) => a.phaseMs - b.phaseMs),

@@ -3,7 +3,9 @@
  * millions of these links, but meets few distinct states.
  */
 
-import { nodeStateKey } from "../../../model/cluster/member.ts";
+import { memoize } from "es-toolkit";
+
+import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { RaftStepEffects } from "../../../model/cluster/member-transition.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -30,6 +32,8 @@ export interface Outcome extends Omit<RaftStepEffects, "node" | "isRemoved"> {
 
 export class StepGraph {
   readonly #states = new Map<string, LinkedState>();
+  /** Makes equal messages the same object, by which a state finds its delivery. */
+  readonly #internMessage = memoize((message: Message) => message, { getCacheKey: messageKey });
 
   /** @param stopsIfRemoved - Whether a member stops once it has applied its own removal. */
   constructor(
@@ -89,7 +93,10 @@ export class StepGraph {
       return {
         probability: chance * probability,
         next: node === null || (isRemoved && this.stopsIfRemoved) ? null : this.intern(node),
-        messages: node === null ? [] : messages,
+        messages: (node === null ? [] : messages).map(({ to, message }) => ({
+          to,
+          message: this.#internMessage(message),
+        })),
         campaigns,
         isElected,
         isDeposed,
