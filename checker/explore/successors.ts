@@ -23,13 +23,17 @@ export interface StateSuccessors<LocalState, Shared, Step> {
 /**
  * Lists every step from a state. Steps are ordered by process index, and then in the order that
  * `system.transitions` returns them.
+ *
+ * @param actor - The only process whose steps are listed. By default, those of all processes are.
  */
 export function computeSuccessors<LocalState, Shared, Step extends Transition<LocalState>>(
   system: TransitionSystem<LocalState, Shared, Step>,
   state: GlobalState<LocalState, Shared>,
+  actor?: number,
 ): StateSuccessors<LocalState, Shared, Step> {
   const refused: string[] = [];
   const steps = state.localStates.flatMap((localState, processIndex) => {
+    if (actor !== undefined && processIndex !== actor) return [];
     const enabled = system.transitions(processIndex, localState);
     refused.push(...enabled.refused);
     return enabled.transitions.flatMap((transition) =>

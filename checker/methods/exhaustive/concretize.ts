@@ -71,12 +71,13 @@ interface LabeledStep {
   readonly edgeLabels: number;
 }
 
-/** Returns the steps that are enabled in a state, each with its edge labels. */
+/** Returns the steps that are enabled in a state, or those of one process, with their edge labels. */
 export const listEnabledSteps = (
   cluster: ClusterTransitionSystem,
   state: ModelClusterState,
+  actor?: number,
 ): readonly LabeledStep[] =>
-  computeSuccessors(cluster, state).steps.map(({ transition, edgeLabels, after }) => {
+  computeSuccessors(cluster, state, actor).steps.map(({ transition, edgeLabels, after }) => {
     const { action, events, sent } = transition;
     return { step: { action, events, sent, after }, edgeLabels };
   });
@@ -192,13 +193,18 @@ export function concretizeGraphPath(
     const target = clusterStateKey(to);
     const reachesTarget = ({ after }: ClusterStepWithOutputs): boolean =>
       clusterStateKey(canonicalizeState(cluster, after)) === target;
-    return listEnabledSteps(cluster, representative).findIndex(
-      (step) => step.edgeLabels === edgeLabels && reachesTarget(step.step),
-    );
+    for (const actor of representative.localStates.keys()) {
+      const position = listEnabledSteps(cluster, representative, actor).findIndex(
+        (step) => step.edgeLabels === edgeLabels && reachesTarget(step.step),
+      );
+      if (position !== -1) return { actor, position };
+    }
+    return undefined;
   });
   for (const edge of edges) {
-    const position = findPosition(edge);
-    const found: LabeledStep | undefined = listEnabledSteps(cluster, state)[position];
+    const place = findPosition(edge);
+    const found: LabeledStep | undefined =
+      place && listEnabledSteps(cluster, state, place.actor)[place.position];
     if (found === undefined) return null;
     steps.push(found.step);
     state = found.step.after;

@@ -2,16 +2,18 @@
 
 import { memberKey } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace, TraceClaim } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
-import type {
-  ClusterStepWithOutputs,
-  RecordableClusterModel,
-} from "../../../traces/format/record.ts";
-import { concretizeGraphPath, createUnreducedStateMachine } from "./concretize.ts";
+import type { ClusterStepWithOutputs, ModelClusterState } from "../../../traces/format/record.ts";
+import {
+  concretizeGraphPath,
+  createUnreducedStateMachine,
+  listEnabledSteps,
+} from "./concretize.ts";
 import type { StatePathEdge } from "./concretize.ts";
 import { findShortestPath } from "./paths.ts";
 import type { GraphPath } from "./paths.ts";
@@ -81,7 +83,7 @@ export function recordProgressTrace(
   };
   const concretize = (paths: readonly GraphPath[]): readonly ClusterStepWithOutputs[] | null => {
     const steps = concretizeSearchPath(search, paths);
-    return steps && repeatSteps(machine, [...prefix, ...steps]);
+    return steps && repeatSteps(concrete, [...prefix, ...steps]);
   };
   if (execution.kind === "witness") {
     const steps = concretize([execution.path]);
@@ -108,14 +110,17 @@ export function recordProgressTrace(
 
 /** Takes the same steps in another model, whose shared state may differ, as in its budgets. */
 function repeatSteps(
-  machine: RecordableClusterModel,
+  cluster: ClusterTransitionSystem,
   steps: readonly ClusterStepWithOutputs[],
 ): readonly ClusterStepWithOutputs[] {
   const describe = ({ action, after }: ClusterStepWithOutputs): string =>
     JSON.stringify([action, after.localStates.map(memberKey)]);
-  let state = machine.initial;
+  let state: ModelClusterState = cluster.initial[0];
   return steps.map((original) => {
-    const step = machine.successors(state).find((step) => describe(step) === describe(original));
+    const wanted = describe(original);
+    const step = listEnabledSteps(cluster, state, original.action.member - 1)
+      .map(({ step }) => step)
+      .find((step) => step.action.kind === original.action.kind && describe(step) === wanted);
     if (step === undefined)
       throw new Error(`cannot repeat the step ${JSON.stringify(original.action)}`);
     state = step.after;
