@@ -277,7 +277,7 @@ export class MemberReachableStatesCache {
   readonly #listAppends = memoize(
     (leader: NodeState) =>
       listPossibleAppends(leader, this.protocol.rules).map((sent) => this.#messages.idOf(sent)),
-    { getCacheKey: ({ log, commit }) => `${logEntriesKey(log)} ${commit}` },
+    { getCacheKey: ({ id, term, log, commit }) => `${id} ${term} ${logEntriesKey(log)} ${commit}` },
   );
 
   #apply(source: number, input: InputWithoutTimeoutDraws): LocalTransition[] {

@@ -241,6 +241,7 @@ export class TermByTermSearch {
   }
 }
 
+/** States that agree in this lead to the same boundary, because a boundary sorts its replicas. */
 const describeEndsInAnyOrder = ({ closures }: AbstractStateInTerm): string =>
   closures
     .map(({ core, replica }) => `${core}:${replica.commit}`)
