@@ -17,6 +17,7 @@ import {
  * A condition on a state. It must treat all members alike, and may read only what the reductions
  * preserve: roles, leaders, links, and the order of terms and of log indexes.
  */
+/** It must read no election timer and no message, because states that differ in those share a result. */
 type Goal = (members: readonly Member[]) => boolean;
 
 type Expectation =

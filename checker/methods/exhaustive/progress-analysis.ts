@@ -213,7 +213,7 @@ export const flagStatesWithLeader = (explored: ClusterSearchResult): Uint8Array 
   explored.flagStatesByKey(toGoalKey, hasLeaderWithQuorum);
 
 /** Identifies what the goal of a progress property can read of a member: no timer and no message. */
-const toGoalKey = ({ node, up, isolated, broken }: Member): string =>
+export const toGoalKey = ({ node, up, isolated, broken }: Member): string =>
   `${toUntimedNodeKey(node)} ${up} ${isolated} ${JSON.stringify(broken)}`;
 
 const toUntimedNodeKey = memoizeByObject((node: NodeState) =>

@@ -10,6 +10,7 @@ import type { QuestionRunner } from "../../../checker/check/check.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
 import { scaleSamples } from "../../support/api.ts";
 import { runQuorate } from "../cli/in-process.ts";
 
@@ -34,6 +35,17 @@ test("a violation of safety stops the later questions, and discards even their e
   const { results } = await check(questions, new Budget(), [run, run]);
   assert.equal(results[0]!.verdict, "violated");
   assert.match(results.at(-1)!.reason!, /not checked, because safety is violated/);
+});
+
+test("only the proof that a default check of seven members adds is bounded to one entry", () => {
+  const nameProof = (options: ModelOptions, given: string[] = []): string =>
+    resolveQuestions("etcd-3.6", options, resolveProperties(given))[0]!.scopeName;
+  assert.equal(nameProof({ members: 7 }), "any network, 7 members, 1 entry");
+  assert.equal(nameProof({ members: 6 }), "any network, 6 members, 2 entries");
+  const full = "any network, 7 members, 2 entries";
+  assert.equal(nameProof({ members: 7, maxEntries: 2 }), full);
+  assert.equal(nameProof({ members: 7, network: "async" }), full);
+  assert.equal(nameProof({ members: 7 }, ["safety"]), full);
 });
 
 test("no search for lassos runs once a stable leader is proved", async () => {

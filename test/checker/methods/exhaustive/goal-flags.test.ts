@@ -1,0 +1,44 @@
+/** Compares the goals that are evaluated once per key with their evaluation in every state. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { buildModel } from "../../../../checker/check/options/setup.ts";
+import {
+  flagStatesWhere,
+  toGoalKey,
+} from "../../../../checker/methods/exhaustive/progress-analysis.ts";
+import {
+  hasLeaderWithQuorum,
+  isLeaderFollowedByAll,
+  isLogCommittedOnAll,
+  isLogReplicatedToAll,
+} from "../../../../checker/properties/invariants.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
+import type { ModelOptions } from "../../../../traces/format/options.ts";
+import { exploreWithTestDefaults } from "../../explore/search-helpers.ts";
+
+const goals = [
+  hasLeaderWithQuorum,
+  isLeaderFollowedByAll,
+  isLogCommittedOnAll,
+  isLogReplicatedToAll,
+];
+
+const models: readonly ModelOptions[] = [
+  { electionTick: 3 },
+  { members: 2, electionTick: 3, crashes: 1, restarts: 1 },
+  { members: 2, electionTick: 3, partitions: 1, heals: 1 },
+];
+
+for (const options of models) {
+  test(`a goal reads only what its key distinguishes: ${JSON.stringify(options)}`, async () => {
+    const cluster = createCluster(buildModel("etcd-3.6", options));
+    const explored = await exploreWithTestDefaults(cluster, { properties: [], keepsGraph: true });
+    for (const goal of goals) {
+      const expected = flagStatesWhere(explored, ({ localStates }) => goal(localStates));
+      assert.ok(expected.includes(0) && expected.includes(1), goal.name);
+      assert.deepEqual(explored.flagStatesByKey(toGoalKey, goal), expected, goal.name);
+    }
+  });
+}
