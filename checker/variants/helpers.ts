@@ -49,10 +49,9 @@ export function send<R extends Result>(
   fields: Partial<Message> = {},
 ): R {
   const create = createMessage as (...args: unknown[]) => Message;
-  return {
-    ...result,
-    sent: [...result.sent, Object.assign(create(to, type, result.node), fields)],
-  };
+  // A misspelled field must reach the validation of the result, but `createMessage` would drop it.
+  const message = Object.assign(create(to, type, result.node), fields);
+  return { ...result, sent: [...result.sent, message] };
 }
 
 /**

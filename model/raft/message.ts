@@ -70,7 +70,7 @@ export const createMessage = (
   to: NodeId,
   type: MessageType,
   sender: Pick<NodeState, "id" | "term">,
-  fields: Partial<Message> = {},
+  fields: Partial<Omit<Message, "type" | "to">> = {},
 ): Message => {
   const message: Writable<Message> = {
     type,

@@ -156,15 +156,7 @@ export class Nemesis {
   move(): void {
     const { dice, profile } = this;
     this.delayPending();
-    // Of two messages, forget the one of the more common type.
-    const counts = countBy(
-      this.delayed.length > maxMessages ? this.delayed : [],
-      ({ type }) => type,
-    );
-    while (this.delayed.length > maxMessages) {
-      const [i, j] = [dice.roll(this.delayed.length), dice.roll(this.delayed.length)];
-      this.delayed.splice(counts[this.delayed[i]!.type] > counts[this.delayed[j]!.type] ? i : j, 1);
-    }
+    if (this.delayed.length > maxMessages) this.#forgetExcessMessages();
     this.#draw = dice.happens(profile.randomTimeouts) ? dice.roll(2 ** 30) : 0;
     const move = dice.pick(profile.moves);
     if (move === "elect") return this.#electSomeone();
@@ -267,6 +259,16 @@ export class Nemesis {
 
   act(kind: "tick" | "timeout" | "restart" | "propose" | "read" | "compact", member: NodeId): void {
     this.#apply({ kind, member, draw: this.#draw });
+  }
+
+  /** Of two delayed messages, forgets the one of the more common type, until few enough are left. */
+  #forgetExcessMessages(): void {
+    const { dice, delayed } = this;
+    const counts = countBy(delayed, ({ type }) => type);
+    while (delayed.length > maxMessages) {
+      const [i, j] = [dice.roll(delayed.length), dice.roll(delayed.length)];
+      delayed.splice(counts[delayed[i]!.type] > counts[delayed[j]!.type] ? i : j, 1);
+    }
   }
 
   #electSomeone(): void {
