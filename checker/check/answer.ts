@@ -3,16 +3,23 @@
 import { setImmediate } from "node:timers/promises";
 
 import type { MethodKind, MethodName, Verdict } from "../../traces/format/documents.ts";
-import { BudgetSpentError } from "../explore/budget.ts";
-import type { Budget } from "../explore/budget.ts";
-import { ProofFailure } from "../methods/method.ts";
-import type { Finding, Method, MethodOutcome, Question } from "../methods/method.ts";
+import { BudgetSpentError, type Budget } from "../explore/budget.ts";
+import {
+  ProofFailure,
+  type Finding,
+  type Method,
+  type MethodOutcome,
+  type Question,
+} from "../methods/method.ts";
 import { deriveVerdict } from "../properties/evidence.ts";
 import { eventuallyStableLeader } from "../properties/progress-properties.ts";
-import { presupposesStableLeader, submitsWrite, withPremises } from "../properties/properties.ts";
-import type { Property } from "../properties/properties.ts";
-import { recordCoverage } from "../variants/coverage.ts";
-import type { ModuleCoverage } from "../variants/coverage.ts";
+import {
+  presupposesStableLeader,
+  submitsWrite,
+  withPremises,
+  type Property,
+} from "../properties/properties.ts";
+import { recordCoverage, type ModuleCoverage } from "../variants/coverage.ts";
 import { listModuleStatements } from "../variants/load.ts";
 import { planRuns } from "./order.ts";
 

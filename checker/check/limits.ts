@@ -2,13 +2,14 @@
 
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
-import { resourceLimits } from "node:worker_threads";
-import type { ResourceLimits } from "node:worker_threads";
+import { resourceLimits, type ResourceLimits } from "node:worker_threads";
 
-import { searchLimitOptionSchemas, toFlagName } from "../../traces/format/options.ts";
-import type { SearchLimitOptions } from "../../traces/format/options.ts";
-import { Budget } from "../explore/budget.ts";
-import type { BudgetLimits, MemoryLimit } from "../explore/budget.ts";
+import {
+  searchLimitOptionSchemas,
+  toFlagName,
+  type SearchLimitOptions,
+} from "../../traces/format/options.ts";
+import { Budget, type BudgetLimits, type MemoryLimit } from "../explore/budget.ts";
 import type { Question } from "../methods/method.ts";
 import { isLibraryVariant } from "../variants/load.ts";
 import { createOptionsValidator } from "./options/options-validator.ts";

@@ -12,8 +12,7 @@ import type { ModuleStatement } from "../variants/instrument.ts";
 import { findLibrary, listModuleStatements } from "../variants/load.ts";
 import type { Finding, Question } from "../methods/method.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
-import { refutesSafety } from "./answer.ts";
-import type { MethodRun } from "./answer.ts";
+import { refutesSafety, type MethodRun } from "./answer.ts";
 
 /** What a check has left out. */
 interface UncheckedCode {

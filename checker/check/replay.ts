@@ -16,17 +16,22 @@ import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Trace, TraceClaim } from "../../traces/format/documents.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { formatCountWithNoun } from "../../traces/util/format.ts";
-import { recordsAction } from "../../traces/format/record.ts";
-import { describeDifference, replayTraceSteps } from "../../traces/format/replay.ts";
-import type { ModelClusterState } from "../../traces/format/record.ts";
-import type { TraceReplayResult } from "../../traces/format/replay.ts";
+import { recordsAction, type ModelClusterState } from "../../traces/format/record.ts";
+import {
+  describeDifference,
+  replayTraceSteps,
+  type TraceReplayResult,
+} from "../../traces/format/replay.ts";
 import {
   countExtraTickIfMidRound,
   timeDeadlockViolationText,
 } from "../methods/exhaustive/progress-analysis.ts";
 import { canonicalizeState } from "../explore/successors.ts";
-import { hasLeaderWithQuorum, listMembersLinkedToLeader } from "../properties/invariants.ts";
-import type { ClusterInvariant } from "../properties/invariants.ts";
+import {
+  hasLeaderWithQuorum,
+  listMembersLinkedToLeader,
+  type ClusterInvariant,
+} from "../properties/invariants.ts";
 import type { ProgressProperty } from "../properties/progress-properties.ts";
 import {
   dependsOnFairTimeouts,
@@ -36,8 +41,8 @@ import {
 import {
   userLivenessViolationText,
   withFullStateObservation,
+  type UserLivenessProperty,
 } from "../properties/user-property.ts";
-import type { UserLivenessProperty } from "../properties/user-property.ts";
 import {
   createClusterForTrace,
   createUnreducedStateMachine,
@@ -46,8 +51,7 @@ import {
   readSetup,
 } from "../methods/exhaustive/concretize.ts";
 import { deriveTrapClaim, withStopOfFaults } from "../methods/recovery/trap.ts";
-import { recoveryGoals } from "../properties/recovery.ts";
-import type { RecoveryGoal } from "../properties/recovery.ts";
+import { recoveryGoals, type RecoveryGoal } from "../properties/recovery.ts";
 import { findBuiltInVariant } from "./options/user-files.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";

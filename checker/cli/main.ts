@@ -2,14 +2,12 @@
 /** The command-line entry point. Each command is declared and run by its file in commands/. */
 
 import { existsSync, readFileSync, realpathSync, writeSync } from "node:fs";
-import { SourceMap } from "node:module";
-import type { SourceMapPayload } from "node:module";
+import { SourceMap, type SourceMapPayload } from "node:module";
 import { Socket } from "node:net";
 import type { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 
-import { Command, CommanderError, Help, Option } from "commander";
-import type { Argument } from "commander";
+import { Command, CommanderError, Help, Option, type Argument } from "commander";
 
 import manifest from "../../package.json" with { type: "json" };
 import { addCheckCommand } from "./commands/check.ts";

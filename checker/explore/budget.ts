@@ -1,7 +1,6 @@
 /** The time, states and memory that a search may use, and the user's request to stop it. */
 
-import { silentProgressReporter } from "./progress-reporter.ts";
-import type { ProgressReporter } from "./progress-reporter.ts";
+import { silentProgressReporter, type ProgressReporter } from "./progress-reporter.ts";
 
 /** The reason why a search stopped before it had visited every state within the bounds. */
 export type SearchStopReason = "states" | "time" | "interrupted" | "memory";

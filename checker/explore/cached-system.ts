@@ -1,7 +1,6 @@
 import { PairCache } from "./caches.ts";
 import type { ComponentTable } from "./components.ts";
-import { NamedCounters } from "./counters.ts";
-import type { Counter } from "./counters.ts";
+import { NamedCounters, type Counter } from "./counters.ts";
 import { Interner } from "./interner.ts";
 import type { Outcome, Transition, TransitionSystem } from "./system.ts";
 

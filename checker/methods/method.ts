@@ -1,7 +1,10 @@
 /** Defines the interface between `check` and the methods that decide properties. */
 
-import { describeFeature, listUncoveredFeatures } from "../../model/cluster/features.ts";
-import type { Feature } from "../../model/cluster/features.ts";
+import {
+  describeFeature,
+  listUncoveredFeatures,
+  type Feature,
+} from "../../model/cluster/features.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type {
   MethodKind,

@@ -12,8 +12,7 @@ import { isEqual } from "es-toolkit";
 
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { ModelClusterState } from "../../traces/format/record.ts";
-import { toStateView } from "./user-property.ts";
-import type { StateView, UserLivenessProperty } from "./user-property.ts";
+import { toStateView, type StateView, type UserLivenessProperty } from "./user-property.ts";
 
 const farIterations = { first: 2 ** 40, count: 10_000 };
 

@@ -18,8 +18,12 @@ import type { NodeState } from "../../model/raft/node.ts";
 import { copyWith } from "../../model/raft/update.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
-import { addCoverage, recordCoverage, runWithoutCoverage } from "./coverage.ts";
-import type { ModuleCoverage } from "./coverage.ts";
+import {
+  addCoverage,
+  recordCoverage,
+  runWithoutCoverage,
+  type ModuleCoverage,
+} from "./coverage.ts";
 import { auditTermNormalization } from "./normalization-audit.ts";
 import { isRaftEventFormattable } from "./result-schema.ts";
 import type { TermAndIndexConstants } from "./source-constants.ts";
@@ -32,11 +36,9 @@ import {
   VariantModuleContractError,
   describeFirstDifference,
   isSameStepResult,
-} from "./step-call.ts";
-import type {
-  InputWithChosenTimeouts,
-  ConcreteTimeoutStepFunction,
-  StepFunctionCall,
+  type InputWithChosenTimeouts,
+  type ConcreteTimeoutStepFunction,
+  type StepFunctionCall,
 } from "./step-call.ts";
 
 /**

@@ -2,8 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { SourceMap, createRequire } from "node:module";
-import type { SourceMapPayload } from "node:module";
+import { SourceMap, createRequire, type SourceMapPayload } from "node:module";
 import { dirname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
@@ -14,10 +13,8 @@ import type * as Esbuild from "esbuild";
 import { UsageError } from "../usage-error.ts";
 import { addCoverage, recordCoverage } from "./coverage.ts";
 import * as helpers from "./helpers.ts";
-import { instrumentStatements, probeName } from "./instrument.ts";
-import type { ModuleStatement } from "./instrument.ts";
-import { runWithoutClocksOrRandomness } from "./purity.ts";
-import type { ModuleTopLevelVariables } from "./purity.ts";
+import { instrumentStatements, probeName, type ModuleStatement } from "./instrument.ts";
+import { runWithoutClocksOrRandomness, type ModuleTopLevelVariables } from "./purity.ts";
 
 /** Tests whether a name has the extension of a JavaScript or TypeScript file. */
 export const isModulePath = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);

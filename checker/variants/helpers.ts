@@ -5,10 +5,8 @@
 
 import { becomeFollower, startElection } from "../../model/raft/election.ts";
 import { noNode } from "../../model/raft/ids.ts";
-import { runStepUnfrozen } from "../../model/raft/inputs.ts";
-import type { RaftHandlerContext } from "../../model/raft/inputs.ts";
-import { createMessage } from "../../model/raft/message.ts";
-import type { MessageType } from "../../model/raft/message.ts";
+import { runStepUnfrozen, type RaftHandlerContext } from "../../model/raft/inputs.ts";
+import { createMessage, type MessageType } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { logLeaderChange } from "../../model/raft/step.ts";

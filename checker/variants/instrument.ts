@@ -3,12 +3,10 @@
  * because its counters belong to the whole thread, and reading them resets those of tools like c8.
  */
 
-import { SourceMap } from "node:module";
-import type { SourceMapPayload } from "node:module";
+import { SourceMap, type SourceMapPayload } from "node:module";
 import { dirname, join } from "node:path";
 
-import { parse } from "acorn";
-import type { Node } from "acorn";
+import { parse, type Node } from "acorn";
 import { ancestor } from "acorn-walk";
 
 /** A statement in the user's source, or an operand of `?:`, `&&` or `||` that may be skipped. */

@@ -4,8 +4,11 @@
  */
 
 import type { ScenarioName } from "../../model/cluster/scenarios.ts";
-import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "../../model/cluster/variants.ts";
-import type { RaftVariant } from "../../model/cluster/variants.ts";
+import {
+  etcd3_1_4RaftRules,
+  etcd3_4RaftRules,
+  type RaftVariant,
+} from "../../model/cluster/variants.ts";
 import {
   decrementIndex,
   incrementTerm,
@@ -13,13 +16,12 @@ import {
   minIndex,
   noNode,
   noTerm,
+  type LogIndex,
 } from "../../model/raft/ids.ts";
-import type { LogIndex } from "../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import * as logs from "../../model/raft/log.ts";
 import { voterQuorumSize, votersOf } from "../../model/raft/membership.ts";
-import { createMessage } from "../../model/raft/message.ts";
-import type { Message, MessageType } from "../../model/raft/message.ts";
+import { createMessage, type Message, type MessageType } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import { quorumMatchIndex } from "../../model/raft/peer-progress.ts";
 import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";

@@ -17,9 +17,8 @@
 
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { Message } from "../../model/raft/message.ts";
-import { asLogIndex, asTerm } from "../../model/raft/ids.ts";
+import { asLogIndex, asTerm, type Term } from "../../model/raft/ids.ts";
 import type { LogEntryRun, NodeState } from "../../model/raft/node.ts";
-import type { Term } from "../../model/raft/ids.ts";
 import { sampleDenormalizedTermsAndIndexes } from "./probes.ts";
 import {
   listDistinctNumbersInFields,
@@ -29,8 +28,13 @@ import {
   termFieldNames,
 } from "./renumber.ts";
 import type { TermAndIndexConstants } from "./source-constants.ts";
-import { VariantModuleContractError, describeFirstDifference, stepResultKey } from "./step-call.ts";
-import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
+import {
+  VariantModuleContractError,
+  describeFirstDifference,
+  stepResultKey,
+  type ConcreteTimeoutStepFunction,
+  type StepFunctionCall,
+} from "./step-call.ts";
 
 /**
  * Thrown when a module violates an assumption of term normalization. The caller may repeat the

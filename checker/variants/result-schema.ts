@@ -2,13 +2,11 @@
 
 import { inspect } from "node:util";
 
-import { Ajv2020 } from "ajv/dist/2020.js";
-import type { ErrorObject, ValidateFunction } from "ajv/dist/2020.js";
+import { Ajv2020, type ErrorObject, type ValidateFunction } from "ajv/dist/2020.js";
 
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { ReadIndexResult, RaftStepResult } from "../../model/raft/inputs.ts";
-import { messageTypes } from "../../model/raft/message.ts";
-import type { Message, MessageType } from "../../model/raft/message.ts";
+import { messageTypes, type Message, type MessageType } from "../../model/raft/message.ts";
 import type {
   ReceivedVote,
   CompactionPoint,

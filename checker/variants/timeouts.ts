@@ -13,12 +13,18 @@ import { groupBy } from "es-toolkit";
 
 import { maxDraws } from "../../model/cluster/step-cache.ts";
 import type { TimeoutDrawOutcome } from "../../model/cluster/variant-modules.ts";
-import { withTimeoutDraws } from "../../model/raft/inputs.ts";
-import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
+import {
+  withTimeoutDraws,
+  type InputWithoutTimeoutDraws,
+  type RaftStepResult,
+} from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-import { stepResultKey } from "./step-call.ts";
-import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
+import {
+  stepResultKey,
+  type ConcreteTimeoutStepFunction,
+  type StepFunctionCall,
+} from "./step-call.ts";
 
 interface StepCallWithProbability extends StepFunctionCall {
   readonly probability: number;

@@ -5,18 +5,21 @@ import { compactNode } from "../raft/membership.ts";
 import { countImmediateRestartTicks } from "../raft/restart.ts";
 import type { ClusterAction } from "./actions.ts";
 import { edgeLabelFlags } from "./edge-labels.ts";
-import { crashMember, createTransitionWithoutRaftStep } from "./member-transition.ts";
-import type { ModelMemberTransition, StepEnvironmentEffects } from "./member-transition.ts";
+import {
+  crashMember,
+  createTransitionWithoutRaftStep,
+  type ModelMemberTransition,
+  type StepEnvironmentEffects,
+} from "./member-transition.ts";
 import {
   dequeueMessage,
   findDeliverableInboxPositions,
   nodeStateKey,
   setLinkBroken,
   untilResumed,
+  type Member,
 } from "./member.ts";
-import type { Member } from "./member.ts";
-import { expandStep } from "./transition-context.ts";
-import type { TransitionContext } from "./transition-context.ts";
+import { expandStep, type TransitionContext } from "./transition-context.ts";
 
 /** Lists the faults of a running member and of its links, and their repairs. */
 export function listFaults(member: Member, context: TransitionContext): ModelMemberTransition[] {

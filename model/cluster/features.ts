@@ -8,11 +8,9 @@
 
 import { omitBy, pickBy } from "es-toolkit";
 
-import { budgetDefinitions } from "./budgets.ts";
-import type { BudgetName } from "./budgets.ts";
+import { budgetDefinitions, type BudgetName } from "./budgets.ts";
 import type { NetworkModel } from "./config.ts";
-import { scenarioHasMembershipChanges } from "./scenarios.ts";
-import type { Scenario } from "./scenarios.ts";
+import { scenarioHasMembershipChanges, type Scenario } from "./scenarios.ts";
 import type { ModelSetup } from "./setup.ts";
 
 /** The features that are not simply a budget or a field, with their names in reports. */

@@ -23,8 +23,7 @@ import type { NodeState, PeerProgress } from "../raft/node.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import { memoizeByObject } from "../memoize.ts";
 import type { BudgetKind } from "./environment.ts";
-import { messageKey, nodeStateKey } from "./member.ts";
-import type { Member } from "./member.ts";
+import { messageKey, nodeStateKey, type Member } from "./member.ts";
 import type { StepCache, StepOutcomeWithProbability } from "./step-cache.ts";
 import { startsElection } from "./variant-modules.ts";
 

@@ -1,17 +1,22 @@
 /** Builds the initial state of a cluster from the plain data of its scenario. */
 
-import { createInitialEnvironment } from "./environment.ts";
-import type { ClusterEnvironment } from "./environment.ts";
-import { countImmediateRestartTicks, createNode } from "../raft/restart.ts";
-import { asLogIndex, noIndex, noTerm, asNodeId, asTerm } from "../raft/ids.ts";
+import { createInitialEnvironment, type ClusterEnvironment } from "./environment.ts";
+import { countImmediateRestartTicks, createNode, type PersistentState } from "../raft/restart.ts";
+import {
+  asLogIndex,
+  noIndex,
+  noTerm,
+  asNodeId,
+  asTerm,
+  type LogIndex,
+  type NodeId,
+  type Term,
+} from "../raft/ids.ts";
 import type { RaftLog, Membership, NodeState, PeerProgress } from "../raft/node.ts";
-import type { LogIndex, NodeId, Term } from "../raft/ids.ts";
-import { createMember, setLinkBroken } from "./member.ts";
-import type { Member } from "./member.ts";
+import { createMember, setLinkBroken, type Member } from "./member.ts";
 import type { SearchConfig } from "./config.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import { crashMember } from "./member-transition.ts";
-import type { PersistentState } from "../raft/restart.ts";
 import { createRun, lastIndex, mergeEntryRuns, termAt } from "../raft/log.ts";
 import { compactLog, membershipOf } from "../raft/membership.ts";
 import { getVariantModuleTransitions } from "./variant-modules.ts";
@@ -20,8 +25,9 @@ import {
   resolveMemberRules,
   scenarioHasMembershipChanges,
   startsWithNewMember,
+  type MemberSpec,
+  type Scenario,
 } from "./scenarios.ts";
-import type { MemberSpec, Scenario } from "./scenarios.ts";
 import * as peers from "../raft/peer-progress.ts";
 
 interface InitialClusterState {

@@ -11,13 +11,10 @@
  */
 
 import type { ClientReadEffect } from "./environment.ts";
-import { createSharedEffect } from "./member-transition.ts";
-import type { ModelMemberTransition } from "./member-transition.ts";
-import { knowsLeader } from "./member.ts";
-import type { Member, ReadIndexLoopState } from "./member.ts";
+import { createSharedEffect, type ModelMemberTransition } from "./member-transition.ts";
+import { knowsLeader, type Member, type ReadIndexLoopState } from "./member.ts";
 import type { EnabledMemberTransitions } from "./system.ts";
-import { noNode } from "../raft/ids.ts";
-import type { LogIndex } from "../raft/ids.ts";
+import { noNode, type LogIndex } from "../raft/ids.ts";
 import type { RaftRules } from "../raft/rules.ts";
 
 /** A ReadIndex request that a server can send, and the member's state after sending it. */

@@ -10,12 +10,10 @@ import type { ConfChange } from "../raft/node.ts";
 import { edgeLabelFlags } from "./edge-labels.ts";
 import type { BudgetKind } from "./environment.ts";
 import type { ModelMemberTransition } from "./member-transition.ts";
-import { knowsLeader } from "./member.ts";
-import type { Member } from "./member.ts";
+import { knowsLeader, type Member } from "./member.ts";
 import { findAcceptableChanges, listArbitraryChanges } from "./membership-changes.ts";
 import { createNextReadIndexRequest } from "./reads.ts";
-import { expandStep } from "./transition-context.ts";
-import type { TransitionContext } from "./transition-context.ts";
+import { expandStep, type TransitionContext } from "./transition-context.ts";
 
 /** Lists the proposals, leader transfers, membership changes and reads that a member can receive. */
 export function listClientRequests(

@@ -1,6 +1,5 @@
 import type { SearchConfig } from "./config.ts";
-import type { Scenario } from "./scenarios.ts";
-import { defaultMemberIdentities } from "./scenarios.ts";
+import { defaultMemberIdentities, type Scenario } from "./scenarios.ts";
 import type { RaftVariant } from "./variants.ts";
 import type { RaftRules } from "../raft/rules.ts";
 

@@ -15,8 +15,7 @@ import { createSnapshotStatusMessage } from "../raft/step.ts";
 import type { NetworkModel } from "./config.ts";
 import type { ModelMemberTransition } from "./member-transition.ts";
 import type { Member } from "./member.ts";
-import { expandStep } from "./transition-context.ts";
-import type { TransitionContext } from "./transition-context.ts";
+import { expandStep, type TransitionContext } from "./transition-context.ts";
 
 /** Returns the first peer whose snapshot must be reported before the next tick, or null. */
 export function findOverdueSnapshotPeer(

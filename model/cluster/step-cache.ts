@@ -1,10 +1,13 @@
 /** Memoizes a member's steps by node state and input. */
 
-import { extractRaftStepEffects } from "./member-transition.ts";
-import type { RaftStepEffects } from "./member-transition.ts";
+import { extractRaftStepEffects, type RaftStepEffects } from "./member-transition.ts";
 import type { StateInterners } from "./member.ts";
-import { withTimeoutDraws } from "../raft/inputs.ts";
-import type { TimeoutDraws, InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts";
+import {
+  withTimeoutDraws,
+  type TimeoutDraws,
+  type InputWithoutTimeoutDraws,
+  type RaftStepResult,
+} from "../raft/inputs.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import type { NodeState } from "../raft/node.ts";
 import { stepNodeUnfrozen } from "../raft/step.ts";
@@ -12,8 +15,8 @@ import {
   getVariantModuleTransitions,
   filterTickOutcomesByTimeoutExpiry,
   computeElectionStartProbability,
+  type TimeoutDrawOutcome,
 } from "./variant-modules.ts";
-import type { TimeoutDrawOutcome } from "./variant-modules.ts";
 
 /** The result of a step for one choice of random election timeouts. */
 export interface StepOutcomeWithProbability {

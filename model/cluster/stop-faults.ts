@@ -7,12 +7,10 @@
 import { clamp } from "es-toolkit";
 
 import { noIndex, maxIndex } from "../raft/ids.ts";
-import { zeroFaultBudgets } from "./budgets.ts";
-import type { FaultBudgets } from "./budgets.ts";
+import { zeroFaultBudgets, type FaultBudgets } from "./budgets.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "./config.ts";
 import { createInitialEnvironment } from "./environment.ts";
-import { createMember } from "./member.ts";
-import type { Member } from "./member.ts";
+import { createMember, type Member } from "./member.ts";
 import type { ModelSetup } from "./setup.ts";
 import type { ClusterTransitionSystem } from "./system.ts";
 

@@ -6,8 +6,11 @@ import type { RaftRules } from "../raft/rules.ts";
 import type { ClusterAction } from "./actions.ts";
 import type { SearchConfig } from "./config.ts";
 import type { BudgetKind } from "./environment.ts";
-import { createTransitionFromRaftStep } from "./member-transition.ts";
-import type { ModelMemberTransition, StepEnvironmentEffects } from "./member-transition.ts";
+import {
+  createTransitionFromRaftStep,
+  type ModelMemberTransition,
+  type StepEnvironmentEffects,
+} from "./member-transition.ts";
 import type { Member } from "./member.ts";
 import type { Scenario } from "./scenarios.ts";
 import type { StepCache } from "./step-cache.ts";

@@ -3,9 +3,15 @@
  * term are stored as one run.
  */
 
-import { minIndex, incrementIndex, noTerm, decrementIndex } from "./ids.ts";
+import {
+  minIndex,
+  incrementIndex,
+  noTerm,
+  decrementIndex,
+  type LogIndex,
+  type Term,
+} from "./ids.ts";
 import type { CompactionPoint, ConfChange, RaftLog, LogEntryRun } from "./node.ts";
-import type { LogIndex, Term } from "./ids.ts";
 
 const lastRun = ({ base, runs }: RaftLog): CompactionPoint =>
   runs.length === 0 ? base : runs[runs.length - 1]!;

@@ -4,8 +4,13 @@
  * takes effect as soon as it is appended.
  */
 
-import { quorumSize } from "./node.ts";
-import type { ConfChange, RaftLog, Membership, NodeState } from "./node.ts";
+import {
+  quorumSize,
+  type ConfChange,
+  type RaftLog,
+  type Membership,
+  type NodeState,
+} from "./node.ts";
 import type { LogIndex, NodeId } from "./ids.ts";
 import { entriesAfter, lastIndex, termAt } from "./log.ts";
 import { copyNode } from "./update.ts";

@@ -1,8 +1,7 @@
 /** Defines the Raft messages, which mirror those of etcd's raftpb package. */
 
 import type { CompactionPoint, Membership, NodeState, LogEntryRun } from "./node.ts";
-import type { LogIndex, NodeId, Term } from "./ids.ts";
-import { noIndex, noTerm } from "./ids.ts";
+import { noIndex, noTerm, type LogIndex, type NodeId, type Term } from "./ids.ts";
 import type { Writable } from "./update.ts";
 
 export const messageTypes = [

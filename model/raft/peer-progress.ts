@@ -3,9 +3,17 @@
  * etcd's progress.go, and the comments name the corresponding Go methods in parentheses.
  */
 
-import { asLogIndex, maxIndex, minIndex, incrementIndex, noIndex, decrementIndex } from "./ids.ts";
+import {
+  asLogIndex,
+  maxIndex,
+  minIndex,
+  incrementIndex,
+  noIndex,
+  decrementIndex,
+  type LogIndex,
+  type NodeId,
+} from "./ids.ts";
 import type { RaftLog, NodeState, PeerProgress } from "./node.ts";
-import type { LogIndex, NodeId } from "./ids.ts";
 import type { RaftRules, ClusterSettings } from "./rules.ts";
 import { copyProgress } from "./update.ts";
 

@@ -4,8 +4,13 @@
  * earlier ones.
  */
 
-import { quorumSize } from "./node.ts";
-import type { NodeState, PendingRead, ReadRequest, ReadIndexQueue } from "./node.ts";
+import {
+  quorumSize,
+  type NodeState,
+  type PendingRead,
+  type ReadRequest,
+  type ReadIndexQueue,
+} from "./node.ts";
 import type { NodeId } from "./ids.ts";
 import { votersOf } from "./membership.ts";
 import type { RaftRules } from "./rules.ts";

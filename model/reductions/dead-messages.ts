@@ -16,10 +16,8 @@
  */
 
 import type { SearchConfig } from "../cluster/config.ts";
-import { nodeStateKey } from "../cluster/member.ts";
-import type { Member } from "../cluster/member.ts";
-import { scenarioHasMembershipChanges } from "../cluster/scenarios.ts";
-import type { Scenario } from "../cluster/scenarios.ts";
+import { nodeStateKey, type Member } from "../cluster/member.ts";
+import { scenarioHasMembershipChanges, type Scenario } from "../cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../cluster/system.ts";
 import { memoizeByObject } from "../memoize.ts";
 import type { Message } from "../raft/message.ts";

@@ -33,8 +33,7 @@ import { getMaxMessageDelayTicks } from "../cluster/config.ts";
 import type { RaftStepResult } from "../raft/inputs.ts";
 import type { Message, MessageType } from "../raft/message.ts";
 import type { ModelMemberTransition } from "../cluster/member-transition.ts";
-import { nodeStateKey } from "../cluster/member.ts";
-import type { Member } from "../cluster/member.ts";
+import { nodeStateKey, type Member } from "../cluster/member.ts";
 import type { TransitionContext } from "../cluster/transition-context.ts";
 import type { NodeState } from "../raft/node.ts";
 

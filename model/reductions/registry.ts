@@ -5,11 +5,13 @@
 
 import type { SearchConfig, SearchConfigOverrides } from "../cluster/config.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
-import { resolveSetupRules } from "../cluster/setup.ts";
-import type { ModelSetup } from "../cluster/setup.ts";
+import { resolveSetupRules, type ModelSetup } from "../cluster/setup.ts";
 import type { RaftRules } from "../raft/rules.ts";
-import { isReductionApplicable, mayTermsDiverge } from "./applicability.ts";
-import type { SoundnessArgumentName } from "./applicability.ts";
+import {
+  isReductionApplicable,
+  mayTermsDiverge,
+  type SoundnessArgumentName,
+} from "./applicability.ts";
 import { createStableLeaderReduction } from "./stable-leader.ts";
 import { computeSymmetryClasses } from "./symmetry.ts";
 

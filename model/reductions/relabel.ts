@@ -1,11 +1,18 @@
 /** Renames the members and renumbers the terms and log indexes in states, inputs and results. */
 
 import type { SearchConfig } from "../cluster/config.ts";
-import { getStateInterners, sortInbox } from "../cluster/member.ts";
-import type { Member } from "../cluster/member.ts";
+import { getStateInterners, sortInbox, type Member } from "../cluster/member.ts";
 import { memoizeByObject } from "../memoize.ts";
-import { asLogIndex, asNodeId, asTerm, noNode, noTerm } from "../raft/ids.ts";
-import type { LogIndex, NodeId, Term } from "../raft/ids.ts";
+import {
+  asLogIndex,
+  asNodeId,
+  asTerm,
+  noNode,
+  noTerm,
+  type LogIndex,
+  type NodeId,
+  type Term,
+} from "../raft/ids.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts";
 import { mergeEntryRuns } from "../raft/log.ts";
 import type { Message } from "../raft/message.ts";
@@ -18,8 +25,7 @@ import type {
   ReadIndexQueue,
   ReadRequest,
 } from "../raft/node.ts";
-import { copyProgress, copyWith } from "../raft/update.ts";
-import type { Copy } from "../raft/update.ts";
+import { copyProgress, copyWith, type Copy } from "../raft/update.ts";
 
 /**
  * A permutation of members. Process `i` becomes process `permutation[i]`, and member `i + 1` is

@@ -12,8 +12,7 @@
  *   restarts the timer but keeps the timeout, so a follower keeps its timeout for a vote request.
  */
 
-import { knowsLeader, nodeStateKey } from "../cluster/member.ts";
-import type { Member } from "../cluster/member.ts";
+import { knowsLeader, nodeStateKey, type Member } from "../cluster/member.ts";
 import type { StepCache } from "../cluster/step-cache.ts";
 import { memoizeByObject } from "../memoize.ts";
 import { createTimeoutWithLowerBound } from "../raft/election.ts";

@@ -7,14 +7,29 @@
 import { partition } from "es-toolkit";
 
 import type { RaftEvent } from "../../model/raft/events.ts";
-import { runStep } from "../../model/raft/inputs.ts";
-import type { NodeInput, RaftHandlerContext, RaftStepResult } from "../../model/raft/inputs.ts";
+import {
+  runStep,
+  type NodeInput,
+  type RaftHandlerContext,
+  type RaftStepResult,
+} from "../../model/raft/inputs.ts";
 import { becomeFollower, startElection } from "../../model/raft/election.ts";
 import { lastIndex, termAt } from "../../model/raft/log.ts";
 import { compactLog, membershipOf } from "../../model/raft/membership.ts";
-import { createMessage, buildSnapshotMessageFields } from "../../model/raft/message.ts";
-import type { Message } from "../../model/raft/message.ts";
-import { asLogIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../model/raft/ids.ts";
+import {
+  createMessage,
+  buildSnapshotMessageFields,
+  type Message,
+} from "../../model/raft/message.ts";
+import {
+  asLogIndex,
+  noIndex,
+  noNode,
+  noTerm,
+  asNodeId,
+  asTerm,
+  type NodeId,
+} from "../../model/raft/ids.ts";
 import type {
   ConfChange,
   RaftLog,
@@ -22,7 +37,6 @@ import type {
   NodeState,
   PeerProgress,
 } from "../../model/raft/node.ts";
-import type { NodeId } from "../../model/raft/ids.ts";
 import {
   isReplicationPaused,
   isInflightWindowFull,

@@ -8,8 +8,9 @@ import {
   fromRecordedMessage,
   toRecordedMessage,
   toRecordedNodeState,
+  type RecordedInitialState,
+  type RecordedMessage,
 } from "./records.ts";
-import type { RecordedInitialState, RecordedMessage } from "./records.ts";
 import { buildModelSetup } from "../support/model.ts";
 import { messageKey, nodeStateKey } from "../../model/cluster/member.ts";
 import { createCluster } from "../../model/reductions/compose.ts";

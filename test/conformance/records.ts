@@ -3,8 +3,14 @@
  * the model's types.
  */
 
-import { asLogIndex, asNodeId, noIndex } from "../../model/raft/ids.ts";
-import type { LogIndex, NodeId, Term } from "../../model/raft/ids.ts";
+import {
+  asLogIndex,
+  asNodeId,
+  noIndex,
+  type LogIndex,
+  type NodeId,
+  type Term,
+} from "../../model/raft/ids.ts";
 import type { ReadIndexResult } from "../../model/raft/inputs.ts";
 import { mergeEntryRuns } from "../../model/raft/log.ts";
 import { confChangeTypeNames, membershipOf } from "../../model/raft/membership.ts";

@@ -9,8 +9,10 @@ import {
   fromRecordedNodeState,
   toRecordedMessage,
   toRecordedNodeState,
+  type JsonObject,
+  type JsonValue,
+  type RecordingHeader,
 } from "./records.ts";
-import type { JsonObject, JsonValue, RecordingHeader } from "./records.ts";
 import {
   etcd3_1_4RaftRules,
   etcd3_4RaftRules,
@@ -18,8 +20,7 @@ import {
   etcd3_6RaftRules,
 } from "../../model/cluster/variants.ts";
 import { asLogIndex, asNodeId } from "../../model/raft/ids.ts";
-import { stepWithoutOutput } from "../../model/raft/inputs.ts";
-import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
+import { stepWithoutOutput, type NodeInput, type RaftStepResult } from "../../model/raft/inputs.ts";
 import { compactLog } from "../../model/raft/membership.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
@@ -27,12 +28,13 @@ import type { RaftRules } from "../../model/raft/rules.ts";
 import { createSnapshotStatusMessage, stepNode } from "../../model/raft/step.ts";
 import { formatRaftEventAsLogLine } from "../../traces/format/raft-lines.ts";
 import { findJsonDifference } from "../../traces/util/json-diff.ts";
-import { isRecordedNodeAction, readRecordedTraces } from "./recording.ts";
-import type {
-  RecordedAction,
-  RecordedNetworkAction,
-  RecordedNodeAction,
-  RecordedTrace,
+import {
+  isRecordedNodeAction,
+  readRecordedTraces,
+  type RecordedAction,
+  type RecordedNetworkAction,
+  type RecordedNodeAction,
+  type RecordedTrace,
 } from "./recording.ts";
 
 interface ReplaySummary {

@@ -8,10 +8,13 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
-import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
-import { readRecordedTraces } from "./recording.ts";
-import type { RecordedTrace } from "./recording.ts";
+import {
+  optionalRuleDefinitions,
+  requiredRuleDefinitions,
+  type RaftRules,
+  type VersionRules,
+} from "../../model/raft/rules.ts";
+import { readRecordedTraces, type RecordedTrace } from "./recording.ts";
 import { deriveRulesFromRecordingHeader, replayTrace } from "./replay.ts";
 import { mutantVariants } from "../../checker/variants/mutants.ts";
 import { createMutantStep } from "../support/mutants.ts";

@@ -4,13 +4,17 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import test from "node:test";
-import type { TestContext } from "node:test";
+import test, { type TestContext } from "node:test";
 
 import { repositoryRoot } from "../support/repository.ts";
 import { createTempDirectory } from "../support/temp-directory.ts";
-import { documentPaths, matchesExcerpt, parseTranscript, readDocument } from "./markdown.ts";
-import type { ShownCommand } from "./markdown.ts";
+import {
+  documentPaths,
+  matchesExcerpt,
+  parseTranscript,
+  readDocument,
+  type ShownCommand,
+} from "./markdown.ts";
 
 /**
  * Returns the suite that runs a code block. The set-up commands belong to none: they would run the

@@ -4,18 +4,15 @@
  */
 
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
-import type { TestContext } from "node:test";
+import { describe, test, type TestContext } from "node:test";
 
 import { validateLogsAgainstVariants } from "../../checker/histories/conformance/select-variant.ts";
 import { Budget } from "../../checker/explore/budget.ts";
 import { readLogHistoryOrThrow } from "../checker/histories/helpers.ts";
 import { UnreliableRecordingError } from "../tools/incidents/cluster.ts";
 import { recordIncident } from "../tools/incidents/record.ts";
-import { listMeasuredOutages } from "../tools/incidents/recording.ts";
-import type { IncidentRecording } from "../tools/incidents/recording.ts";
-import { currentReleases } from "../tools/incidents/schedule.ts";
-import type { FaultInjectionSchedule } from "../tools/incidents/schedule.ts";
+import { listMeasuredOutages, type IncidentRecording } from "../tools/incidents/recording.ts";
+import { currentReleases, type FaultInjectionSchedule } from "../tools/incidents/schedule.ts";
 import { explainLogs, scoreExplanation } from "../tools/incidents/score.ts";
 
 /**

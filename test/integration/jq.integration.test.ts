@@ -8,8 +8,7 @@ import test from "node:test";
 
 import { isEqual } from "es-toolkit";
 
-import { parseTrace, replay } from "../../checker/api.ts";
-import type { TraceStep } from "../../checker/api.ts";
+import { parseTrace, replay, type TraceStep } from "../../checker/api.ts";
 import { requireProgram } from "../support/programs.ts";
 import { repositoryRoot } from "../support/repository.ts";
 

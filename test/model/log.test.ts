@@ -4,9 +4,14 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { asLogIndex, incrementIndex, asTerm } from "../../model/raft/ids.ts";
+import {
+  asLogIndex,
+  incrementIndex,
+  asTerm,
+  type LogIndex,
+  type Term,
+} from "../../model/raft/ids.ts";
 import type { RaftLog, LogEntryRun } from "../../model/raft/node.ts";
-import type { LogIndex, Term } from "../../model/raft/ids.ts";
 import * as logs from "../../model/raft/log.ts";
 import { createSeededFastCheckOptions } from "../support/seeded.ts";
 import { expandEntryTerms } from "../support/entry-terms.ts";

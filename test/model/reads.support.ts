@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { replay } from "../../checker/api.ts";
-import type { ModelConfig, CheckResult } from "../../checker/api.ts";
+import { replay, type ModelConfig, type CheckResult } from "../../checker/api.ts";
 import { check } from "../support/api.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 

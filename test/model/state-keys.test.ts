@@ -3,8 +3,11 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { buildModel } from "../../checker/check/options/setup.ts";
-import { environmentKey, createInitialEnvironment } from "../../model/cluster/environment.ts";
-import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
+import {
+  environmentKey,
+  createInitialEnvironment,
+  type ClusterEnvironment,
+} from "../../model/cluster/environment.ts";
 import { asLogIndex, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import {
   memberKey,
@@ -13,8 +16,8 @@ import {
   messageKey,
   getStateInterners,
   nodeStateKey,
+  type Member,
 } from "../../model/cluster/member.ts";
-import type { Member } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { NodeState, PeerProgress } from "../../model/raft/node.ts";
 import { defaultSearchConfig } from "../../model/cluster/config.ts";

@@ -21,9 +21,16 @@
  */
 
 import { createNode } from "../../model/raft/restart.ts";
-import { asLogIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../model/raft/ids.ts";
+import {
+  asLogIndex,
+  noIndex,
+  noNode,
+  noTerm,
+  asNodeId,
+  asTerm,
+  type NodeId,
+} from "../../model/raft/ids.ts";
 import type { RaftLog, NodeState } from "../../model/raft/node.ts";
-import type { NodeId } from "../../model/raft/ids.ts";
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import { appendEntryRuns } from "../../model/raft/log.ts";

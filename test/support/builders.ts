@@ -7,12 +7,13 @@
 
 import { omit, pick } from "es-toolkit";
 
-import { defaultSearchConfig, overrideSearchConfig } from "../../model/cluster/config.ts";
-import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
-import { createMember } from "../../model/cluster/member.ts";
-import type { Member } from "../../model/cluster/member.ts";
-import { builtInScenarios } from "../../model/cluster/scenarios.ts";
-import type { Scenario } from "../../model/cluster/scenarios.ts";
+import {
+  defaultSearchConfig,
+  overrideSearchConfig,
+  type SearchConfigOverrides,
+} from "../../model/cluster/config.ts";
+import { createMember, type Member } from "../../model/cluster/member.ts";
+import { builtInScenarios, type Scenario } from "../../model/cluster/scenarios.ts";
 import { etcd3_4RaftRules } from "../../model/cluster/variants.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";

@@ -1,5 +1,4 @@
-import { asLogIndex, noTerm } from "../../model/raft/ids.ts";
-import type { LogIndex, Term } from "../../model/raft/ids.ts";
+import { asLogIndex, noTerm, type LogIndex, type Term } from "../../model/raft/ids.ts";
 import { lastIndexOfEntries } from "../../model/raft/log.ts";
 import type { LogEntryRun } from "../../model/raft/node.ts";
 

@@ -11,13 +11,15 @@ import type { ModelConfig, ScenarioFile, VariantFile } from "../../checker/api.t
 import { resolveModelOptions } from "../../checker/check/options/setup.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { UsageError } from "../../checker/usage-error.ts";
-import { overrideSearchConfig } from "../../model/cluster/config.ts";
-import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
+import { overrideSearchConfig, type SearchConfigOverrides } from "../../model/cluster/config.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import { etcdVariants } from "../../model/cluster/variants.ts";
-import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
+import {
+  optionalRuleDefinitions,
+  requiredRuleDefinitions,
+  type RaftRuleDefinition,
+} from "../../model/raft/rules.ts";
 import { zeroFaultBudgets } from "../../model/cluster/budgets.ts";
-import type { RaftRuleDefinition } from "../../model/raft/rules.ts";
 import { createSeededFastCheckOptions } from "./seeded.ts";
 import { mutantVariants } from "../../checker/variants/mutants.ts";
 import { withoutModule } from "./mutants.ts";

@@ -1,8 +1,7 @@
 /** Interprets Raft log lines as state changes and election events. */
 
 import type { TraceMemberState } from "./model-schema.ts";
-import { isCandidateLogStale } from "./raft-lines.ts";
-import type { ParsedRaftLine } from "./raft-lines.ts";
+import { isCandidateLogStale, type ParsedRaftLine } from "./raft-lines.ts";
 
 /** A member's state, as far as it is known. */
 export type PartialMemberState = Partial<TraceMemberState>;

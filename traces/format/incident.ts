@@ -2,8 +2,12 @@
 
 import Type from "typebox";
 
-import { createDocumentSchema, strictObject, stringEnum } from "./shared-types.ts";
-import type { InferReadonly } from "./shared-types.ts";
+import {
+  createDocumentSchema,
+  strictObject,
+  stringEnum,
+  type InferReadonly,
+} from "./shared-types.ts";
 
 // Text from logs is stored verbatim. Code that displays it must escape it.
 const text = Type.String();

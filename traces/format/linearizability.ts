@@ -9,8 +9,8 @@ import {
   runTimingsSchema,
   strictObject,
   stringEnum,
+  type InferReadonly,
 } from "./shared-types.ts";
-import type { InferReadonly } from "./shared-types.ts";
 
 /** A key or value in EDN, such as `3`, `"a"` or `nil`. Equal values have equal texts. */
 const valueSchema = Type.String();

@@ -4,8 +4,7 @@
  */
 
 import { isPlainObject, mapKeys, mapValues } from "es-toolkit";
-import Type from "typebox";
-import type { TSchema } from "typebox";
+import Type, { type TSchema } from "typebox";
 
 import { nameSchema, nullableNameSchema } from "./shared-types.ts";
 

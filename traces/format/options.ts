@@ -5,15 +5,18 @@
  */
 
 import { mapValues, pickBy } from "es-toolkit";
-import Type from "typebox";
-import type { TSchema } from "typebox";
+import Type, { type TSchema } from "typebox";
 
-import { memberReplacementStepNames } from "../../model/cluster/config.ts";
-import type { MemberReplacementStep } from "../../model/cluster/config.ts";
-import type { FaultBudgets, BudgetNameWith } from "../../model/cluster/budgets.ts";
-import { budgetDefinitions } from "../../model/cluster/budgets.ts";
-import { reductionSwitchNames } from "../../model/reductions/registry.ts";
-import type { ReductionSwitch } from "../../model/reductions/registry.ts";
+import {
+  memberReplacementStepNames,
+  type MemberReplacementStep,
+} from "../../model/cluster/config.ts";
+import {
+  budgetDefinitions,
+  type FaultBudgets,
+  type BudgetNameWith,
+} from "../../model/cluster/budgets.ts";
+import { reductionSwitchNames, type ReductionSwitch } from "../../model/reductions/registry.ts";
 import type { ScenarioFile } from "./documents.ts";
 import {
   clusterSizeSchema,

@@ -2,8 +2,7 @@
 
 import { lowerFirst } from "es-toolkit";
 
-import type { Result } from "../util/result.ts";
-import { err } from "../util/result.ts";
+import { err, type Result } from "../util/result.ts";
 import { stripLeadingDot, formatJsonPathSegment } from "../util/json-diff.ts";
 
 /**

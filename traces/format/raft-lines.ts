@@ -4,14 +4,15 @@
  */
 
 import type { RaftEvent, RaftEventKind } from "../../model/raft/events.ts";
-import { compileLogLineTemplate, wordingVersions } from "./line-template.ts";
-import type {
-  NodeIdFormatter,
-  LogLevel,
-  ParsedTemplateFields,
-  LogLineTemplate,
-  LogWordingVersion,
-  Printer,
+import {
+  compileLogLineTemplate,
+  wordingVersions,
+  type NodeIdFormatter,
+  type LogLevel,
+  type ParsedTemplateFields,
+  type LogLineTemplate,
+  type LogWordingVersion,
+  type Printer,
 } from "./line-template.ts";
 
 interface FormattedRaftLine {

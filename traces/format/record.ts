@@ -5,11 +5,10 @@
 
 import { maxBy, omit, pickBy } from "es-toolkit";
 
-import { overrideSearchConfig } from "../../model/cluster/config.ts";
+import { overrideSearchConfig, type SearchConfig } from "../../model/cluster/config.ts";
 import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { MemberIdentity, Scenario } from "../../model/cluster/scenarios.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { Message } from "../../model/raft/message.ts";

@@ -4,8 +4,7 @@
  * schema's `description` after the word "expected", so each description must be a noun phrase.
  */
 
-import Type from "typebox";
-import type { Static, TProperties, TSchema } from "typebox";
+import Type, { type Static, type TProperties, type TSchema } from "typebox";
 
 /** The deeply readonly type of the values that a schema accepts. */
 export type InferReadonly<Schema extends TSchema> = DeepReadonly<Static<Schema>>;

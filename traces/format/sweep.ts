@@ -3,11 +3,13 @@
  * configurations. Each combination of parameter values in the matrix is called a cell.
  */
 
-import Type from "typebox";
-import type { TSchema } from "typebox";
+import Type, { type TSchema } from "typebox";
 
-import { searchLimitOptionSchemas, scalarOptionSchemas } from "./options.ts";
-import type { SearchLimitOptions } from "./options.ts";
+import {
+  searchLimitOptionSchemas,
+  scalarOptionSchemas,
+  type SearchLimitOptions,
+} from "./options.ts";
 import { checkReportSchema } from "./documents.ts";
 import {
   noAdditionalProperties,
@@ -16,8 +18,8 @@ import {
   runTimingsSchema,
   singleLineTextSchema,
   strictObject,
+  type InferReadonly,
 } from "./shared-types.ts";
-import type { InferReadonly } from "./shared-types.ts";
 
 /** The parameters that a plan may set, named after the command-line options. */
 const parameterSchemas = {

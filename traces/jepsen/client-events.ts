@@ -1,7 +1,6 @@
 /** Parses the three notations of a Jepsen history into events: EDN, JSON and the text log. */
 
-import { ClientHistoryError, ValueReader, parseEdnValue } from "./edn.ts";
-import type { EdnValue } from "./edn.ts";
+import { ClientHistoryError, ValueReader, parseEdnValue, type EdnValue } from "./edn.ts";
 
 /** One invocation or completion, and its line number. */
 export interface RawClientEvent {

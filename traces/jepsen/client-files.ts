@@ -4,15 +4,15 @@ import { createReadStream, statSync } from "node:fs";
 import { Readable } from "node:stream";
 
 import { describeSystemError } from "../format/write.ts";
-import { err } from "../util/result.ts";
-import type { Result } from "../util/result.ts";
+import { err, type Result } from "../util/result.ts";
 import { selectEventParser } from "./client-events.ts";
-import { parseClientHistory } from "./client-history.ts";
-import type { ClientHistory, HistoryReadingOptions } from "./client-history.ts";
-import { decompress } from "../logs/ingest/lines.ts";
-import type { FileChunks } from "../logs/ingest/lines.ts";
-import { listFilesRecursively } from "../logs/ingest/read-files.ts";
-import type { LogSource } from "../logs/ingest/read-files.ts";
+import {
+  parseClientHistory,
+  type ClientHistory,
+  type HistoryReadingOptions,
+} from "./client-history.ts";
+import { decompress, type FileChunks } from "../logs/ingest/lines.ts";
+import { listFilesRecursively, type LogSource } from "../logs/ingest/read-files.ts";
 import type { StreamedLogFile } from "../logs/ingest/read-logs.ts";
 
 export interface ClassifiedFile extends StreamedLogFile {

@@ -2,12 +2,9 @@
 
 import type { ClientOperation, DataTypeName } from "../format/linearizability.ts";
 import { formatValueForError } from "../format/read.ts";
-import { err } from "../util/result.ts";
-import type { Result } from "../util/result.ts";
-import { selectEventParser } from "./client-events.ts";
-import type { RawClientEvent } from "./client-events.ts";
-import { ClientHistoryError, formatEdnValue, parseEdnValue } from "./edn.ts";
-import type { EdnValue } from "./edn.ts";
+import { err, type Result } from "../util/result.ts";
+import { selectEventParser, type RawClientEvent } from "./client-events.ts";
+import { ClientHistoryError, formatEdnValue, parseEdnValue, type EdnValue } from "./edn.ts";
 
 /** How to read a history. What is omitted is inferred, and the history's notes say so. */
 export interface HistoryReadingOptions {

@@ -5,15 +5,12 @@
 
 import type { ParsedRaftLine } from "../format/raft-lines.ts";
 import type { ServerLogEvent } from "../logs/history/history.ts";
-import { isRaftHistoryEvent } from "../logs/history/causal-order.ts";
-import type { HistoryEvent } from "../logs/history/causal-order.ts";
+import { isRaftHistoryEvent, type HistoryEvent } from "../logs/history/causal-order.ts";
 import { sliceByTime } from "../logs/history/intervals.ts";
 import type { LogObservations } from "../logs/history/observations.ts";
 import { formatTimestamp } from "../logs/history/timestamps.ts";
-import { replaceMemberIdsDeeply } from "../format/election-events.ts";
-import type { PartialMemberState } from "../format/election-events.ts";
-import { orderStepsCausally } from "./logged-messages.ts";
-import type { LogLinesOfStep } from "./logged-messages.ts";
+import { replaceMemberIdsDeeply, type PartialMemberState } from "../format/election-events.ts";
+import { orderStepsCausally, type LogLinesOfStep } from "./logged-messages.ts";
 import { summarizeTimelineEvents } from "./summarize.ts";
 import type {
   ExecutionTimeline,

@@ -9,8 +9,11 @@
  */
 
 import type { ParsedRaftLine } from "../format/raft-lines.ts";
-import { isRaftHistoryEvent } from "../logs/history/causal-order.ts";
-import type { HistoryEvent, CausallyOrderedEvents } from "../logs/history/causal-order.ts";
+import {
+  isRaftHistoryEvent,
+  type HistoryEvent,
+  type CausallyOrderedEvents,
+} from "../logs/history/causal-order.ts";
 
 /** The log lines that a member printed while handling one tick or message. */
 export type LogLinesOfStep = readonly [HistoryEvent, ...HistoryEvent[]];

@@ -13,10 +13,9 @@ import {
   listScenarioConfChanges,
   scenarioHasMembershipChanges,
   startsWithNewMember,
+  type Scenario,
 } from "../../../model/cluster/scenarios.ts";
-import type { Scenario } from "../../../model/cluster/scenarios.ts";
-import { knowsLeader, isLinkUp } from "../../../model/cluster/member.ts";
-import type { Member } from "../../../model/cluster/member.ts";
+import { knowsLeader, isLinkUp, type Member } from "../../../model/cluster/member.ts";
 import {
   applyConfChange,
   isConfChangeInEffect,
@@ -24,15 +23,16 @@ import {
   voterQuorumSize,
 } from "../../../model/raft/membership.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
-import type { ModelOptions } from "../../../traces/format/options.ts";
+import { toFlagName, type ModelOptions } from "../../../traces/format/options.ts";
 import { UsageError } from "../../usage-error.ts";
-import { toFlagName } from "../../../traces/format/options.ts";
 import type { Property } from "../../properties/properties.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import { resolveSetupRules } from "../../../model/cluster/setup.ts";
+import { resolveSetupRules, type ModelSetup } from "../../../model/cluster/setup.ts";
 import { createInitialState } from "../../../model/cluster/initial-state.ts";
-import type { FaultBudgets } from "../../../model/cluster/budgets.ts";
-import { listBudgets, listTargetedBudgets } from "../../../model/cluster/budgets.ts";
+import {
+  listBudgets,
+  listTargetedBudgets,
+  type FaultBudgets,
+} from "../../../model/cluster/budgets.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.

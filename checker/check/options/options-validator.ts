@@ -1,7 +1,6 @@
 /** Validates option objects with ajv and reports the first problem as a usage error. */
 
-import { Ajv2020 } from "ajv/dist/2020.js";
-import type { ValidateFunction } from "ajv/dist/2020.js";
+import { Ajv2020, type ValidateFunction } from "ajv/dist/2020.js";
 import { isUndefined, omitBy } from "es-toolkit";
 
 import { describeSchemaError } from "../../../traces/format/read.ts";

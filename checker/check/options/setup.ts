@@ -1,28 +1,38 @@
 /** Builds the model to explore from a variant, a scenario and a search configuration. */
 
-import { leaseReadsSuffix, etcdVariants, withLeaseReads } from "../../../model/cluster/variants.ts";
-import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
-import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
+import {
+  leaseReadsSuffix,
+  etcdVariants,
+  withLeaseReads,
+  type RaftVariant,
+} from "../../../model/cluster/variants.ts";
+import {
+  defaultSearchConfig,
+  overrideSearchConfig,
+  type SearchConfigOverrides,
+  type SearchConfig,
+} from "../../../model/cluster/config.ts";
 import {
   listScenarioMembers,
   scenarioNames,
   builtInScenarios,
   initialStatesByScenario,
   resizeTargets,
-} from "../../../model/cluster/scenarios.ts";
-import type {
-  LinkAndPauseFaultConfig,
-  FaultyLinkWithBothEnds,
-  Scenario,
+  type LinkAndPauseFaultConfig,
+  type FaultyLinkWithBothEnds,
+  type Scenario,
 } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import type { FaultBudgets } from "../../../model/cluster/budgets.ts";
 import { reductionSwitches } from "../../../model/reductions/registry.ts";
 import type { ScenarioFile, VariantFile } from "../../../traces/format/documents.ts";
 import { budgetFieldSchemas } from "../../../traces/format/model-schema.ts";
-import { modelOptionSchemas, pickDefined, toFlagName } from "../../../traces/format/options.ts";
-import type { ModelOptions } from "../../../traces/format/options.ts";
+import {
+  modelOptionSchemas,
+  pickDefined,
+  toFlagName,
+  type ModelOptions,
+} from "../../../traces/format/options.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
 import { UsageError } from "../../usage-error.ts";

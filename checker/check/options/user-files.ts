@@ -8,19 +8,17 @@ import {
   latestKnownPatchVersions,
   leaseReadsSuffix,
   withLeaseReads,
+  type RaftVariant,
 } from "../../../model/cluster/variants.ts";
 import {
   defaultMemberIdentities,
   builtInScenarios,
   listScenarioMembers,
   initialStatesByScenario,
+  type FaultyLinkWithBothEnds,
+  type Scenario,
+  type InitialMemberSpec,
 } from "../../../model/cluster/scenarios.ts";
-import type {
-  FaultyLinkWithBothEnds,
-  Scenario,
-  InitialMemberSpec,
-} from "../../../model/cluster/scenarios.ts";
-import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import { asNodeId } from "../../../model/raft/ids.ts";
 import type { MemberRuleOverrides } from "../../../model/raft/rules.ts";
 import type {
@@ -42,10 +40,9 @@ import {
   livenessGroupPropertyNames,
   findProperty,
   safetyProperties,
+  type Property,
 } from "../../properties/properties.ts";
-import { adaptUserProperty } from "../../properties/user-property.ts";
-import type { UserProperty } from "../../properties/user-property.ts";
-import type { Property } from "../../properties/properties.ts";
+import { adaptUserProperty, type UserProperty } from "../../properties/user-property.ts";
 import { compileModule, evaluateModule, isModulePath } from "../../variants/compile.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
 import { mutantVariants } from "../../variants/mutants.ts";

@@ -7,8 +7,12 @@ import type { Question } from "../../methods/method.ts";
 import { UsageError } from "../../usage-error.ts";
 import type { QuestionRunner } from "../check.ts";
 import { computeWorkerResourceLimits } from "../limits.ts";
-import { restoreRun, serializeQuestion } from "./job.ts";
-import type { SerializedQuestion, SerializedRun } from "./job.ts";
+import {
+  restoreRun,
+  serializeQuestion,
+  type SerializedQuestion,
+  type SerializedRun,
+} from "./job.ts";
 import { resolveWorkerUrl } from "./worker-entry.ts";
 
 export interface WorkerRequest {

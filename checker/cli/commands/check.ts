@@ -8,8 +8,12 @@ import { range } from "es-toolkit";
 import { listUncoveredFeatures } from "../../../model/cluster/features.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
-import { modelOptionSchemas, pickDefined } from "../../../traces/format/options.ts";
-import type { ModelOptions, SearchLimitOptions } from "../../../traces/format/options.ts";
+import {
+  modelOptionSchemas,
+  pickDefined,
+  type ModelOptions,
+  type SearchLimitOptions,
+} from "../../../traces/format/options.ts";
 import { check } from "../../check/check.ts";
 import {
   attachExpectedVerdicts,
@@ -20,8 +24,7 @@ import { getDefaultMaxSeconds, validateSearchLimits } from "../../check/limits.t
 import type { Question } from "../../methods/method.ts";
 import { answerQuestion } from "../../check/answer.ts";
 import { resolveQuestions } from "../../check/questions.ts";
-import { buildCheckReport } from "../../check/results.ts";
-import type { CheckResult } from "../../check/results.ts";
+import { buildCheckReport, type CheckResult } from "../../check/results.ts";
 import { loadProperties } from "../../check/options/user-files.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
 import { UsageError } from "../../usage-error.ts";
@@ -32,8 +35,8 @@ import {
   collectRepeatedOption,
   createFormatOption,
   createIntegerParser,
+  type CommandContext,
 } from "./options.ts";
-import type { CommandContext } from "./options.ts";
 import { formatCheckReport } from "../output/check-report.ts";
 import { formatGithubAnnotations } from "../output/github.ts";
 import { formatJunitReport } from "../output/junit.ts";

@@ -3,8 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 
-import type { Command } from "commander";
-import { Option } from "commander";
+import { Option, type Command } from "commander";
 
 import { describeSystemError, ensureDirectory } from "../../../traces/format/write.ts";
 import { traceExporters, verifyAndExportTrace } from "../../histories/export-trace.ts";

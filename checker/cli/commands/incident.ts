@@ -32,8 +32,8 @@ import {
   createIntegerParser,
   createMillisecondsParser,
   parseDurationSeconds,
+  type CommandContext,
 } from "./options.ts";
-import type { CommandContext } from "./options.ts";
 import { formatLogFindings, formatModelResults } from "../output/incident-screen.ts";
 import { runInterruptibleSearch } from "../output/status-line.ts";
 

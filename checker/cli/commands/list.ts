@@ -5,8 +5,11 @@ import type { Command } from "commander";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import { mutantVariants } from "../../variants/mutants.ts";
 import { builtInScenarios } from "../../../model/cluster/scenarios.ts";
-import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
-import type { RaftRuleDefinition } from "../../../model/raft/rules.ts";
+import {
+  optionalRuleDefinitions,
+  requiredRuleDefinitions,
+  type RaftRuleDefinition,
+} from "../../../model/raft/rules.ts";
 import { reductionRegistry } from "../../../model/reductions/registry.ts";
 import { propertyCatalog, livenessGroupPropertyNames } from "../../properties/properties.ts";
 import { wrapText } from "../../../traces/util/format.ts";

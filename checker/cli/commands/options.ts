@@ -1,10 +1,8 @@
 /** Declares and parses the options that several commands share. */
 
-import { InvalidArgumentError, Option } from "commander";
-import type { Command } from "commander";
+import { InvalidArgumentError, Option, type Command } from "commander";
 
-import { optionGroups, toFlagName } from "../../../traces/format/options.ts";
-import type { OptionDefinition } from "../../../traces/format/options.ts";
+import { optionGroups, toFlagName, type OptionDefinition } from "../../../traces/format/options.ts";
 import { parseDurationMs } from "../../../traces/util/duration.ts";
 
 /** The callbacks through which a command prints its output and reports its exit code. */

@@ -5,8 +5,7 @@
 
 import { availableParallelism } from "node:os";
 
-import { Option } from "commander";
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import { partition, sumBy, uniq, without } from "es-toolkit";
 
 import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
@@ -16,18 +15,20 @@ import { formatChance, formatEstimate } from "../../../traces/render/estimate.ts
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { combineVerdicts, computeCheckExitCode, isSafetyResult } from "../../check/expectations.ts";
 import { resolveVariant } from "../../check/options/setup.ts";
-import { createThreadPoolExecutor } from "../sweep/executor.ts";
-import type { JobOutcome } from "../sweep/executor.ts";
+import { createThreadPoolExecutor, type JobOutcome } from "../sweep/executor.ts";
 import { readSweepPlan } from "../sweep/plan.ts";
 import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
 import { getQuorateSourceHash, openResultCache } from "../sweep/store.ts";
 import { UsageError } from "../../usage-error.ts";
-import { addQuietOption, createFormatOption, createIntegerParser } from "./options.ts";
-import type { CommandContext } from "./options.ts";
+import {
+  addQuietOption,
+  createFormatOption,
+  createIntegerParser,
+  type CommandContext,
+} from "./options.ts";
 import { formatFields, listAssumptions } from "../output/bounds.ts";
 import { createProgressReporter } from "../output/status-line.ts";
-import { formatCsvTable, formatTerminalTable } from "../output/table.ts";
-import type { TextTable } from "../output/table.ts";
+import { formatCsvTable, formatTerminalTable, type TextTable } from "../output/table.ts";
 
 interface SweepCommandOptions {
   readonly jobs?: number;

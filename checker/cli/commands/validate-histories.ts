@@ -9,8 +9,11 @@ import {
   serializeQuorateDocument,
   writeFileAtomic,
 } from "../../../traces/format/write.ts";
-import { isSkippedFile, readClientHistory } from "../../../traces/jepsen/client-files.ts";
-import type { ClassifiedFile } from "../../../traces/jepsen/client-files.ts";
+import {
+  isSkippedFile,
+  readClientHistory,
+  type ClassifiedFile,
+} from "../../../traces/jepsen/client-files.ts";
 import type {
   ClientHistory,
   HistoryReadingOptions,

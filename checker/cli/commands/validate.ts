@@ -1,7 +1,6 @@
 /** `quorate validate`: checks whether logs conform to a variant, or histories are linearizable. */
 
-import { Option } from "commander";
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 
 import { dataTypeNames } from "../../../traces/format/linearizability.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
@@ -14,8 +13,8 @@ import {
   parseDurationSeconds,
   createIntegerParser,
   addQuietOption,
+  type CommandContext,
 } from "./options.ts";
-import type { CommandContext } from "./options.ts";
 import { formatValidationReport } from "../output/validation-report.ts";
 
 export interface ValidateLogsCommandOptions {

@@ -3,8 +3,11 @@
 import { uniq } from "es-toolkit";
 
 import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
-import { toCliArguments } from "../../../traces/format/options.ts";
-import type { ModelOptions, SearchLimitOptions } from "../../../traces/format/options.ts";
+import {
+  toCliArguments,
+  type ModelOptions,
+  type SearchLimitOptions,
+} from "../../../traces/format/options.ts";
 import { quoteForShell } from "../../../traces/util/format.ts";
 import { isSafetyResult } from "../../check/expectations.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";

@@ -2,8 +2,7 @@
 
 import { startBudget } from "../../check/limits.ts";
 import type { Budget } from "../../explore/budget.ts";
-import { silentProgressReporter } from "../../explore/progress-reporter.ts";
-import type { ProgressReporter } from "../../explore/progress-reporter.ts";
+import { silentProgressReporter, type ProgressReporter } from "../../explore/progress-reporter.ts";
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
 
 const plainLineIntervalMs = 5000;

@@ -5,8 +5,7 @@ import { buildCheckReport } from "../../check/results.ts";
 import { UsageError } from "../../usage-error.ts";
 import { check } from "../../check/check.ts";
 import { startBudget } from "../../check/limits.ts";
-import { restoreQuestion } from "../../check/threads/job.ts";
-import type { CheckJob } from "../../check/threads/job.ts";
+import { restoreQuestion, type CheckJob } from "../../check/threads/job.ts";
 import type { SweepJob } from "./plan.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
 

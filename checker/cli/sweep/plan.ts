@@ -4,8 +4,11 @@ import { dirname, isAbsolute, join } from "node:path";
 
 import { uniqBy } from "es-toolkit";
 
-import { toCliArguments } from "../../../traces/format/options.ts";
-import type { ModelOptions, SearchLimitOptions } from "../../../traces/format/options.ts";
+import {
+  toCliArguments,
+  type ModelOptions,
+  type SearchLimitOptions,
+} from "../../../traces/format/options.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import type {
   SweepParameters,
@@ -19,8 +22,7 @@ import { resolveQuestions } from "../../check/questions.ts";
 import { resolveProperties, readTextFile } from "../../check/options/user-files.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
 import { isModulePath } from "../../variants/compile.ts";
-import { serializeQuestion } from "../../check/threads/job.ts";
-import type { CheckJob } from "../../check/threads/job.ts";
+import { serializeQuestion, type CheckJob } from "../../check/threads/job.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
 
 /** A job that belongs to a sweep plan. */

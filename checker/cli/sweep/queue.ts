@@ -14,9 +14,8 @@ import { uniq } from "es-toolkit";
 import { UsageError } from "../../usage-error.ts";
 import type { SweepJob } from "./plan.ts";
 import { isCacheableJobResult, parseJobResult } from "./store.ts";
-import { runSweepJob } from "./executor.ts";
+import { runSweepJob, type JobExecutor, type JobOutcome } from "./executor.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
-import type { JobExecutor, JobOutcome } from "./executor.ts";
 
 interface QueueOptions {
   /** The Redis URL, such as redis://:PASSWORD@HOST:PORT/DB. */

@@ -4,16 +4,18 @@
  * state. The caller runs the model to check whether the step actually prints the line.
  */
 
-import { noNode } from "../../../model/raft/ids.ts";
+import { noNode, type LogIndex, type NodeId, type Term } from "../../../model/raft/ids.ts";
 import type { Membership, Role } from "../../../model/raft/node.ts";
-import type { LogIndex, NodeId, Term } from "../../../model/raft/ids.ts";
 import type { NodeInput } from "../../../model/raft/inputs.ts";
-import { createMessage } from "../../../model/raft/message.ts";
-import type { Message, MessageType } from "../../../model/raft/message.ts";
+import { createMessage, type Message, type MessageType } from "../../../model/raft/message.ts";
 import { countImmediateRestartTicks } from "../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
-import { parseMembershipLine, getNumericLogField, getStringLogField } from "./expected-lines.ts";
-import type { LogLineToReproduce } from "./expected-lines.ts";
+import {
+  parseMembershipLine,
+  getNumericLogField,
+  getStringLogField,
+  type LogLineToReproduce,
+} from "./expected-lines.ts";
 
 /** An input to the member whose log is being matched. */
 export type CandidateStepInput = Extract<

@@ -14,8 +14,14 @@ import type {
   MemberHistory,
   RaftLogLine,
 } from "../../../traces/logs/history/history.ts";
-import { collectLoggedFacts } from "./logged-facts.ts";
-import type { LogEndFact, LoggedFacts, LoggedLine, TermFact, VoteFact } from "./logged-facts.ts";
+import {
+  collectLoggedFacts,
+  type LogEndFact,
+  type LoggedFacts,
+  type LoggedLine,
+  type TermFact,
+  type VoteFact,
+} from "./logged-facts.ts";
 
 export interface InvariantViolationInLogs {
   readonly check: ServerLogInvariantName;

@@ -10,18 +10,27 @@ import type { NodeState } from "../../../model/raft/node.ts";
 import type { NodeId, Term } from "../../../model/raft/ids.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import type { Budget } from "../../explore/budget.ts";
-import { advanceToSatisfyPrecondition, createUnknownMemberState } from "./unlogged-steps.ts";
-import type { InferredMemberState } from "./unlogged-steps.ts";
+import {
+  advanceToSatisfyPrecondition,
+  createUnknownMemberState,
+  type InferredMemberState,
+} from "./unlogged-steps.ts";
 import {
   validatedLineKinds,
   getNumericLogField,
   inferVotersFromCampaign,
   listPossibleInitialMemberships,
   withMembership,
+  type LogLineToReproduce,
+  type MemberSeenInLogs,
 } from "./expected-lines.ts";
-import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
-import { leaderChangeKinds, listCandidateStepsForLogLine } from "./candidate-steps.ts";
-import type { CandidateStepInput, LogLineMatchContext, CandidateStep } from "./candidate-steps.ts";
+import {
+  leaderChangeKinds,
+  listCandidateStepsForLogLine,
+  type CandidateStepInput,
+  type LogLineMatchContext,
+  type CandidateStep,
+} from "./candidate-steps.ts";
 
 /** A step that prints the lines from `from` (inclusive) to `to` (exclusive). */
 interface MatchedStep {

@@ -5,16 +5,16 @@
 
 import { stepNode } from "../../../model/raft/step.ts";
 import type { RaftEvent } from "../../../model/raft/events.ts";
-import { requiredRuleDefinitions } from "../../../model/raft/rules.ts";
-import type { VersionRules } from "../../../model/raft/rules.ts";
+import { requiredRuleDefinitions, type VersionRules } from "../../../model/raft/rules.ts";
 import { formatRaftEventAsLogLine } from "../../../traces/format/raft-lines.ts";
 import {
   matchEventsToLines,
   unmodelledLogFields,
   joinIfArray,
   getEventFieldAsLogged,
+  type RejectedCandidateStep,
+  type LogMatchContext,
 } from "./match-member.ts";
-import type { RejectedCandidateStep, LogMatchContext } from "./match-member.ts";
 import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
 import type { CandidateStepInput } from "./candidate-steps.ts";
 

@@ -7,8 +7,12 @@ import type { LogValidationReport } from "../../../traces/format/documents.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { findInvariantViolationsInLogs, serverLogInvariantDescriptions } from "./log-invariants.ts";
 import { toComparableVersion } from "../../../traces/logs/history/versions.ts";
-import { inferElectionTick, validateHistory, rankLikelyVariants } from "./validate.ts";
-import type { VariantValidation } from "./validate.ts";
+import {
+  inferElectionTick,
+  validateHistory,
+  rankLikelyVariants,
+  type VariantValidation,
+} from "./validate.ts";
 import { noCheckQuorumSuffix, resolveVariant } from "../../check/options/setup.ts";
 import { UsageError } from "../../usage-error.ts";
 import { assertNotVariantModule } from "../../variants/load.ts";

@@ -5,7 +5,7 @@
  * counts as a line missing from the server log.
  */
 
-import { noNode } from "../../../model/raft/ids.ts";
+import { noNode, type LogIndex, type NodeId, type Term } from "../../../model/raft/ids.ts";
 import type {
   ReceivedVote,
   Membership,
@@ -13,11 +13,13 @@ import type {
   PeerProgress,
   Role,
 } from "../../../model/raft/node.ts";
-import type { LogIndex, NodeId, Term } from "../../../model/raft/ids.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { withPendingConfChange, withMembership } from "./expected-lines.ts";
-import { nonLeaderRoles } from "./candidate-steps.ts";
-import type { CandidateStepPrecondition, RaftLogPosition } from "./candidate-steps.ts";
+import {
+  nonLeaderRoles,
+  type CandidateStepPrecondition,
+  type RaftLogPosition,
+} from "./candidate-steps.ts";
 
 /**
  * Describes how much of a member's state is known.

@@ -7,8 +7,10 @@ import { minBy, sumBy } from "es-toolkit";
 
 import type { RaftRules, VersionRules } from "../../../model/raft/rules.ts";
 import type { LogValidationReport } from "../../../traces/format/documents.ts";
-import { estimateClockSkew } from "../../../traces/logs/history/clock-skew.ts";
-import type { ClockSkewEstimate } from "../../../traces/logs/history/clock-skew.ts";
+import {
+  estimateClockSkew,
+  type ClockSkewEstimate,
+} from "../../../traces/logs/history/clock-skew.ts";
 import type { LogHistory, MemberHistory } from "../../../traces/logs/history/history.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { describeRejectedCandidateSteps } from "./near-misses.ts";
@@ -17,11 +19,15 @@ import {
   getStringLogField,
   hoistOwnVotes,
   listMembersSeenInLogs,
+  type LogLineToReproduce,
+  type MemberSeenInLogs,
 } from "./expected-lines.ts";
-import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
 import { leaderChangeKinds } from "./candidate-steps.ts";
-import { matchMemberLogAgainstModel, maxMissingLines } from "./match-member.ts";
-import type { MemberLogMatchResult } from "./match-member.ts";
+import {
+  matchMemberLogAgainstModel,
+  maxMissingLines,
+  type MemberLogMatchResult,
+} from "./match-member.ts";
 import {
   findLoggedTimerMs,
   listLoggedRemainingLeaseTicks,

@@ -4,12 +4,19 @@ import { formatList } from "../../../traces/util/format.ts";
 import type { HistoryEvent } from "../../../traces/logs/history/causal-order.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { findFirstAfterTime, sliceByTime } from "../../../traces/logs/history/intervals.ts";
-import { findFinalLeader, findLeaderOutages, findLeaderTenures } from "./leadership.ts";
-import type { FinalLeaderStatus, LeaderOutage, LeaderTenure } from "./leadership.ts";
-import { findMemberDowntimes } from "./lifecycle.ts";
-import type { MemberDowntime } from "./lifecycle.ts";
-import { collectLogObservations } from "../../../traces/logs/history/observations.ts";
-import type { LogObservations } from "../../../traces/logs/history/observations.ts";
+import {
+  findFinalLeader,
+  findLeaderOutages,
+  findLeaderTenures,
+  type FinalLeaderStatus,
+  type LeaderOutage,
+  type LeaderTenure,
+} from "./leadership.ts";
+import { findMemberDowntimes, type MemberDowntime } from "./lifecycle.ts";
+import {
+  collectLogObservations,
+  type LogObservations,
+} from "../../../traces/logs/history/observations.ts";
 import { formatLocalDate, formatTimeOfDay } from "../../../traces/logs/history/timestamps.ts";
 
 /**

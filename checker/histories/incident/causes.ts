@@ -11,18 +11,15 @@ import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
 import { formatCountWithNoun, formatDuration } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import { citeLine, describeDowntime, exitPhrases, listDowntimeLines } from "./citations.ts";
-import { findLogEventAtOrAfter, formatLogTimeOfDay } from "./analysis.ts";
-import type { LogAnalysis } from "./analysis.ts";
+import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
 import type { HistoryEvent } from "../../../traces/logs/history/causal-order.ts";
 import {
   containsTime,
   intervalsOverlap,
   sliceByTime,
 } from "../../../traces/logs/history/intervals.ts";
-import { leavesNoQuorum } from "./leadership.ts";
-import type { LeaderOutage } from "./leadership.ts";
-import { findClosedConnection, findStall } from "./lifecycle.ts";
-import type { MemberDowntime } from "./lifecycle.ts";
+import { leavesNoQuorum, type LeaderOutage } from "./leadership.ts";
+import { findClosedConnection, findStall, type MemberDowntime } from "./lifecycle.ts";
 import type { LoggedElectionEvent } from "../../../traces/logs/history/member-summary.ts";
 import {
   filterElectionEventsByKind,

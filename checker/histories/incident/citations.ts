@@ -1,8 +1,7 @@
 /** Quotes log lines as evidence, and describes a member's downtime. */
 
 import type { CitedLogLine } from "../../../traces/format/incident.ts";
-import { formatLogTimeOfDay, sanitizeToSingleLine } from "./analysis.ts";
-import type { LogAnalysis } from "./analysis.ts";
+import { formatLogTimeOfDay, sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
 import type { HistoryEvent } from "../../../traces/logs/history/causal-order.ts";
 import type { MemberDowntime, ProcessExitKind } from "./lifecycle.ts";
 

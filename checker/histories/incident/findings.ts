@@ -6,10 +6,8 @@ import type { LogFindings, LoggedOutage } from "../../../traces/format/incident.
 import { formatCountWithNoun, formatDuration, formatList } from "../../../traces/util/format.ts";
 import { describeOutageCourse } from "./causes.ts";
 import { citeLine, describeDowntime, listDowntimeLines, replaceIdsWithNames } from "./citations.ts";
-import { findLogEventAtOrAfter, formatLogTimeOfDay } from "./analysis.ts";
-import type { LogAnalysis } from "./analysis.ts";
-import { isIntervalOngoing } from "../../../traces/logs/history/intervals.ts";
-import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
+import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
+import { isIntervalOngoing, type TimeInterval } from "../../../traces/logs/history/intervals.ts";
 import {
   findInvariantViolationsInLogs,
   serverLogInvariantDescriptions,

@@ -12,20 +12,17 @@ import {
   findLongestOutage,
   listReportedOutages,
 } from "./findings.ts";
-import { analyzeLogHistory } from "./analysis.ts";
-import type { LogAnalysis } from "./analysis.ts";
+import { analyzeLogHistory, type LogAnalysis } from "./analysis.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { UsageError } from "../../usage-error.ts";
-import { checkImprovement } from "./improvement.ts";
+import { checkImprovement, type ImprovementResult } from "./improvement.ts";
 import type { QuestionRunner } from "../../check/check.ts";
-import type { ImprovementResult } from "./improvement.ts";
 import { createOutageScenario } from "./outage-scenario.ts";
-import { OutageTraceFinder } from "./outage-trace.ts";
-import type { OutageReproduction } from "./outage-trace.ts";
+import { OutageTraceFinder, type OutageReproduction } from "./outage-trace.ts";
 import { quoteWarnings } from "./warnings.ts";
 import { inferPreVote } from "../conformance/validate.ts";
 import { resolveTimers } from "../reproduction/timers.ts";

@@ -3,10 +3,11 @@
  * and the leader claims. A claim is a log line that names a leader (see {@link LoggedLeaderClaim}).
  */
 
-import { causalOrderTimeIncrementMs } from "../../../traces/logs/history/causal-order.ts";
-import type { HistoryEvent } from "../../../traces/logs/history/causal-order.ts";
-import { findClosedConnection, findStall } from "./lifecycle.ts";
-import type { MemberDowntime } from "./lifecycle.ts";
+import {
+  causalOrderTimeIncrementMs,
+  type HistoryEvent,
+} from "../../../traces/logs/history/causal-order.ts";
+import { findClosedConnection, findStall, type MemberDowntime } from "./lifecycle.ts";
 import {
   compareByStartTime,
   containsTime,
@@ -15,8 +16,8 @@ import {
   findLastUpToTime,
   intervalsOverlap,
   sliceByTime,
+  type TimeInterval,
 } from "../../../traces/logs/history/intervals.ts";
-import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
 import type {
   LoggedLeaderClaim,
   MemberLeaderlessInterval,
@@ -25,8 +26,8 @@ import {
   filterElectionEventsByKind,
   beginsWithFirstStart,
   isTransferEvent,
+  type LogObservations,
 } from "../../../traces/logs/history/observations.ts";
-import type { LogObservations } from "../../../traces/logs/history/observations.ts";
 import { toComparableVersion } from "../../../traces/logs/history/versions.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 

@@ -3,22 +3,24 @@
 import { maxBy } from "es-toolkit";
 
 import { groupToMap } from "../../../traces/util/group.ts";
-import { isRaftHistoryEvent } from "../../../traces/logs/history/causal-order.ts";
-import type {
-  HistoryEvent,
-  ServerHistoryEvent,
+import {
+  isRaftHistoryEvent,
+  type HistoryEvent,
+  type ServerHistoryEvent,
 } from "../../../traces/logs/history/causal-order.ts";
 import {
   compareByStartTime,
   findFirstAfterTime,
   findLastUpToTime,
   sliceByTime,
+  type TimeInterval,
 } from "../../../traces/logs/history/intervals.ts";
-import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
 import type { MemberLogSummary } from "../../../traces/logs/history/member-summary.ts";
 import { findRemovedMember } from "../../../traces/logs/history/membership.ts";
-import { beginsWithFirstStart } from "../../../traces/logs/history/observations.ts";
-import type { LogObservations } from "../../../traces/logs/history/observations.ts";
+import {
+  beginsWithFirstStart,
+  type LogObservations,
+} from "../../../traces/logs/history/observations.ts";
 
 /**
  * How a process ended. It is "unlogged" if the member's log does not show that, as after SIGKILL.

@@ -14,8 +14,7 @@ import type { TraceMemberState } from "../../../traces/format/model-schema.ts";
 import { readScenario } from "../../../traces/format/record.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import { findLastUpToTime, sliceByTime } from "../../../traces/logs/history/intervals.ts";
-import { leavesNoQuorum } from "./leadership.ts";
-import type { LeaderOutage } from "./leadership.ts";
+import { leavesNoQuorum, type LeaderOutage } from "./leadership.ts";
 import { findClosedConnection } from "./lifecycle.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 

@@ -22,10 +22,14 @@ import {
   minTraceMembers,
   splitIntoEpisodes,
   truncateEpisode,
+  type LogEpisode,
 } from "../reproduction/episodes.ts";
-import type { LogEpisode } from "../reproduction/episodes.ts";
-import { defaultMaxStatesPerEpisode, reproduceEpisode } from "../reproduction/reproduce.ts";
-import type { EpisodeReproduction, TimerSettings } from "../reproduction/reproduce.ts";
+import {
+  defaultMaxStatesPerEpisode,
+  reproduceEpisode,
+  type EpisodeReproduction,
+  type TimerSettings,
+} from "../reproduction/reproduce.ts";
 import { validateLogsAgainstVariants } from "../conformance/select-variant.ts";
 import { rankLikelyVariants } from "../conformance/validate.ts";
 import { stopDescriptions } from "../../methods/exhaustive/search-gaps.ts";

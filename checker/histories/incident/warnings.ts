@@ -9,8 +9,7 @@ import type { ServerWarning } from "../../../traces/logs/history/history.ts";
 import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
 import { formatCountWithNoun, formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
-import { sanitizeToSingleLine } from "./analysis.ts";
-import type { LogAnalysis } from "./analysis.ts";
+import { sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
 import { replaceIdsWithNames } from "./citations.ts";
 import type { LeaderOutage } from "./leadership.ts";
 

@@ -13,8 +13,7 @@
 import type { ClientReadEffect } from "../../../model/cluster/environment.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import type { ModelClusterState } from "../../../traces/format/record.ts";
-import { recordsAction } from "../../../traces/format/record.ts";
+import { recordsAction, type ModelClusterState } from "../../../traces/format/record.ts";
 import { createClusterForTrace } from "../../methods/exhaustive/concretize.ts";
 import { computeSuccessors } from "../../explore/successors.ts";
 import { UsageError } from "../../usage-error.ts";

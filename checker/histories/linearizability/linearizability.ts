@@ -12,8 +12,14 @@ import type { ClientHistory } from "../../../traces/jepsen/client-history.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { dataTypes } from "./data-types.ts";
-import { Search, compareCompletions, hasResult, indexOperations } from "./search.ts";
-import type { Effort, KeyHistory } from "./search.ts";
+import {
+  Search,
+  compareCompletions,
+  hasResult,
+  indexOperations,
+  type Effort,
+  type KeyHistory,
+} from "./search.ts";
 
 type KeyOutcome = LinearizabilityViolation | "linearizable" | "unknown";
 

@@ -22,8 +22,7 @@ import { groupBy } from "es-toolkit";
 
 import type { ClientOperation } from "../../../traces/format/linearizability.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
-import { isUpdate } from "./data-types.ts";
-import type { DataType, Prospect, SearchHints } from "./data-types.ts";
+import { isUpdate, type DataType, type Prospect, type SearchHints } from "./data-types.ts";
 
 /** The limits that the searches of one history share, and the states that they have visited. */
 export interface Effort {

@@ -14,8 +14,9 @@ import {
   getStringLogField,
   hoistOwnVotes,
   listMembersSeenInLogs,
+  type LogLineToReproduce,
+  type MemberSeenInLogs,
 } from "../conformance/expected-lines.ts";
-import type { LogLineToReproduce, MemberSeenInLogs } from "../conformance/expected-lines.ts";
 
 /**
  * A member's Raft state as derived from its server log. `vote` and `lead` are hexadecimal member

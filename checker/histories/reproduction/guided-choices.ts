@@ -5,8 +5,7 @@
 
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { isRunning } from "./guided-execution.ts";
-import type { GuidedExecution } from "./guided-execution.ts";
+import { isRunning, type GuidedExecution } from "./guided-execution.ts";
 
 /** A way to continue an execution. */
 export interface Choice {

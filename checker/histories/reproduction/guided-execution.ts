@@ -11,13 +11,12 @@
 import { sum } from "es-toolkit";
 
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import { dequeueMessage } from "../../../model/cluster/member.ts";
-import type { Member } from "../../../model/cluster/member.ts";
+import { dequeueMessage, type Member } from "../../../model/cluster/member.ts";
 import {
   createTransitionFromRaftStep,
   createTransitionWithoutRaftStep,
+  type ModelMemberTransition,
 } from "../../../model/cluster/member-transition.ts";
-import type { ModelMemberTransition } from "../../../model/cluster/member-transition.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";

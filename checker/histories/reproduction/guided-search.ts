@@ -9,8 +9,11 @@
  */
 
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
-import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
-import type { SearchConfig } from "../../../model/cluster/config.ts";
+import {
+  defaultSearchConfig,
+  overrideSearchConfig,
+  type SearchConfig,
+} from "../../../model/cluster/config.ts";
 import { nodeStateKey, messageKey } from "../../../model/cluster/member.ts";
 import { extractRaftStepEffects } from "../../../model/cluster/member-transition.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
@@ -23,11 +26,9 @@ import { withTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
-import { listEpisodeLines } from "./episodes.ts";
-import type { LogEpisode } from "./episodes.ts";
+import { listEpisodeLines, type LogEpisode } from "./episodes.ts";
 import { listChoices } from "./guided-choices.ts";
-import { GuidedExecution, isRunning } from "./guided-execution.ts";
-import type { GuidedExecutionContext } from "./guided-execution.ts";
+import { GuidedExecution, isRunning, type GuidedExecutionContext } from "./guided-execution.ts";
 import { findEpisodeOrigin, rewindBeforeLatestClientWrites } from "./initial-state.ts";
 import { LookAhead } from "./look-ahead.ts";
 import { EpisodeTimingConstraints } from "./timing.ts";

@@ -9,10 +9,19 @@
 import type { InitialMemberSpec, Scenario } from "../../../model/cluster/scenarios.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
-import { getNumericLogField, getStringLogField } from "../conformance/expected-lines.ts";
-import type { LogLineToReproduce } from "../conformance/expected-lines.ts";
-import { findMemberRestartedInEpisode, listEpisodeLines } from "./episodes.ts";
-import type { EpisodeLine, EpisodeMember, LogEpisode, LoggedMemberState } from "./episodes.ts";
+import {
+  getNumericLogField,
+  getStringLogField,
+  type LogLineToReproduce,
+} from "../conformance/expected-lines.ts";
+import {
+  findMemberRestartedInEpisode,
+  listEpisodeLines,
+  type EpisodeLine,
+  type EpisodeMember,
+  type LogEpisode,
+  type LoggedMemberState,
+} from "./episodes.ts";
 
 /** The term and index of the last entry of a Raft log. */
 interface LogEnd {

@@ -10,11 +10,9 @@ import { voterQuorumSize } from "../../../model/raft/membership.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
-import { listEpisodeLines } from "./episodes.ts";
-import type { EpisodeLine, LogEpisode } from "./episodes.ts";
+import { listEpisodeLines, type EpisodeLine, type LogEpisode } from "./episodes.ts";
 import { getNumericLogField, getStringLogField } from "../conformance/expected-lines.ts";
-import { listLoggedLastEntries } from "./initial-state.ts";
-import type { LoggedLastEntry } from "./initial-state.ts";
+import { listLoggedLastEntries, type LoggedLastEntry } from "./initial-state.ts";
 import type { EpisodeTimingConstraints, ExecutionTime, LineReference } from "./timing.ts";
 
 /** A line that shows the arrival of a message. */

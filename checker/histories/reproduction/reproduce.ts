@@ -5,32 +5,31 @@
  */
 
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
+import { overrideSearchConfig, type SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace, TraceStep } from "../../../traces/format/documents.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
-import { createStepRecorder, recordTrace } from "../../../traces/format/record.ts";
-import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
+import {
+  createStepRecorder,
+  recordTrace,
+  type ClusterStepWithOutputs,
+} from "../../../traces/format/record.ts";
 import type { SourceLocation } from "../../../traces/logs/history/history.ts";
 import {
   createUnreducedStateMachine,
   findFirstViolation,
   listStates,
 } from "../../methods/exhaustive/concretize.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import { resolveSetupRules } from "../../../model/cluster/setup.ts";
+import { resolveSetupRules, type ModelSetup } from "../../../model/cluster/setup.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { applyTransition } from "../../explore/successors.ts";
 import { findInvariant } from "../../properties/properties.ts";
-import { Budget, BudgetSpentError } from "../../explore/budget.ts";
-import type { SearchStopReason } from "../../explore/budget.ts";
-import { listEpisodeLines, findMemberRestartedInEpisode } from "./episodes.ts";
-import type { LogEpisode } from "./episodes.ts";
+import { Budget, BudgetSpentError, type SearchStopReason } from "../../explore/budget.ts";
+import { listEpisodeLines, findMemberRestartedInEpisode, type LogEpisode } from "./episodes.ts";
 import { createUncachedSteps, guidedSearchConfig, searchForExecution } from "./guided-search.ts";
 import type { GuidedExecution, GuidedStep } from "./guided-execution.ts";
 import { deriveEpisodeInitialState } from "./initial-state.ts";

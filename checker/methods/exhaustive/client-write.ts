@@ -19,10 +19,11 @@ import {
   leaderChangeLabels,
 } from "../../../model/cluster/edge-labels.ts";
 import type { ClusterEnvironment, SharedEffect } from "../../../model/cluster/environment.ts";
-import { createSharedEffect } from "../../../model/cluster/member-transition.ts";
-import type { ModelMemberTransition } from "../../../model/cluster/member-transition.ts";
-import { knowsLeader } from "../../../model/cluster/member.ts";
-import type { Member } from "../../../model/cluster/member.ts";
+import {
+  createSharedEffect,
+  type ModelMemberTransition,
+} from "../../../model/cluster/member-transition.ts";
+import { knowsLeader, type Member } from "../../../model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { lastIndex } from "../../../model/raft/log.ts";

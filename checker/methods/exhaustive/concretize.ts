@@ -12,11 +12,11 @@ import { createCluster } from "../../../model/reductions/compose.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import { readScenario } from "../../../traces/format/record.ts";
-import type {
-  RecordableClusterModel,
-  ModelClusterState,
-  ClusterStepWithOutputs,
+import {
+  readScenario,
+  type RecordableClusterModel,
+  type ModelClusterState,
+  type ClusterStepWithOutputs,
 } from "../../../traces/format/record.ts";
 import { canonicalizeState, computeSuccessors, applyRelabeling } from "../../explore/successors.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";

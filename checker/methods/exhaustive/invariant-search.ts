@@ -14,8 +14,7 @@ import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import { listSearchGaps, withinCampaignBound } from "./search-gaps.ts";
-import { exploreStateSpace } from "../../explore/explore.ts";
-import type { InvariantViolation } from "../../explore/explore.ts";
+import { exploreStateSpace, type InvariantViolation } from "../../explore/explore.ts";
 import type { Budget } from "../../explore/budget.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
@@ -29,11 +28,9 @@ import {
 import { orderDeliveries } from "./delivery-order.ts";
 import { markDifferencesOnPath } from "../../variants/differences.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
-import { labelSearch, toMethodSearch } from "./finished-search.ts";
+import { labelSearch, toMethodSearch, type FinishedSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
-import type { FinishedSearch } from "./finished-search.ts";
-import { selectProperties } from "../method.ts";
-import type { Finding, Method, MethodOutcome } from "../method.ts";
+import { selectProperties, type Finding, type Method, type MethodOutcome } from "../method.ts";
 import {
   withInvariantReductions,
   withoutAbstraction,

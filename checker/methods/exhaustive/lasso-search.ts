@@ -14,10 +14,14 @@ import { exploreStateSpace } from "../../explore/explore.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
-import { exploreStateGraph, labelSearch } from "./finished-search.ts";
-import type { FinishedSearch } from "./finished-search.ts";
-import { selectProperties } from "../method.ts";
-import type { Finding, Method, MethodOutcome, MethodSearch } from "../method.ts";
+import { exploreStateGraph, labelSearch, type FinishedSearch } from "./finished-search.ts";
+import {
+  selectProperties,
+  type Finding,
+  type Method,
+  type MethodOutcome,
+  type MethodSearch,
+} from "../method.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { withoutStateSpaceReductions, withProgressReductions } from "./reductions.ts";

@@ -7,10 +7,17 @@ import {
   flagStatesWithEdge,
   findSccsCached,
   unionOfLabelsByComponent,
+  type SccDecomposition,
 } from "./scc.ts";
-import type { SccDecomposition } from "./scc.ts";
-import { BfsPathFinder, findShortLasso, findShortestPath, joinPaths } from "./paths.ts";
-import type { Lasso, LassoSearchOptions, GraphPath } from "./paths.ts";
+import {
+  BfsPathFinder,
+  findShortLasso,
+  findShortestPath,
+  joinPaths,
+  type Lasso,
+  type LassoSearchOptions,
+  type GraphPath,
+} from "./paths.ts";
 
 interface AlwaysEventuallyOptions {
   /** The label bits of edges on which time passes. */

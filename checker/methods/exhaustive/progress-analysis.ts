@@ -13,31 +13,31 @@ import {
 import { assumesFairTimeouts, awaitsElectionMessage } from "../../../model/cluster/collisions.ts";
 import type { NetworkModel } from "../../../model/cluster/config.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
-import { nodeStateKey } from "../../../model/cluster/member.ts";
-import type { Member } from "../../../model/cluster/member.ts";
+import { nodeStateKey, type Member } from "../../../model/cluster/member.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { copyNode } from "../../../model/raft/update.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import type { StateGraph } from "../../explore/graph.ts";
-import { countEdgesWithLabel, findWorstCasePath } from "./worst-case.ts";
-import type { Exceptions, WorstCasePath } from "./worst-case.ts";
+import {
+  countEdgesWithLabel,
+  findWorstCasePath,
+  type Exceptions,
+  type WorstCasePath,
+} from "./worst-case.ts";
 import {
   checkAlwaysEventually,
   checkAlwaysReachable,
   checkEventuallyAlways,
   findStableStates,
+  type AlwaysEventuallyResult,
 } from "./liveness.ts";
-import type { AlwaysEventuallyResult } from "./liveness.ts";
 import { findSccs, unionOfEdgeLabels, unionOfLabelsByComponent } from "./scc.ts";
-import { emptyGraphPath, findShortestPath } from "./paths.ts";
-import type { Lasso, GraphPath } from "./paths.ts";
+import { emptyGraphPath, findShortestPath, type Lasso, type GraphPath } from "./paths.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
-import { completeEvidence } from "../../properties/evidence.ts";
-import type { Evidence } from "../../properties/evidence.ts";
-import { listBoundGaps, listSearchGaps } from "./search-gaps.ts";
-import type { ClusterSearchResult } from "./search-gaps.ts";
+import { completeEvidence, type Evidence } from "../../properties/evidence.ts";
+import { listBoundGaps, listSearchGaps, type ClusterSearchResult } from "./search-gaps.ts";
 
 /** The execution that demonstrates a finding: a finite path or a lasso. */
 export type WorstCasePathOrLasso =

@@ -9,8 +9,11 @@ import { withFixedTimeouts } from "./fixed-timeouts.ts";
 import { findStateOnFairCycle, flagStatesWithLeader } from "./progress-analysis.ts";
 import type { Budget } from "../../explore/budget.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
-import { exploreStateGraph, findInitialStateIndex } from "./finished-search.ts";
-import type { FinishedSearch } from "./finished-search.ts";
+import {
+  exploreStateGraph,
+  findInitialStateIndex,
+  type FinishedSearch,
+} from "./finished-search.ts";
 import { findLassos } from "./lasso-search.ts";
 import type { Finding } from "../method.ts";
 import { concretizePathTo } from "./progress-trace.ts";

@@ -3,8 +3,7 @@
 import { difference, partition, uniqWith } from "es-toolkit";
 
 import { assumesFairTimeouts, awaitsElectionMessage } from "../../../model/cluster/collisions.ts";
-import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import type { SearchConfig } from "../../../model/cluster/config.ts";
+import { overrideSearchConfig, type SearchConfig } from "../../../model/cluster/config.ts";
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -13,12 +12,13 @@ import { createCluster } from "../../../model/reductions/compose.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
-import { analyzeProgressProperties } from "./progress-analysis.ts";
-import type { ProgressFinding } from "./progress-analysis.ts";
-import { listSearchGaps } from "./search-gaps.ts";
-import type { ClusterSearchResult } from "./search-gaps.ts";
-import { BudgetSpentError } from "../../explore/budget.ts";
-import type { Budget, BreadthFirstStopReason } from "../../explore/budget.ts";
+import { analyzeProgressProperties, type ProgressFinding } from "./progress-analysis.ts";
+import { listSearchGaps, type ClusterSearchResult } from "./search-gaps.ts";
+import {
+  BudgetSpentError,
+  type Budget,
+  type BreadthFirstStopReason,
+} from "../../explore/budget.ts";
 import type { StepSelection } from "../../explore/system.ts";
 import {
   countsCollisions,
@@ -28,14 +28,23 @@ import {
 import {
   eventuallyCommitted,
   eventuallyStableLeader,
+  type ProgressProperty,
 } from "../../properties/progress-properties.ts";
-import type { ProgressProperty } from "../../properties/progress-properties.ts";
 import { orderDeliveries } from "./delivery-order.ts";
-import { exploreStateGraph, labelSearch, toMethodSearch } from "./finished-search.ts";
+import {
+  exploreStateGraph,
+  labelSearch,
+  toMethodSearch,
+  type FinishedSearch,
+} from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
-import type { FinishedSearch } from "./finished-search.ts";
-import { selectProperties } from "../method.ts";
-import type { Finding, Method, MethodOutcome, MethodSearch } from "../method.ts";
+import {
+  selectProperties,
+  type Finding,
+  type Method,
+  type MethodOutcome,
+  type MethodSearch,
+} from "../method.ts";
 import { continueWithFixedTimeouts } from "./progress-continuation.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { searchClientWrite } from "./progress-write.ts";

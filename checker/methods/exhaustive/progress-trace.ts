@@ -7,16 +7,18 @@ import { memoizeByObject } from "../../../model/memoize.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace, TraceClaim } from "../../../traces/format/documents.ts";
-import { recordTrace } from "../../../traces/format/record.ts";
-import type { ClusterStepWithOutputs, ModelClusterState } from "../../../traces/format/record.ts";
+import {
+  recordTrace,
+  type ClusterStepWithOutputs,
+  type ModelClusterState,
+} from "../../../traces/format/record.ts";
 import {
   concretizeGraphPath,
   createUnreducedStateMachine,
   listEnabledSteps,
+  type StatePathEdge,
 } from "./concretize.ts";
-import type { StatePathEdge } from "./concretize.ts";
-import { findShortestPath } from "./paths.ts";
-import type { GraphPath } from "./paths.ts";
+import { findShortestPath, type GraphPath } from "./paths.ts";
 import type { WorstCasePathOrLasso } from "./progress-analysis.ts";
 import { markDifferencesOnPath } from "../../variants/differences.ts";
 import { loadVariantSteps } from "../../variants/load.ts";

@@ -20,8 +20,12 @@ import { findStateOnFairCycle, flagStatesWhere } from "./progress-analysis.ts";
 import { listSearchGaps } from "./search-gaps.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { eventuallyCommitted } from "../../properties/progress-properties.ts";
-import { exploreStateGraph, findInitialStateIndex, toMethodSearch } from "./finished-search.ts";
-import type { FinishedSearch } from "./finished-search.ts";
+import {
+  exploreStateGraph,
+  findInitialStateIndex,
+  toMethodSearch,
+  type FinishedSearch,
+} from "./finished-search.ts";
 import type { Finding, MethodOutcome } from "../method.ts";
 import { concretizePathTo, recordProgressTrace } from "./progress-trace.ts";
 import { listTimeGaps } from "./time-gaps.ts";

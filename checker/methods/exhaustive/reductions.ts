@@ -7,8 +7,9 @@
 import {
   overrideSearchConfig,
   defaultMaxCampaignsWithoutNormalization,
+  type SearchConfigOverrides,
+  type SearchConfig,
 } from "../../../model/cluster/config.ts";
-import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 
 /** Enables the reductions that are sound for invariants of the same kind as `invariant`. */

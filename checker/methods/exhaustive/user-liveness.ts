@@ -10,11 +10,12 @@ import { createUnreducedStateMachine } from "./concretize.ts";
 import { analyzeGoal } from "./progress-analysis.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { repeatCycle, sampledCycleNote } from "../../properties/growing-cycle.ts";
-import { userLivenessViolationText } from "../../properties/user-property.ts";
-import type { UserLivenessProperty } from "../../properties/user-property.ts";
+import {
+  userLivenessViolationText,
+  type UserLivenessProperty,
+} from "../../properties/user-property.ts";
 import { exploreStateGraph, toMethodSearch } from "./finished-search.ts";
-import { selectProperties } from "../method.ts";
-import type { Finding, Method, MethodOutcome } from "../method.ts";
+import { selectProperties, type Finding, type Method, type MethodOutcome } from "../method.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { withoutStateSpaceReductions, withoutTermNormalization } from "./reductions.ts";

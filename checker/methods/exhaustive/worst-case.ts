@@ -4,10 +4,17 @@
  */
 
 import type { StateGraph } from "../../explore/graph.ts";
-import { findSccsCached, unionOfEdgeLabels } from "./scc.ts";
-import type { SccDecomposition } from "./scc.ts";
-import { BfsPathFinder, emptyGraphPath, findShortLasso, joinPaths } from "./paths.ts";
-import type { EdgeVisitor, Lasso, LassoSearchOptions, GraphPath } from "./paths.ts";
+import { findSccsCached, unionOfEdgeLabels, type SccDecomposition } from "./scc.ts";
+import {
+  BfsPathFinder,
+  emptyGraphPath,
+  findShortLasso,
+  joinPaths,
+  type EdgeVisitor,
+  type Lasso,
+  type LassoSearchOptions,
+  type GraphPath,
+} from "./paths.ts";
 
 /** Returns the weight of an edge, a non-negative integer. It is called a few times per edge. */
 export type EdgeWeights = (edge: number, source: number) => number;

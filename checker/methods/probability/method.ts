@@ -9,16 +9,12 @@ import { range, sumBy } from "es-toolkit";
 
 import type { RecoveryTimeEstimate } from "../../../traces/format/documents.ts";
 import { formatDuration, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
-import { BudgetSpentError } from "../../explore/budget.ts";
-import type { Budget } from "../../explore/budget.ts";
+import { BudgetSpentError, type Budget } from "../../explore/budget.ts";
 import type { RecoveryTimeProperty } from "../../properties/properties.ts";
 import { stopDescriptions } from "../exhaustive/search-gaps.ts";
-import { selectProperties } from "../method.ts";
-import type { Finding, Method, MethodSearch } from "../method.ts";
-import { computeLatencyRange, copyRun, Simulator } from "./simulator.ts";
-import type { Run } from "./simulator.ts";
-import { isRarelyReached, minBatches, summarizeBatches } from "./statistics.ts";
-import type { Sample } from "./statistics.ts";
+import { selectProperties, type Finding, type Method, type MethodSearch } from "../method.ts";
+import { computeLatencyRange, copyRun, Simulator, type Run } from "./simulator.ts";
+import { isRarelyReached, minBatches, summarizeBatches, type Sample } from "./statistics.ts";
 
 /** The larger number serves to tighten the upper bound of a chance that is too small to measure. */
 const [usualBatches, maxBatches] = [20, 40];

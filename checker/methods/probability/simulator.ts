@@ -9,15 +9,13 @@
 import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { listUncoveredFeatures } from "../../../model/cluster/features.ts";
-import { isLinkUp } from "../../../model/cluster/member.ts";
-import type { Member } from "../../../model/cluster/member.ts";
+import { isLinkUp, type Member } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import { withoutStateSpaceReductions } from "../exhaustive/reductions.ts";
 import { ProofFailure } from "../method.ts";
-import { StepGraph } from "./steps.ts";
-import type { LinkedState, Outcome } from "./steps.ts";
+import { StepGraph, type LinkedState, type Outcome } from "./steps.ts";
 
 /** A message takes a uniformly random time between these limits. */
 export type LatencyRange = readonly [minMs: number, maxMs: number];

@@ -5,8 +5,7 @@
 
 import { memoize } from "es-toolkit";
 
-import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
-import type { Member } from "../../../model/cluster/member.ts";
+import { messageKey, nodeStateKey, type Member } from "../../../model/cluster/member.ts";
 import type { RaftStepEffects } from "../../../model/cluster/member-transition.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";

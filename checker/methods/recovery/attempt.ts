@@ -1,7 +1,6 @@
 /** Runs one random attempt to recover from a state. A failure is only a suspicion; see trap.ts. */
 
-import { createMember } from "../../../model/cluster/member.ts";
-import type { Member } from "../../../model/cluster/member.ts";
+import { createMember, type Member } from "../../../model/cluster/member.ts";
 import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import type { Message } from "../../../model/raft/message.ts";
@@ -11,8 +10,8 @@ import {
   isRemovedLeader,
   mustRecover,
   recoveryGoals,
+  type RecoveryGoal,
 } from "../../properties/recovery.ts";
-import type { RecoveryGoal } from "../../properties/recovery.ts";
 import type { Dice } from "../sampling/dice.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../sampling/runner.ts";
 

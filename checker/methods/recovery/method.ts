@@ -13,18 +13,23 @@ import type { NodeState } from "../../../model/raft/node.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
-import { eventuallyRecovers, isCaughtUp } from "../../properties/recovery.ts";
-import type { RecoveryGoal, RecoveryProperty } from "../../properties/recovery.ts";
+import {
+  eventuallyRecovers,
+  isCaughtUp,
+  type RecoveryGoal,
+  type RecoveryProperty,
+} from "../../properties/recovery.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
-import { searchWithFastSteps } from "../../variants/step-call.ts";
-import type { ConcreteTimeoutStepFunction, VariantSteps } from "../../variants/step-call.ts";
+import {
+  searchWithFastSteps,
+  type ConcreteTimeoutStepFunction,
+  type VariantSteps,
+} from "../../variants/step-call.ts";
 import { stopDescriptions } from "../exhaustive/search-gaps.ts";
-import { selectProperties } from "../method.ts";
-import type { Method, MethodOutcome, Question } from "../method.ts";
+import { selectProperties, type Method, type MethodOutcome, type Question } from "../method.ts";
 import { Dice } from "../sampling/dice.ts";
 import { generateExecutions } from "../sampling/random.ts";
-import { ScheduleRunner } from "../sampling/runner.ts";
-import type { ScheduleAction, ScheduleStart } from "../sampling/runner.ts";
+import { ScheduleRunner, type ScheduleAction, type ScheduleStart } from "../sampling/runner.ts";
 import { shrinkSchedule } from "../sampling/shrink.ts";
 import { followSchedule } from "../sampling/trace.ts";
 import { listMembers, RecoveryAttempt } from "./attempt.ts";

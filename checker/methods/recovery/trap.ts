@@ -12,23 +12,26 @@ import { omit } from "es-toolkit";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { resolveSetupRules } from "../../../model/cluster/setup.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { resolveSetupRules, type ModelSetup } from "../../../model/cluster/setup.ts";
 import { drawOpenTimeout, stopFaults, withoutFaults } from "../../../model/cluster/stop-faults.ts";
 import { createCanonicalizer } from "../../../model/reductions/canonical.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import { recordTrace } from "../../../traces/format/record.ts";
-import type {
-  ClusterStepWithOutputs,
-  ModelClusterState,
-  RecordableClusterModel,
+import {
+  recordTrace,
+  type ClusterStepWithOutputs,
+  type ModelClusterState,
+  type RecordableClusterModel,
 } from "../../../traces/format/record.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { searchBreadthFirst } from "../../explore/bfs.ts";
 import { Search } from "../../explore/search.ts";
 import type { InvariantProperty } from "../../explore/system.ts";
-import { eventuallyRecovers, isGoalApplicable, mustRecover } from "../../properties/recovery.ts";
-import type { RecoveryGoal } from "../../properties/recovery.ts";
+import {
+  eventuallyRecovers,
+  isGoalApplicable,
+  mustRecover,
+  type RecoveryGoal,
+} from "../../properties/recovery.ts";
 import { TermNormalizationError } from "../../variants/normalization-audit.ts";
 import type { VariantSteps } from "../../variants/step-call.ts";
 import { createUnreducedStateMachine } from "../exhaustive/concretize.ts";

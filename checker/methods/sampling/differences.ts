@@ -13,8 +13,7 @@ import { findFirstLogConflict } from "../../properties/invariants.ts";
 import type { StepFunctionCall } from "../../variants/step-call.ts";
 import { listDifferences } from "../../variants/differences.ts";
 import type { Dice } from "./dice.ts";
-import { isRare } from "./random.ts";
-import type { Nemesis } from "./random.ts";
+import { isRare, type Nemesis } from "./random.ts";
 
 /** Returns the last index up to which the logs of two members agree. */
 function findLastCommonIndex({ log: a }: NodeState, { log: b }: NodeState): number {

@@ -4,8 +4,7 @@ import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import { searchWithFastSteps } from "../../variants/step-call.ts";
 import { stopDescriptions } from "../exhaustive/search-gaps.ts";
-import { selectProperties } from "../method.ts";
-import type { Finding, Method } from "../method.ts";
+import { selectProperties, type Finding, type Method } from "../method.ts";
 import { RandomSearch } from "./random-search.ts";
 
 /** The size of a search with the usual effort. */

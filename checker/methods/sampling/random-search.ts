@@ -15,21 +15,19 @@ import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { getCurrentCoverage } from "../../variants/coverage.ts";
 import { listDifferences } from "../../variants/differences.ts";
-import { VariantModuleContractError } from "../../variants/step-call.ts";
-import type {
-  ConcreteTimeoutStepFunction,
-  StepFunctionCall,
-  VariantSteps,
+import {
+  VariantModuleContractError,
+  type ConcreteTimeoutStepFunction,
+  type StepFunctionCall,
+  type VariantSteps,
 } from "../../variants/step-call.ts";
 import { Dice } from "./dice.ts";
 import { findMostCommitted, lacksCommittedEntry, SavedDifferences } from "./differences.ts";
 import { drawLength, isRare, isVote, Nemesis } from "./random.ts";
 import { ScheduleRunner } from "./runner.ts";
 import { shrinkCounterexample } from "./shrink.ts";
-import { drawStart } from "./starts.ts";
-import type { SamplingOptions } from "./starts.ts";
-import { recordCounterexamples } from "./trace.ts";
-import type { Counterexample } from "./trace.ts";
+import { drawStart, type SamplingOptions } from "./starts.ts";
+import { recordCounterexamples, type Counterexample } from "./trace.ts";
 
 export interface RandomSearchRequest extends SamplingOptions {
   readonly steps: VariantSteps;

@@ -13,19 +13,15 @@ import { countBy, remove } from "es-toolkit";
 
 import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
-import { noNode } from "../../../model/raft/ids.ts";
-import type { NodeId } from "../../../model/raft/ids.ts";
+import { noNode, type NodeId } from "../../../model/raft/ids.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { votersOf } from "../../../model/raft/membership.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
-import { quorumSize } from "../../../model/raft/node.ts";
-import type { NodeState, RaftLog } from "../../../model/raft/node.ts";
+import { quorumSize, type NodeState, type RaftLog } from "../../../model/raft/node.ts";
 import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
 import { Dice } from "./dice.ts";
-import { ScheduleRunner } from "./runner.ts";
-import type { Execution, ScheduleAction } from "./runner.ts";
-import { drawStart } from "./starts.ts";
-import type { SamplingOptions } from "./starts.ts";
+import { ScheduleRunner, type Execution, type ScheduleAction } from "./runner.ts";
+import { drawStart, type SamplingOptions } from "./starts.ts";
 
 /** The weights that each move can have in an execution. */
 const moveWeights = {

@@ -3,19 +3,26 @@
  * may delay, lose, duplicate and reorder every message. A removed member keeps running.
  */
 
-import { advanceClients } from "../../../model/cluster/environment.ts";
-import type { ReadLinearizabilityState } from "../../../model/cluster/environment.ts";
-import { createMember, toObservableMemberState } from "../../../model/cluster/member.ts";
-import type { Member, ObservableMemberState } from "../../../model/cluster/member.ts";
+import {
+  advanceClients,
+  type ReadLinearizabilityState,
+} from "../../../model/cluster/environment.ts";
+import {
+  createMember,
+  toObservableMemberState,
+  type Member,
+  type ObservableMemberState,
+} from "../../../model/cluster/member.ts";
 import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
 import { advanceReadLoop, createNextReadIndexRequest } from "../../../model/cluster/reads.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import { resolveSetupRules } from "../../../model/cluster/setup.ts";
+import { resolveSetupRules, type ModelSetup } from "../../../model/cluster/setup.ts";
 import { createInitialState } from "../../../model/cluster/initial-state.ts";
-import { noIndex, noNode, noTerm } from "../../../model/raft/ids.ts";
-import type { NodeId } from "../../../model/raft/ids.ts";
-import { withTimeoutDraws } from "../../../model/raft/inputs.ts";
-import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../model/raft/inputs.ts";
+import { noIndex, noNode, noTerm, type NodeId } from "../../../model/raft/ids.ts";
+import {
+  withTimeoutDraws,
+  type InputWithoutTimeoutDraws,
+  type RaftStepResult,
+} from "../../../model/raft/inputs.ts";
 import { compactNode, votersOf } from "../../../model/raft/membership.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { ConfChange, NodeState, RaftLog } from "../../../model/raft/node.ts";

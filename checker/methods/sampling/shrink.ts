@@ -3,12 +3,13 @@
 import { memoize, omit } from "es-toolkit";
 
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
-import { VariantModuleContractError } from "../../variants/step-call.ts";
+import {
+  VariantModuleContractError,
+  type ConcreteTimeoutStepFunction,
+} from "../../variants/step-call.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
-import { ScheduleRunner } from "./runner.ts";
-import type { Execution, ScheduleStart } from "./runner.ts";
+import { ScheduleRunner, type Execution, type ScheduleStart } from "./runner.ts";
 import type { Counterexample } from "./trace.ts";
 
 type Schedule = Omit<Counterexample, "property">;

@@ -1,7 +1,10 @@
 /** Draws the initial state of a random execution: its timers, terms, size, logs and membership. */
 
-import { defaultMemberIdentities } from "../../../model/cluster/scenarios.ts";
-import type { InitialMemberSpec, Scenario } from "../../../model/cluster/scenarios.ts";
+import {
+  defaultMemberIdentities,
+  type InitialMemberSpec,
+  type Scenario,
+} from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { VersionRules } from "../../../model/raft/rules.ts";
 import { listTermConstants } from "../../variants/load.ts";

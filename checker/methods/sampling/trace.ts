@@ -13,10 +13,10 @@ import type { Message } from "../../../model/raft/message.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import { recordTrace } from "../../../traces/format/record.ts";
-import type {
-  RecordableClusterModel,
-  ClusterStepWithOutputs,
+import {
+  recordTrace,
+  type RecordableClusterModel,
+  type ClusterStepWithOutputs,
 } from "../../../traces/format/record.ts";
 import {
   createUnreducedStateMachine,
@@ -31,8 +31,7 @@ import type {
 } from "../../variants/step-call.ts";
 import { markDifferences } from "../../variants/differences.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
-import { ScheduleRunner } from "./runner.ts";
-import type { ScheduleAction, ScheduleStart } from "./runner.ts";
+import { ScheduleRunner, type ScheduleAction, type ScheduleStart } from "./runner.ts";
 
 /** A schedule that ends with the violation of an invariant. */
 export interface Counterexample {

@@ -22,8 +22,7 @@ import { difference, memoize, omit } from "es-toolkit";
 
 import { UsageError } from "../../usage-error.ts";
 import { hashSourceTexts } from "../compile.ts";
-import { listIgnoredLines } from "../instrument.ts";
-import type { ModuleStatement } from "../instrument.ts";
+import { listIgnoredLines, type ModuleStatement } from "../instrument.ts";
 
 const modulePath = "go.etcd.io/raft/v3";
 /** Stands for the directory of the release in the locations of removed statements. */

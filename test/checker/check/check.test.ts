@@ -5,8 +5,7 @@ import test from "node:test";
 import { setImmediate } from "node:timers/promises";
 
 import { answerQuestion } from "../../../checker/check/answer.ts";
-import { check } from "../../../checker/check/check.ts";
-import type { QuestionRunner } from "../../../checker/check/check.ts";
+import { check, type QuestionRunner } from "../../../checker/check/check.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";

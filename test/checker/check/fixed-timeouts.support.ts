@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { replay } from "../../../checker/api.ts";
-import type { ModelConfig } from "../../../checker/api.ts";
+import { replay, type ModelConfig } from "../../../checker/api.ts";
 import { check } from "../../support/api.ts";
 
 export async function assertReplayableLasso(

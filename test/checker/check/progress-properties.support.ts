@@ -3,8 +3,12 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { replay } from "../../../checker/api.ts";
-import type { ModelConfig, UserProperty, VariantModule } from "../../../checker/api.ts";
+import {
+  replay,
+  type ModelConfig,
+  type UserProperty,
+  type VariantModule,
+} from "../../../checker/api.ts";
 import { check } from "../../support/api.ts";
 
 export const healthy = {

@@ -3,8 +3,12 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { replay } from "../../../checker/api.ts";
-import type { ModelConfig, UserProperty, VariantModule } from "../../../checker/api.ts";
+import {
+  replay,
+  type ModelConfig,
+  type UserProperty,
+  type VariantModule,
+} from "../../../checker/api.ts";
 import { explainUnfairTimeouts } from "../../../checker/check/fair-timeouts.ts";
 import { buildModel, resolveVariant } from "../../../checker/check/options/setup.ts";
 import { loadVariantModuleObject } from "../../../checker/variants/load.ts";

@@ -6,8 +6,7 @@ import type { TestContext } from "node:test";
 
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { readIncidentCorpus } from "../../tools/incidents/recording.ts";
-import type { RecordedLogFile } from "../../tools/incidents/recording.ts";
+import { readIncidentCorpus, type RecordedLogFile } from "../../tools/incidents/recording.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 

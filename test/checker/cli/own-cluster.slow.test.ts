@@ -5,8 +5,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
-import { exportTrace, replay } from "../../../checker/api.ts";
-import type { ScenarioFile, UserProperty } from "../../../checker/api.ts";
+import { exportTrace, replay, type ScenarioFile, type UserProperty } from "../../../checker/api.ts";
 import { resolveModelOptions, resolveScenario } from "../../../checker/check/options/setup.ts";
 import { check } from "../../support/api.ts";
 import { repositoryRoot } from "../../support/repository.ts";

@@ -5,8 +5,7 @@ import test from "node:test";
 
 import { omit } from "es-toolkit";
 
-import { buildModelSetup } from "../../support/model.ts";
-import type { ModelSetupOptions } from "../../support/model.ts";
+import { buildModelSetup, type ModelSetupOptions } from "../../support/model.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";

@@ -7,8 +7,8 @@ import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import {
   parseElectionBenchmarkBounds,
   electionBenchmarkReferenceCounts,
+  type ElectionBenchmarkName,
 } from "./toys/rejoin-t-counts.ts";
-import type { ElectionBenchmarkName } from "./toys/rejoin-t-counts.ts";
 import { createElectionBenchmarkSystem } from "./toys/rejoin-t.ts";
 
 export function testReferenceCounts(instances: readonly ElectionBenchmarkName[]): void {

@@ -6,8 +6,8 @@ import {
   listCanonicalForms,
   computeSuccessors,
   applyTransition,
+  type StateSuccessors,
 } from "../../../checker/explore/successors.ts";
-import type { StateSuccessors } from "../../../checker/explore/successors.ts";
 import type { GlobalState, Transition, TransitionSystem } from "../../../checker/explore/system.ts";
 
 /**

@@ -1,15 +1,18 @@
 /** Shared by random-systems.test.ts and random-systems.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
-import type { TestContext } from "node:test";
+import test, { type TestContext } from "node:test";
 
 import fc from "fast-check";
 
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
-import { globalStateKey, runNaiveSearch, computeReducedSuccessors } from "./naive-search.ts";
-import type { NaiveSearchResult } from "./naive-search.ts";
+import {
+  globalStateKey,
+  runNaiveSearch,
+  computeReducedSuccessors,
+  type NaiveSearchResult,
+} from "./naive-search.ts";
 import type { InvariantProperty, GlobalState } from "../../../checker/explore/system.ts";
 import { pickSearchCounts, listOutgoingEdges, exploreWithTestDefaults } from "./search-helpers.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
@@ -18,8 +21,9 @@ import {
   arbitrarySystemTables,
   withAmbiguousCanonicalForm,
   limitStepsToOneUpdatePerProcess,
+  type RandomTransitionSystem,
+  type RandomSystemTables,
 } from "./toys/random-system.ts";
-import type { RandomTransitionSystem, RandomSystemTables } from "./toys/random-system.ts";
 
 type State = RandomTransitionSystem["initial"][number];
 

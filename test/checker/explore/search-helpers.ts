@@ -1,10 +1,12 @@
 /** Helpers for tests that run the explorer. */
 
-import type { StateSpaceSearchOptions, SearchResult } from "../../../checker/explore/explore.ts";
+import {
+  exploreStateSpace,
+  type StateSpaceSearchOptions,
+  type SearchResult,
+} from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
-import type { BudgetOptions } from "../../../checker/explore/budget.ts";
-import { exploreStateSpace } from "../../../checker/explore/explore.ts";
+import { Budget, type BudgetOptions } from "../../../checker/explore/budget.ts";
 import type { StateObserver, TransitionSystem } from "../../../checker/explore/system.ts";
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";

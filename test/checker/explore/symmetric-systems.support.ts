@@ -1,14 +1,12 @@
 /** Shared by symmetric-systems.test.ts and symmetric-systems.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
-import type { TestContext } from "node:test";
+import test, { type TestContext } from "node:test";
 
 import fc from "fast-check";
 
 import { applyRelabeling } from "../../../checker/explore/successors.ts";
-import { runNaiveSearch } from "./naive-search.ts";
-import { globalStateKey } from "./naive-search.ts";
+import { runNaiveSearch, globalStateKey } from "./naive-search.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import {
@@ -16,8 +14,9 @@ import {
   createPermutationRelabeling,
   createSymmetricSystem,
   arbitrarySymmetricSystemTables,
+  type SymmetricTransitionSystem,
+  type SymmetricSystemTables,
 } from "./toys/symmetric-system.ts";
-import type { SymmetricTransitionSystem, SymmetricSystemTables } from "./toys/symmetric-system.ts";
 
 type State = SymmetricTransitionSystem["initial"][number];
 

@@ -9,8 +9,7 @@ import test from "node:test";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
-import { createSymmetricSystem } from "./toys/symmetric-system.ts";
-import type { SymmetricTransitionSystem } from "./toys/symmetric-system.ts";
+import { createSymmetricSystem, type SymmetricTransitionSystem } from "./toys/symmetric-system.ts";
 import { forRandomTables, testSymmetricSystems } from "./symmetric-systems.support.ts";
 
 /**

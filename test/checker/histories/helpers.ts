@@ -3,11 +3,12 @@
 import { Budget } from "../../../checker/explore/budget.ts";
 import { variantsAndMutants } from "../../../checker/check/options/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
-import type { VariantValidation } from "../../../checker/histories/conformance/validate.ts";
+import {
+  validateHistory,
+  type VariantValidation,
+} from "../../../checker/histories/conformance/validate.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
-import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import { validateHistory } from "../../../checker/histories/conformance/validate.ts";
-import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
+import { readHistoryFromFiles, type LogSource } from "../../../traces/logs/ingest/read-files.ts";
 
 export function getVariantByName(name: string): RaftVariant {
   const found = variantsAndMutants.find((variant) => variant.name === name);

@@ -9,11 +9,11 @@ import test from "node:test";
 import fc from "fast-check";
 
 import * as invariants from "../../../checker/properties/invariants.ts";
-import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import {
   findFirstLogConflict,
   lastEntryIndexOfLog,
   findLogOverlap,
+  type ClusterInvariant,
 } from "../../../checker/properties/invariants.ts";
 import {
   propertyCatalog,

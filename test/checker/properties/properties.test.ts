@@ -18,8 +18,8 @@ import {
   stateMachineSafetyInvariant,
   termMonotonicInvariant,
   voteOncePerTermInvariant,
+  type ClusterInvariant,
 } from "../../../checker/properties/invariants.ts";
-import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import {
   propertyCatalog,
   selectDefaultPropertyNames,
@@ -40,8 +40,9 @@ import {
   buildMembers,
   buildMemberBrokenLinkFields,
   buildNodeMembershipFields,
+  type FixtureOverrides,
+  type MemberFixtureOverrides,
 } from "../../support/builders.ts";
-import type { FixtureOverrides, MemberFixtureOverrides } from "../../support/builders.ts";
 
 const leader = buildLeader();
 const observe = (

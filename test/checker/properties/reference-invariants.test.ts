@@ -11,8 +11,7 @@ import { buildModelSetup } from "../../support/model.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
-import { testOnRandomWalks } from "./reference-invariants.support.ts";
-import type { State } from "./reference-invariants.support.ts";
+import { testOnRandomWalks, type State } from "./reference-invariants.support.ts";
 
 testOnRandomWalks(8);
 

@@ -6,8 +6,9 @@ import {
   adaptUserInvariant,
   isUserProperty,
   withFullStateObservation,
+  type MemberView,
+  type StateView,
 } from "../../../checker/properties/user-property.ts";
-import type { MemberView, StateView } from "../../../checker/properties/user-property.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { toObservableMemberState } from "../../../model/cluster/member.ts";

@@ -10,8 +10,7 @@ import {
 } from "../../../checker/check/expectations.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
-import { safetyProperties } from "../../../checker/properties/properties.ts";
-import type { Property } from "../../../checker/properties/properties.ts";
+import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
 import { checkSmall, writeModule } from "./coverage.support.ts";
 
 test("a check is vacuous if the module changed only its own state and its log", async () => {

@@ -12,8 +12,8 @@ import {
   send,
   step,
   stepDown,
+  type VariantNode,
 } from "../../../checker/api.ts";
-import type { VariantNode } from "../../../checker/api.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { check } from "../../support/api.ts";

@@ -12,14 +12,13 @@ import { describeAssumptions } from "../../../checker/check/assumptions.ts";
 import { check } from "../../../checker/check/check.ts";
 import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import type { Question } from "../../../checker/methods/method.ts";
-import type { Property } from "../../../checker/properties/properties.ts";
+import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
 import { randomSearch } from "../../../checker/methods/sampling/method.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
-import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 
 const findCase = (path: string): string => fileURLToPath(new URL(`cases/${path}`, import.meta.url));

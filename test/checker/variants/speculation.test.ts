@@ -7,15 +7,16 @@ import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import type { Question } from "../../../checker/methods/method.ts";
 import { RandomSearch } from "../../../checker/methods/sampling/random-search.ts";
-import { safetyProperties } from "../../../checker/properties/properties.ts";
-import type { Property } from "../../../checker/properties/properties.ts";
-import { createSpeculation } from "../../../checker/variants/etcd-library/speculation.ts";
-import type { BatchStepFunction } from "../../../checker/variants/etcd-library/speculation.ts";
+import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
+import {
+  createSpeculation,
+  type BatchStepFunction,
+} from "../../../checker/variants/etcd-library/speculation.ts";
 import { isPlainDataEqual } from "../../../checker/variants/plain-data.ts";
-import { searchWithFastSteps } from "../../../checker/variants/step-call.ts";
-import type {
-  ConcreteTimeoutStepFunction,
-  VariantSteps,
+import {
+  searchWithFastSteps,
+  type ConcreteTimeoutStepFunction,
+  type VariantSteps,
 } from "../../../checker/variants/step-call.ts";
 import { stepNodeUnfrozen as base } from "../../../model/raft/step.ts";
 

@@ -5,12 +5,10 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { spawn, spawnSync } from "node:child_process";
-import type { ChildProcess } from "node:child_process";
+import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 
-import { createNamespaceNetwork } from "../../tools/drill/netns.ts";
-import type { NamespaceNetwork } from "../../tools/drill/netns.ts";
+import { createNamespaceNetwork, type NamespaceNetwork } from "../../tools/drill/netns.ts";
 
 const port = 2380;
 

@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { inspectEtcdBinary } from "../../tools/drill/cluster.ts";
-import type { EtcdServerSettings } from "../../tools/drill/cluster.ts";
+import { inspectEtcdBinary, type EtcdServerSettings } from "../../tools/drill/cluster.ts";
 import { compareRejoinsWithModel } from "../../tools/drill/compare.ts";
 import { measureRejoins } from "../../tools/drill/rejoin.ts";
 import { attemptStaleRead } from "../../tools/drill/stale-read.ts";

@@ -20,8 +20,8 @@ import {
   buildNodeMembershipFields,
   buildPeerProgress,
   buildRules,
+  type Unbranded,
 } from "../../support/builders.ts";
-import type { Unbranded } from "../../support/builders.ts";
 
 const deliver = (...message: Parameters<typeof buildMessage>) =>
   ({ kind: "deliver", message: buildMessage(...message) }) as const;

@@ -9,8 +9,14 @@ import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
 
 import { renderTracePage } from "../../../traces/render/html/page.tsx";
-import { closeBrowser, openHtmlInBrowser, waitForText, readSelectedStep } from "./browser.ts";
-import type { BrowserPageOptions, MonitoredBrowserPage } from "./browser.ts";
+import {
+  closeBrowser,
+  openHtmlInBrowser,
+  waitForText,
+  readSelectedStep,
+  type BrowserPageOptions,
+  type MonitoredBrowserPage,
+} from "./browser.ts";
 import {
   injectMarkupIntoTrace,
   scriptInjectionPayload,

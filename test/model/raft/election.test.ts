@@ -8,11 +8,13 @@ import {
   createTimeoutWithLowerBound,
 } from "../../../model/raft/election.ts";
 import type { NodeInput } from "../../../model/raft/inputs.ts";
-import { messageTypes } from "../../../model/raft/message.ts";
-import type { MessageType } from "../../../model/raft/message.ts";
+import { messageTypes, type MessageType } from "../../../model/raft/message.ts";
 import type { NodeState, Role } from "../../../model/raft/node.ts";
-import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
-import type { RaftRules } from "../../../model/raft/rules.ts";
+import {
+  optionalRuleDefinitions,
+  requiredRuleDefinitions,
+  type RaftRules,
+} from "../../../model/raft/rules.ts";
 import { stepNode, stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
@@ -23,8 +25,8 @@ import {
   buildPeerProgress,
   buildRules,
   buildNodeMembershipFields,
+  type FixtureOverrides,
 } from "../../support/builders.ts";
-import type { FixtureOverrides } from "../../support/builders.ts";
 import { applyInputToNode, deliverToNode, tickOnce } from "./inputs.ts";
 
 const expiring = { electionElapsed: 4 };

@@ -5,8 +5,13 @@ import type { Message, MessageType } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { stepNode } from "../../../model/raft/step.ts";
-import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
-import type { FixtureOverrides, Unbranded } from "../../support/builders.ts";
+import {
+  buildMessage,
+  buildNode,
+  buildRules,
+  type FixtureOverrides,
+  type Unbranded,
+} from "../../support/builders.ts";
 
 /**
  * Applies an input to a node and returns the step result, with an extra field, `logged`, that lists

@@ -22,8 +22,8 @@ import {
   buildPeerProgress,
   buildRules,
   buildNodeMembershipFields,
+  type FixtureOverrides,
 } from "../../support/builders.ts";
-import type { FixtureOverrides } from "../../support/builders.ts";
 import { applyInputToNode, deliverToNode, tickOnce } from "./inputs.ts";
 
 const leader = buildLeader();

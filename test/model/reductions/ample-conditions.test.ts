@@ -12,11 +12,9 @@ import type { Member } from "../../../model/cluster/member.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { noNode, noTerm, asTerm } from "../../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
-import type { Message, MessageType } from "../../../model/raft/message.ts";
-import { createMessage } from "../../../model/raft/message.ts";
+import { createMessage, type Message, type MessageType } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import { isAmpleDelivery } from "../../../model/reductions/partial-order.ts";
-import type { AmpleConditions } from "../../../model/reductions/partial-order.ts";
+import { isAmpleDelivery, type AmpleConditions } from "../../../model/reductions/partial-order.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { testAmpleConditions } from "./ample-conditions.support.ts";
 

@@ -5,8 +5,10 @@ import test from "node:test";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createInitialEnvironment } from "../../../model/cluster/environment.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
-import { createCanonicalizer } from "../../../model/reductions/canonical.ts";
-import type { CanonicalizerOptions } from "../../../model/reductions/canonical.ts";
+import {
+  createCanonicalizer,
+  type CanonicalizerOptions,
+} from "../../../model/reductions/canonical.ts";
 import { assertFieldsEqual } from "../../support/assertions.ts";
 import {
   buildSearchConfig,
@@ -16,8 +18,8 @@ import {
   buildMembers,
   buildPeerProgress,
   buildInFlightMessage,
+  type MemberFixtureOverrides,
 } from "../../support/builders.ts";
-import type { MemberFixtureOverrides } from "../../support/builders.ts";
 
 /**
  * The fixed length that the canonicalizer gives to every large gap between two log indexes. The

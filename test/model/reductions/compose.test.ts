@@ -8,8 +8,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { stepWithoutOutput } from "../../../model/raft/inputs.ts";
-import type { RaftStepResult } from "../../../model/raft/inputs.ts";
+import { stepWithoutOutput, type RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { createDeadMessageFilter } from "../../../model/reductions/dead-messages.ts";
@@ -25,8 +24,9 @@ import {
   buildScenario,
   buildInFlightMessage,
   buildFixtureSetup,
+  type MemberFixtureOverrides,
+  type ScenarioFixtureOverrides,
 } from "../../support/builders.ts";
-import type { MemberFixtureOverrides, ScenarioFixtureOverrides } from "../../support/builders.ts";
 
 const buildCluster = (...args: Parameters<typeof buildFixtureSetup>) =>
   createCluster(buildFixtureSetup(...args));

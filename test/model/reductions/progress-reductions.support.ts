@@ -5,8 +5,7 @@ import test from "node:test";
 
 import { findStableStates } from "../../../checker/methods/exhaustive/liveness.ts";
 import { buildModelSetup } from "../../support/model.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import { resolveSetupRules } from "../../../model/cluster/setup.ts";
+import { resolveSetupRules, type ModelSetup } from "../../../model/cluster/setup.ts";
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";

@@ -3,8 +3,7 @@
  * each reduction disabled in turn and, if it has three members, with no reductions.
  */
 
-import { buildModelSetup } from "../../support/model.ts";
-import type { ModelSetupOptions } from "../../support/model.ts";
+import { buildModelSetup, type ModelSetupOptions } from "../../support/model.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { SearchConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";

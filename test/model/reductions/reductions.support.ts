@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { buildModelSetup } from "../../support/model.ts";
-import type { ModelSetupOptions } from "../../support/model.ts";
+import { buildModelSetup, type ModelSetupOptions } from "../../support/model.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import {

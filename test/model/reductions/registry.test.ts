@@ -10,17 +10,23 @@ import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import { budgetDefinitions } from "../../../model/cluster/budgets.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
-import { isReductionApplicable, mayTermsDiverge } from "../../../model/reductions/applicability.ts";
-import type { SoundnessArgumentName } from "../../../model/reductions/applicability.ts";
+import {
+  isReductionApplicable,
+  mayTermsDiverge,
+  type SoundnessArgumentName,
+} from "../../../model/reductions/applicability.ts";
 import {
   reductionRegistry,
   reductionSwitches,
   selectReductions,
+  type ReductionName,
 } from "../../../model/reductions/registry.ts";
-import type { ReductionName } from "../../../model/reductions/registry.ts";
 import { assertAcceptsAndRejects } from "../../support/assertions.ts";
-import { buildFixtureSetup, buildScenario } from "../../support/builders.ts";
-import type { ScenarioFixtureOverrides } from "../../support/builders.ts";
+import {
+  buildFixtureSetup,
+  buildScenario,
+  type ScenarioFixtureOverrides,
+} from "../../support/builders.ts";
 
 const allArguments: SoundnessArgumentName[] = [
   "renumbering",

@@ -11,8 +11,8 @@ import {
   createTermIndexSignatureFunction,
   emptyTermIndexSignature,
   serializeTermIndexSignature,
+  type TermIndexSignature,
 } from "../../../model/reductions/renumbering.ts";
-import type { TermIndexSignature } from "../../../model/reductions/renumbering.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
   buildLeader,
@@ -20,8 +20,8 @@ import {
   buildMember,
   buildNode,
   buildInFlightMessage,
+  type MemberFixtureOverrides,
 } from "../../support/builders.ts";
-import type { MemberFixtureOverrides } from "../../support/builders.ts";
 
 /**
  * The fixed distance that renumbering puts between two successive indexes that were not adjacent

@@ -16,8 +16,9 @@ import {
   buildPeerProgress,
   buildRules,
   buildInFlightMessage,
+  type FixtureOverrides,
+  type MemberFixtureOverrides,
 } from "../../support/builders.ts";
-import type { FixtureOverrides, MemberFixtureOverrides } from "../../support/builders.ts";
 
 const createReduction = (
   config: SearchConfigOverrides = {},

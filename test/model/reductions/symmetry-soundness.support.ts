@@ -17,8 +17,7 @@ import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { permuteEnvironment } from "../../../model/cluster/environment.ts";
-import { defaultSearchConfig } from "../../../model/cluster/config.ts";
-import type { SearchConfig } from "../../../model/cluster/config.ts";
+import { defaultSearchConfig, type SearchConfig } from "../../../model/cluster/config.ts";
 import {
   computeSymmetryClasses,
   listSymmetryPermutations,

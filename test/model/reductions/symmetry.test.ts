@@ -9,9 +9,9 @@ import {
   computeSymmetryClasses,
   findSortingPermutation,
   listSymmetryPermutations,
+  type MemberSortKey,
 } from "../../../model/reductions/symmetry.ts";
 import { createMemberRelabeler } from "../../../model/reductions/relabel.ts";
-import type { MemberSortKey } from "../../../model/reductions/symmetry.ts";
 import { assertFieldsEqual } from "../../support/assertions.ts";
 import {
   buildSearchConfig,
@@ -20,8 +20,9 @@ import {
   buildPeerProgress,
   buildScenario,
   buildInFlightMessage,
+  type MemberFixtureOverrides,
+  type ScenarioFixtureOverrides,
 } from "../../support/builders.ts";
-import type { MemberFixtureOverrides, ScenarioFixtureOverrides } from "../../support/builders.ts";
 
 test("members are interchangeable unless the scenario distinguishes them", () => {
   const classify = (fields: ScenarioFixtureOverrides) =>

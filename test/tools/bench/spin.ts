@@ -18,8 +18,8 @@ import {
   parseElectionBenchmarkBounds,
   electionBenchmarkReferenceCounts,
   electionBenchmarkNames,
+  type ElectionBenchmarkName,
 } from "../../checker/explore/toys/rejoin-t-counts.ts";
-import type { ElectionBenchmarkName } from "../../checker/explore/toys/rejoin-t-counts.ts";
 import { createElectionBenchmarkSystem } from "../../checker/explore/toys/rejoin-t.ts";
 import { formatUsage, usageReporter } from "./usage.ts";
 

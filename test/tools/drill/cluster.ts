@@ -16,8 +16,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ParsedRaftLine } from "../../../traces/format/raft-lines.ts";
 import { extractLogMessages } from "../../../traces/logs/ingest/extract-message.ts";
 import { parseLogLineMetadata } from "../../../traces/logs/ingest/origin.ts";
-import { createSelfCleaningDirectory, spawnServerWithWatchdog } from "./processes.ts";
-import type { ServerProcess } from "./processes.ts";
+import {
+  createSelfCleaningDirectory,
+  spawnServerWithWatchdog,
+  type ServerProcess,
+} from "./processes.ts";
 
 /** The names of the three members, which are the same as in the model's built-in scenarios. */
 export const memberNames = ["mn-0", "mn-1", "sn-2"] as const;

@@ -8,8 +8,7 @@ import fc from "fast-check";
 
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { compareRuns, predictRecoveryTicks } from "./compare.ts";
-import { runKsTest } from "./ks-test.ts";
-import type { TickDistribution } from "./ks-test.ts";
+import { runKsTest, type TickDistribution } from "./ks-test.ts";
 import type { RejoinRun } from "./rejoin.ts";
 
 const tickMs = 100;

@@ -9,10 +9,8 @@ import { buildModelSetup } from "../../support/model.ts";
 import { selectVariantForEtcdVersion } from "../../../traces/logs/history/versions.ts";
 import type { LogValidationReport } from "../../../traces/format/documents.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
-import { memberNames } from "./cluster.ts";
-import type { EtcdServerSettings } from "./cluster.ts";
-import { runKsTest } from "./ks-test.ts";
-import type { TickDistribution } from "./ks-test.ts";
+import { memberNames, type EtcdServerSettings } from "./cluster.ts";
+import { runKsTest, type TickDistribution } from "./ks-test.ts";
 import type { RejoinBatch, RejoinRun } from "./rejoin.ts";
 
 interface Comparison {

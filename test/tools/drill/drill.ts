@@ -10,8 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 
-import { inspectEtcdBinary, isOlderThanEtcd34 } from "./cluster.ts";
-import type { EtcdServerSettings } from "./cluster.ts";
+import { inspectEtcdBinary, isOlderThanEtcd34, type EtcdServerSettings } from "./cluster.ts";
 import { compareRejoinsWithModel } from "./compare.ts";
 import { measureRejoins } from "./rejoin.ts";
 import { attemptStaleRead } from "./stale-read.ts";

@@ -7,8 +7,7 @@
  * namespace outlives the current process.
  */
 
-import { execFile, spawn } from "node:child_process";
-import type { ChildProcess } from "node:child_process";
+import { execFile, spawn, type ChildProcess } from "node:child_process";
 
 export interface NamespaceNetwork {
   readonly addressOf: (member: string) => string;

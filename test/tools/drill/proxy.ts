@@ -6,8 +6,7 @@
  */
 
 import { once } from "node:events";
-import { connect, createServer } from "node:net";
-import type { AddressInfo, Socket } from "node:net";
+import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 
 /**
  * Receives the bytes that the proxied member streams to the peer with the hexadecimal ID `toId`. It

@@ -10,10 +10,14 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { ParsedRaftLine } from "../../../traces/format/raft-lines.ts";
-import { EtcdCluster, memberNames } from "./cluster.ts";
-import type { EtcdServerSettings, MemberName, ObservedLine } from "./cluster.ts";
-import { createNamespaceNetwork } from "./netns.ts";
-import type { NamespaceNetwork } from "./netns.ts";
+import {
+  EtcdCluster,
+  memberNames,
+  type EtcdServerSettings,
+  type MemberName,
+  type ObservedLine,
+} from "./cluster.ts";
+import { createNamespaceNetwork, type NamespaceNetwork } from "./netns.ts";
 
 /** What happened after a member rejoined. */
 export interface RejoinRun {

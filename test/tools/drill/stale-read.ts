@@ -9,10 +9,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { validateHistories } from "../../../checker/api.ts";
 import { loggingMemberIdOf } from "../../../traces/format/raft-lines.ts";
-import { EtcdCluster, memberNames, peerSocketName } from "./cluster.ts";
-import type { EtcdServerSettings, MemberName, ObservedLine } from "./cluster.ts";
-import { startPeerProxy } from "./proxy.ts";
-import type { PeerProxy } from "./proxy.ts";
+import {
+  EtcdCluster,
+  memberNames,
+  peerSocketName,
+  type EtcdServerSettings,
+  type MemberName,
+  type ObservedLine,
+} from "./cluster.ts";
+import { startPeerProxy, type PeerProxy } from "./proxy.ts";
 
 /**
  * How long to wait so that etcd retries the ReadIndex request exactly once (see

@@ -8,8 +8,7 @@ import test from "node:test";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { spawnQuorate, pollUntil } from "../../checker/cli/sweep/processes.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
-import { testAtomicWrites } from "./faults.support.ts";
-import type { ProcessResult } from "./faults.support.ts";
+import { testAtomicWrites, type ProcessResult } from "./faults.support.ts";
 
 /**
  * The arguments of a check of two variants. The first variant fails quickly and writes a trace, and

@@ -13,8 +13,7 @@ import { repositoryRoot } from "../../support/repository.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { bundledCliCommand } from "../../checker/cli/sweep/processes.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
-import { testAtomicWrites } from "./faults.support.ts";
-import type { ProcessResult } from "./faults.support.ts";
+import { testAtomicWrites, type ProcessResult } from "./faults.support.ts";
 
 const shellQuote = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
 

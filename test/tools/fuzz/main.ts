@@ -5,15 +5,13 @@
  * use `--seed 7 --case 4711`.
  */
 
-import { fork } from "node:child_process";
-import type { ChildProcess } from "node:child_process";
+import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { createFuzzRootDirectory, runFuzzCase } from "./run.ts";
-import type { FuzzFailure } from "./run.ts";
+import { createFuzzRootDirectory, runFuzzCase, type FuzzFailure } from "./run.ts";
 
 interface Shard {
   readonly seed: number;

@@ -4,10 +4,8 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { createSeededRandom } from "../../support/random-walks.ts";
-import type { SeededRandom } from "../../support/random-walks.ts";
-import { fuzzTargets } from "./targets.ts";
-import type { FuzzTargetName } from "./targets.ts";
+import { createSeededRandom, type SeededRandom } from "../../support/random-walks.ts";
+import { fuzzTargets, type FuzzTargetName } from "./targets.ts";
 
 export interface FuzzFailure {
   readonly number: number;

@@ -5,17 +5,18 @@
 
 import { randomUUID } from "node:crypto";
 import { mkdirSync } from "node:fs";
-import { request } from "node:http";
-import type { IncomingMessage } from "node:http";
+import { request, type IncomingMessage } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text as readText } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { createNamespaceNetwork } from "../drill/netns.ts";
-import type { NamespaceNetwork } from "../drill/netns.ts";
-import { createSelfCleaningDirectory, spawnServerWithWatchdog } from "../drill/processes.ts";
-import type { ServerProcess } from "../drill/processes.ts";
+import { createNamespaceNetwork, type NamespaceNetwork } from "../drill/netns.ts";
+import {
+  createSelfCleaningDirectory,
+  spawnServerWithWatchdog,
+  type ServerProcess,
+} from "../drill/processes.ts";
 import { findInstalledEtcd } from "../../support/programs.ts";
 import type { RecordedLogFile } from "./recording.ts";
 import type { FaultInjectionSchedule } from "./schedule.ts";

@@ -8,11 +8,14 @@ import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import type { LogFindings } from "../../../traces/format/incident.ts";
 import type { TransformedIncidentLogs } from "./collections.ts";
-import { listMeasuredOutages } from "./recording.ts";
-import type { WallClockInterval, IncidentRecording, IncidentGroundTruth } from "./recording.ts";
+import {
+  listMeasuredOutages,
+  type WallClockInterval,
+  type IncidentRecording,
+  type IncidentGroundTruth,
+} from "./recording.ts";
 import { findFalseStatements, resolveMemberName } from "./score.ts";
-import { joinIntoLog, splitIntoTimedLines } from "./timed-lines.ts";
-import type { TimedLine } from "./timed-lines.ts";
+import { joinIntoLog, splitIntoTimedLines, type TimedLine } from "./timed-lines.ts";
 
 /**
  * Yields 8 excerpts that apply the same filter to every log, and 5 more excerpts for each member.

@@ -5,15 +5,20 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { startWriteAvailabilityProbe } from "./client.ts";
-import type { WriteAvailabilityProbe } from "./client.ts";
-import { UnreliableRecordingError, createRealServerCluster, pollUntilReady } from "./cluster.ts";
-import type { RealServerCluster } from "./cluster.ts";
-import { createEtcdDriver } from "./operations.ts";
-import type { RealServerOperations } from "./operations.ts";
+import { startWriteAvailabilityProbe, type WriteAvailabilityProbe } from "./client.ts";
+import {
+  UnreliableRecordingError,
+  createRealServerCluster,
+  pollUntilReady,
+  type RealServerCluster,
+} from "./cluster.ts";
+import { createEtcdDriver, type RealServerOperations } from "./operations.ts";
 import type { InjectedFault, IncidentRecording } from "./recording.ts";
-import { createSeededPicker } from "./schedule.ts";
-import type { ScheduledFault, FaultInjectionSchedule } from "./schedule.ts";
+import {
+  createSeededPicker,
+  type ScheduledFault,
+  type FaultInjectionSchedule,
+} from "./schedule.ts";
 
 /** A cluster has settled when one leader has served for this many election timeouts. */
 const stableTimeouts = 6;

@@ -9,8 +9,12 @@ import { collectLogFindings } from "../../../checker/histories/incident/findings
 import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import type { LogFindings, LoggedDowntime, LoggedOutage } from "../../../traces/format/incident.ts";
-import { listMeasuredOutages } from "./recording.ts";
-import type { IncidentGroundTruth, InjectedFault, RecordedLogFile } from "./recording.ts";
+import {
+  listMeasuredOutages,
+  type IncidentGroundTruth,
+  type InjectedFault,
+  type RecordedLogFile,
+} from "./recording.ts";
 import type { ScheduledFault } from "./schedule.ts";
 
 /** `unknown` means that an answer is incomplete or inconclusive, but not wrong. */

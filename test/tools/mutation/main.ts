@@ -13,8 +13,7 @@ import { chunk, sortBy } from "es-toolkit";
 import { suiteOf } from "../../support/test-files.ts";
 import { resolveMutationTestBundlePath, bundleTestsWithMutants } from "./bundle.ts";
 import { readCpuSeconds, MutantTestRunner } from "./runner.ts";
-import { drawMutantSample, formatMutant, mutatedDirectories } from "./sample.ts";
-import type { MutantSample } from "./sample.ts";
+import { drawMutantSample, formatMutant, mutatedDirectories, type MutantSample } from "./sample.ts";
 
 interface Progress {
   readonly sample: MutantSample;

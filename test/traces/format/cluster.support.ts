@@ -6,22 +6,26 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { createCluster } from "../../../model/reductions/compose.ts";
-import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
-import type { SearchConfig } from "../../../model/cluster/config.ts";
+import {
+  defaultSearchConfig,
+  overrideSearchConfig,
+  type SearchConfig,
+} from "../../../model/cluster/config.ts";
 import { builtInScenarios } from "../../../model/cluster/scenarios.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { TraceMessage } from "../../../traces/format/model-schema.ts";
 import { formatTraceAsLogLines } from "../../../traces/render/text-export.ts";
-import type {
-  ModelClusterState,
-  RecordableClusterModel,
-  ClusterStepWithOutputs,
+import {
+  readScenario,
+  recordTrace,
+  toTraceMessage,
+  type ModelClusterState,
+  type RecordableClusterModel,
+  type ClusterStepWithOutputs,
+  type TraceHeader,
 } from "../../../traces/format/record.ts";
-import { readScenario, recordTrace, toTraceMessage } from "../../../traces/format/record.ts";
-import type { TraceHeader } from "../../../traces/format/record.ts";
-import type { TraceReplayResult } from "../../../traces/format/replay.ts";
-import { replayTraceSteps } from "../../../traces/format/replay.ts";
+import { replayTraceSteps, type TraceReplayResult } from "../../../traces/format/replay.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { adaptClusterToStateMachine } from "./cluster-machine.ts";

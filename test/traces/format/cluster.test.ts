@@ -3,16 +3,22 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
-import type { SearchConfig } from "../../../model/cluster/config.ts";
+import {
+  defaultSearchConfig,
+  overrideSearchConfig,
+  type SearchConfig,
+} from "../../../model/cluster/config.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import { nameMembers } from "../../../traces/format/member-names.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
-import { readScenario, recordTrace } from "../../../traces/format/record.ts";
+import {
+  readScenario,
+  recordTrace,
+  type ClusterStepWithOutputs,
+} from "../../../traces/format/record.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import {

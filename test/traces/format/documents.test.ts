@@ -2,9 +2,8 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import test from "node:test";
+import test, { type TestContext } from "node:test";
 import { gunzipSync } from "node:zlib";
-import type { TestContext } from "node:test";
 
 import fc from "fast-check";
 
@@ -15,8 +14,7 @@ import type {
   CheckReport,
   VariantFile,
 } from "../../../traces/format/documents.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import type { QuorateDocument } from "../../../traces/format/read.ts";
+import { parseQuorateDocument, type QuorateDocument } from "../../../traces/format/read.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 

@@ -7,8 +7,7 @@ import test from "node:test";
 import fc from "fast-check";
 
 import type { RaftEvent } from "../../../model/raft/events.ts";
-import { asLogIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
-import type { NodeId } from "../../../model/raft/ids.ts";
+import { asLogIndex, asNodeId, asTerm, type NodeId } from "../../../model/raft/ids.ts";
 import {
   matchRaftLineTemplates,
   formatRaftEventAsLogLine,

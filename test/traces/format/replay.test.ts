@@ -21,8 +21,14 @@ import {
   recordToyWalk,
 } from "./toy-traces.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { editPath, findReplayError, testEditedLassos, toJson } from "./replay.support.ts";
-import type { Json, Path } from "./replay.support.ts";
+import {
+  editPath,
+  findReplayError,
+  testEditedLassos,
+  toJson,
+  type Json,
+  type Path,
+} from "./replay.support.ts";
 
 test("parses and replays a recorded lasso", () => {
   const parsed = parseQuorateDocument("quorate-trace", serializeQuorateDocument(toyLassoTrace));

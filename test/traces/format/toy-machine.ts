@@ -15,9 +15,9 @@ import {
   noTerm,
   asNodeId,
   asTerm,
+  type NodeId,
 } from "../../../model/raft/ids.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import type { NodeId } from "../../../model/raft/ids.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
 import type {

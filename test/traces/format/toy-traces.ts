@@ -5,17 +5,16 @@
 
 import { defaultSearchConfig } from "../../../model/cluster/config.ts";
 import type { VersionRules } from "../../../model/raft/rules.ts";
-import { builtInScenarios } from "../../../model/cluster/scenarios.ts";
-import type { Scenario } from "../../../model/cluster/scenarios.ts";
+import { builtInScenarios, type Scenario } from "../../../model/cluster/scenarios.ts";
 import { etcd3_1_4RaftRules } from "../../../model/cluster/variants.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import type {
-  ModelClusterState,
-  ClusterStepWithOutputs,
-  RecordableClusterModel,
-  TraceHeader,
+import {
+  recordTrace,
+  type ModelClusterState,
+  type ClusterStepWithOutputs,
+  type RecordableClusterModel,
+  type TraceHeader,
 } from "../../../traces/format/record.ts";
-import { recordTrace } from "../../../traces/format/record.ts";
 import { toyMachine } from "./toy-machine.ts";
 
 const rules: VersionRules = { ...etcd3_1_4RaftRules, checkQuorum: false };

@@ -3,8 +3,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { parseClientHistory } from "../../../traces/jepsen/client-history.ts";
-import type { HistoryReadingOptions } from "../../../traces/jepsen/client-history.ts";
+import {
+  parseClientHistory,
+  type HistoryReadingOptions,
+} from "../../../traces/jepsen/client-history.ts";
 import { formatEdnValue, parseEdnValue } from "../../../traces/jepsen/edn.ts";
 
 function summarize(text: string, options?: HistoryReadingOptions): string[] | string {

@@ -6,8 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
-import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import type { LogReadOptions } from "../../../traces/logs/ingest/read-files.ts";
+import {
+  readHistoryFromFiles,
+  type LogReadOptions,
+} from "../../../traces/logs/ingest/read-files.ts";
 
 export const sampleMemberId = "a1b2c3d4e5f60718";
 export const becameFollowerLine = `${sampleMemberId} became follower at term 7`;

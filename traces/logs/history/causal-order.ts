@@ -4,8 +4,7 @@
  * correction for clock skew.
  */
 
-import { estimateClockSkew } from "./clock-skew.ts";
-import type { ClockSkewEstimate } from "./clock-skew.ts";
+import { estimateClockSkew, type ClockSkewEstimate } from "./clock-skew.ts";
 import type {
   LogHistory,
   MemberHistory,
@@ -13,8 +12,7 @@ import type {
   ServerLogEvent,
   ServerLogLine,
 } from "./history.ts";
-import { findSendReceiveEdges } from "./message-edges.ts";
-import type { SendReceiveEdge } from "./message-edges.ts";
+import { findSendReceiveEdges, type SendReceiveEdge } from "./message-edges.ts";
 
 /** A log line with its member and its position in the merged order. */
 export interface HistoryEvent {

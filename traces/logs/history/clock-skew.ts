@@ -7,11 +7,13 @@
 import { clamp, maxBy } from "es-toolkit";
 
 import { groupToMap } from "../../util/group.ts";
-import { estimateOffsetsFromAlignmentEvents, sharedEventToleranceMs } from "./clock-alignment.ts";
-import type { ClockAlignmentEvent } from "./clock-alignment.ts";
+import {
+  estimateOffsetsFromAlignmentEvents,
+  sharedEventToleranceMs,
+  type ClockAlignmentEvent,
+} from "./clock-alignment.ts";
 import type { LogHistory, MemberHistory, LogTimestamp, TimestampCompleteness } from "./history.ts";
-import { findSendReceiveEdges } from "./message-edges.ts";
-import type { SendReceiveEdge } from "./message-edges.ts";
+import { findSendReceiveEdges, type SendReceiveEdge } from "./message-edges.ts";
 
 /** The offset of a member's clock from that of the reference member. */
 export interface ClockOffset {

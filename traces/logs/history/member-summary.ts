@@ -3,17 +3,21 @@
  */
 
 import type { ParsedRaftLine } from "../../format/raft-lines.ts";
-import { isRaftHistoryEvent } from "./causal-order.ts";
-import type { HistoryEvent, RaftHistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
+import {
+  isRaftHistoryEvent,
+  type HistoryEvent,
+  type RaftHistoryEvent,
+  type ServerHistoryEvent,
+} from "./causal-order.ts";
 import type { MemberHistory } from "./history.ts";
-import { isIntervalOngoing } from "./intervals.ts";
-import type { TimeInterval } from "./intervals.ts";
+import { isIntervalOngoing, type TimeInterval } from "./intervals.ts";
 import { leaderOnlyLineKinds } from "./message-edges.ts";
-import { inferStateBeforeLine, interpretRaftLine } from "../../format/election-events.ts";
-import type {
-  ElectionEvent,
-  RaftLineInterpretation,
-  PartialMemberState,
+import {
+  inferStateBeforeLine,
+  interpretRaftLine,
+  type ElectionEvent,
+  type RaftLineInterpretation,
+  type PartialMemberState,
 } from "../../format/election-events.ts";
 
 /** An election event with the line that shows it. Members are identified by ID. */

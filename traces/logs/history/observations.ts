@@ -7,16 +7,20 @@ import { uniqBy } from "es-toolkit";
 
 import type { ParsedRaftLine } from "../../format/raft-lines.ts";
 import { groupToMap } from "../../util/group.ts";
-import { computeCausalOrder } from "./causal-order.ts";
-import type { CausallyOrderedEvents, HistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
+import {
+  computeCausalOrder,
+  type CausallyOrderedEvents,
+  type HistoryEvent,
+  type ServerHistoryEvent,
+} from "./causal-order.ts";
 import type { LogHistory, MemberHistory, RaftLogLine, ServerLogEvent } from "./history.ts";
 import { compareByStartTime } from "./intervals.ts";
-import { MemberLogSummary } from "./member-summary.ts";
-import type {
-  LoggedLeaderClaim,
-  MemberLeaderlessInterval,
-  RaftLineInterpretations,
-  LoggedElectionEvent,
+import {
+  MemberLogSummary,
+  type LoggedLeaderClaim,
+  type MemberLeaderlessInterval,
+  type RaftLineInterpretations,
+  type LoggedElectionEvent,
 } from "./member-summary.ts";
 import { createVoterLookup } from "./membership.ts";
 import { findLoggedTimerMs } from "./versions.ts";

@@ -3,16 +3,14 @@
  * follow a prefix added by a logger, the journal or a log shipper.
  */
 
-import { parseRaftLine } from "../../format/raft-lines.ts";
-import type { ParsedRaftLine } from "../../format/raft-lines.ts";
+import { parseRaftLine, type ParsedRaftLine } from "../../format/raft-lines.ts";
 import type { ServerLogEvent } from "../history/history.ts";
 import {
   mayContainEtcdServerEvent,
   parseEtcdServerEvents,
   serverLineMarkers,
 } from "./server-lines.ts";
-import { parseServerWarning, warningMarkers } from "./server-warnings.ts";
-import type { ParsedWarning } from "./server-warnings.ts";
+import { parseServerWarning, warningMarkers, type ParsedWarning } from "./server-warnings.ts";
 import type { StructuredLogFields } from "./structured-fields.ts";
 
 /** The text prefixes and structured objects that enclose a log message, outermost first. */

@@ -11,10 +11,12 @@ import { describeSystemError } from "../../format/write.ts";
 import { parseLocalMemberId } from "./server-lines.ts";
 import type { SourceLocation, UnparsedLine } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
-import { readLines } from "./lines.ts";
-import type { FileChunks } from "./lines.ts";
-import { extractLogMessages, isRecognizedLogMessage } from "./extract-message.ts";
-import type { ExtractedLogMessage } from "./extract-message.ts";
+import { readLines, type FileChunks } from "./lines.ts";
+import {
+  extractLogMessages,
+  isRecognizedLogMessage,
+  type ExtractedLogMessage,
+} from "./extract-message.ts";
 import { inferMemberNameFromPath, parseLogLineMetadata } from "./origin.ts";
 import { ServerWarningCounter } from "./server-warnings.ts";
 

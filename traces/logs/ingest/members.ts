@@ -1,7 +1,6 @@
 /** Attributes log lines to members and names the members. */
 
-import { err } from "../../util/result.ts";
-import type { Result } from "../../util/result.ts";
+import { err, type Result } from "../../util/result.ts";
 import type { MemberAlias } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
 import { inferMemberNameFromPath } from "./origin.ts";

@@ -3,10 +3,9 @@
  * file path.
  */
 
-import { logFieldAsText } from "./structured-fields.ts";
+import { logFieldAsText, type StructuredLogFields } from "./structured-fields.ts";
 import type { LogTimestamp } from "../history/history.ts";
 import type { LogMessageWrappers } from "./extract-message.ts";
-import type { StructuredLogFields } from "./structured-fields.ts";
 import { parseTimestampField, extractTimestamps } from "../history/timestamps.ts";
 
 interface LogLineOrigin {

@@ -3,12 +3,10 @@
 import { createReadStream, readdirSync, realpathSync, statSync } from "node:fs";
 import { join } from "node:path";
 
-import { err } from "../../util/result.ts";
-import type { Result } from "../../util/result.ts";
+import { err, type Result } from "../../util/result.ts";
 import { describeSystemError } from "../../format/write.ts";
 import type { LogHistory } from "../history/history.ts";
-import { readHistoryFromStreams } from "./read-logs.ts";
-import type { LogReadOptions, StreamedLogFile } from "./read-logs.ts";
+import { readHistoryFromStreams, type LogReadOptions, type StreamedLogFile } from "./read-logs.ts";
 
 export type { LogReadOptions };
 

@@ -3,8 +3,7 @@
 import { partition, sortBy, sumBy } from "es-toolkit";
 
 import { groupToMap } from "../../util/group.ts";
-import { err } from "../../util/result.ts";
-import type { Result } from "../../util/result.ts";
+import { err, type Result } from "../../util/result.ts";
 import { formatValueForError } from "../../format/read.ts";
 import type {
   FileParseReport,
@@ -17,8 +16,12 @@ import { listLoggedVoters } from "../history/membership.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
 import type { FileChunks } from "./lines.ts";
 import { parseLogFiles } from "./log-file.ts";
-import { assignMemberNames, groupLogRecordsByMember, listLoggedAliases } from "./members.ts";
-import type { MemberLogRecords } from "./members.ts";
+import {
+  assignMemberNames,
+  groupLogRecordsByMember,
+  listLoggedAliases,
+  type MemberLogRecords,
+} from "./members.ts";
 import { mergeMemberLogFiles } from "./processes.ts";
 import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
 import { detectEtcdSettings, detectEtcdVersion } from "./versions.ts";

@@ -16,12 +16,15 @@ import type { TimelineEventKind, ExecutionTimeline } from "../timeline.ts";
 import { formatCitations } from "../citations.ts";
 import { buildTraceTimeline } from "../from-trace.ts";
 import { TimeAxisView, IntervalBarView, MemberTermStrips, toCssPercent } from "./chart.tsx";
-import { findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
-import type { LogPageData, PageLink } from "./page-data.ts";
+import {
+  findStepForLogLine,
+  escapeInvisibleCharacters,
+  type LogPageData,
+  type PageLink,
+} from "./page-data.ts";
 import { EventIcon, getEventIconLabel } from "./icons.tsx";
 import { Prose, formatStepUrlHash } from "./page-helpers.tsx";
-import { roundUpToNiceNumber } from "./time-scale.ts";
-import type { TimeAxisLabel } from "./time-scale.ts";
+import { roundUpToNiceNumber, type TimeAxisLabel } from "./time-scale.ts";
 
 export interface IncidentReportTrace {
   /** The base name of the trace's files, NAME.html and NAME.trace.json. */

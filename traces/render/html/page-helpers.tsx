@@ -2,8 +2,7 @@
 
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
-import { escapeInvisibleCharacters } from "./page-data.ts";
-import type { PageHeaderData } from "./page-data.ts";
+import { escapeInvisibleCharacters, type PageHeaderData } from "./page-data.ts";
 
 export const PageHeader = ({ title, paragraphs, subtitle, links }: PageHeaderData) => (
   <header class="titles">

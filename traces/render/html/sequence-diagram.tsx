@@ -8,8 +8,7 @@ import { clamp, compact, lowerCase } from "es-toolkit";
 import { isJsonEqual } from "../../util/json-diff.ts";
 import type { PartialMemberState } from "../../format/election-events.ts";
 import type { SequenceDiagramMessage, ExecutionTimeline } from "../timeline.ts";
-import { placeLabelsWithoutOverlap } from "./label-layout.ts";
-import type { BoundingBox, DiagramLabel } from "./label-layout.ts";
+import { placeLabelsWithoutOverlap, type BoundingBox, type DiagramLabel } from "./label-layout.ts";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import { EventIconSvgView, listOccurringEventKindsWithIcons, termCssClassOf } from "./icons.tsx";
 

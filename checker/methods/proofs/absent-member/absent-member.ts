@@ -43,13 +43,10 @@ import type { ClusterTransitionSystem } from "../../../../model/cluster/system.t
 import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
 import { incrementTerm, asNodeId } from "../../../../model/raft/ids.ts";
 import { hasCycle } from "../../exhaustive/scc.ts";
-import { listSearchGaps } from "../../exhaustive/search-gaps.ts";
-import type { ClusterSearchResult } from "../../exhaustive/search-gaps.ts";
-import { featureGroups } from "../../../../model/cluster/features.ts";
-import type { Feature } from "../../../../model/cluster/features.ts";
+import { listSearchGaps, type ClusterSearchResult } from "../../exhaustive/search-gaps.ts";
+import { featureGroups, type Feature } from "../../../../model/cluster/features.ts";
 import { assertCovered, ProofFailure } from "../../method.ts";
-import { BudgetSpentError } from "../../../explore/budget.ts";
-import type { Budget } from "../../../explore/budget.ts";
+import { BudgetSpentError, type Budget } from "../../../explore/budget.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import { exploreStateSpace } from "../../../explore/explore.ts";

@@ -6,8 +6,7 @@
 import { formatCountWithNoun } from "../../../../traces/util/format.ts";
 import { verifyAbsentMemberCannotDisrupt } from "./absent-member.ts";
 import { completeEvidence } from "../../../properties/evidence.ts";
-import { selectProperties } from "../../method.ts";
-import type { Finding, Method } from "../../method.ts";
+import { selectProperties, type Finding, type Method } from "../../method.ts";
 import { withoutStateSpaceReductions } from "../../exhaustive/reductions.ts";
 
 export const absentMemberProof: Method = {

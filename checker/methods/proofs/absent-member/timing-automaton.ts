@@ -12,9 +12,8 @@ import type { InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts"
 import type { StepOutcomeWithProbability } from "../../../../model/cluster/step-cache.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
 import type { Message } from "../../../../model/raft/message.ts";
-import { noIndex, noTerm } from "../../../../model/raft/ids.ts";
+import { noIndex, noTerm, type NodeId } from "../../../../model/raft/ids.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
-import type { NodeId } from "../../../../model/raft/ids.ts";
 import { createPeerProgress } from "../../../../model/raft/peer-progress.ts";
 import { countImmediateRestartTicks } from "../../../../model/raft/restart.ts";
 import { Interner } from "../../../explore/interner.ts";

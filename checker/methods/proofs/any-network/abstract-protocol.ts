@@ -10,8 +10,12 @@
 import { uniqWith } from "es-toolkit";
 
 import { incrementTerm } from "../../../../model/raft/ids.ts";
-import { stepWithoutOutput, withTimeoutDraws } from "../../../../model/raft/inputs.ts";
-import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
+import {
+  stepWithoutOutput,
+  withTimeoutDraws,
+  type InputWithoutTimeoutDraws,
+  type RaftStepResult,
+} from "../../../../model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import { copyNode, copyWith } from "../../../../model/raft/update.ts";
@@ -20,16 +24,16 @@ import {
   relabelInput,
   relabelNode,
   relabelResult,
+  type MemberPermutation,
 } from "../../../../model/reductions/relabel.ts";
-import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
 import { listSymmetryPermutations } from "../../../../model/reductions/symmetry.ts";
 import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import { drawTimeouts } from "../../sampling/runner.ts";
-import { VariantModuleContractError } from "../../../variants/step-call.ts";
-import type {
-  ConcreteTimeoutStepFunction,
-  InputWithChosenTimeouts,
-  StepFunctionCall,
+import {
+  VariantModuleContractError,
+  type ConcreteTimeoutStepFunction,
+  type InputWithChosenTimeouts,
+  type StepFunctionCall,
 } from "../../../variants/step-call.ts";
 import {
   createIncomingMessage,

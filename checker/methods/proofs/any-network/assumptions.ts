@@ -3,21 +3,23 @@
  * checks only run the step function and read no rule flag, so they apply to any code.
  */
 
-import { noNode, noTerm } from "../../../../model/raft/ids.ts";
-import type { Term } from "../../../../model/raft/ids.ts";
-import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
-import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
+import { noNode, noTerm, type Term } from "../../../../model/raft/ids.ts";
+import {
+  stepWithoutOutput,
+  type InputWithoutTimeoutDraws,
+  type RaftStepResult,
+} from "../../../../model/raft/inputs.ts";
 import type { Message } from "../../../../model/raft/message.ts";
-import { quorumSize } from "../../../../model/raft/node.ts";
-import type { NodeState } from "../../../../model/raft/node.ts";
+import { quorumSize, type NodeState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import {
   invertPermutation,
   relabelMessage,
   relabelNode,
   relabelResult,
+  type MemberPermutation,
+  type Relabeling,
 } from "../../../../model/reductions/relabel.ts";
-import type { MemberPermutation, Relabeling } from "../../../../model/reductions/relabel.ts";
 import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import type { StepFunctionCall } from "../../../variants/step-call.ts";
 import type { AbstractProtocol, Variation } from "./abstract-protocol.ts";

@@ -11,8 +11,7 @@ import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
 import { Dice } from "../../sampling/dice.ts";
 import { generateExecutions } from "../../sampling/random.ts";
-import { listNotableTerms } from "../../sampling/starts.ts";
-import type { SamplingOptions } from "../../sampling/starts.ts";
+import { listNotableTerms, type SamplingOptions } from "../../sampling/starts.ts";
 import { ScheduleRunner } from "../../sampling/runner.ts";
 import { shrinkCounterexample } from "../../sampling/shrink.ts";
 import { recordCounterexamples } from "../../sampling/trace.ts";
@@ -24,8 +23,7 @@ import type { BrokenAssumption } from "./assumptions.ts";
 import { CounterexampleConcretizer, planCounterexampleGoalPerTerm } from "./counterexample.ts";
 import { MemberReachableStatesCache } from "./local-closure.ts";
 import { SimulationAudit } from "./simulation-audit.ts";
-import { TermByTermSearch } from "./term-search.ts";
-import type { ClusterStateAtTermStart } from "./term-search.ts";
+import { TermByTermSearch, type ClusterStateAtTermStart } from "./term-search.ts";
 import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 
 export interface AsyncSafetyRequest extends SamplingOptions {

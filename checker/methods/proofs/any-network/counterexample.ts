@@ -6,20 +6,20 @@
  */
 
 import { messageKey, nodeStateKey } from "../../../../model/cluster/member.ts";
-import { decrementIndex } from "../../../../model/raft/ids.ts";
+import { decrementIndex, type LogIndex, type NodeId } from "../../../../model/raft/ids.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
-import type { LogIndex, NodeId } from "../../../../model/raft/ids.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../../sampling/runner.ts";
 import type { Budget } from "../../../explore/budget.ts";
-import { selectInvariantsAsBitmask } from "./local-closure.ts";
-import type { MemberReachableStatesCache } from "./local-closure.ts";
-import { createLogTermRanker } from "./term-model.ts";
-import type { LogAndCommitIndex } from "./term-model.ts";
-import { exploreSingleTerm } from "./term-search.ts";
-import type { ClusterStateAtTermStart, AbstractStateInTerm } from "./term-search.ts";
+import { selectInvariantsAsBitmask, type MemberReachableStatesCache } from "./local-closure.ts";
+import { createLogTermRanker, type LogAndCommitIndex } from "./term-model.ts";
+import {
+  exploreSingleTerm,
+  type ClusterStateAtTermStart,
+  type AbstractStateInTerm,
+} from "./term-search.ts";
 
 /** Describes the state in which one term of the counterexample must end. */
 interface CounterexampleTermGoal {

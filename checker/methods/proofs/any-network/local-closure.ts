@@ -7,13 +7,15 @@
 
 import { memoize } from "es-toolkit";
 
-import { messageKey, nodeStateKey } from "../../../../model/cluster/member.ts";
-import type { ObservableMemberState } from "../../../../model/cluster/member.ts";
+import {
+  messageKey,
+  nodeStateKey,
+  type ObservableMemberState,
+} from "../../../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
 import { lastIndex } from "../../../../model/raft/log.ts";
-import { asLogIndex, noNode, asNodeId } from "../../../../model/raft/ids.ts";
+import { asLogIndex, noNode, asNodeId, type NodeId } from "../../../../model/raft/ids.ts";
 import type { NodeState, RaftLog } from "../../../../model/raft/node.ts";
-import type { NodeId } from "../../../../model/raft/ids.ts";
 import { Interner } from "../../../explore/interner.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
@@ -25,10 +27,13 @@ import {
   unreadSharedState as shared,
 } from "../../sampling/runner.ts";
 import type { AbstractProtocol } from "./abstract-protocol.ts";
-import { obeysTermOrder, obeysVotingRules, simulateStep } from "./assumptions.ts";
-import type { BrokenAssumption } from "./assumptions.ts";
-import { IntegerSetInterner, memoizeByIds } from "../id-sets.ts";
-import type { InternedSetId } from "../id-sets.ts";
+import {
+  obeysTermOrder,
+  obeysVotingRules,
+  simulateStep,
+  type BrokenAssumption,
+} from "./assumptions.ts";
+import { IntegerSetInterner, memoizeByIds, type InternedSetId } from "../id-sets.ts";
 import type { SearchedStep } from "./simulation-audit.ts";
 import {
   createAbstractFollower,
@@ -43,8 +48,8 @@ import {
   listRivalCampaignMessages,
   listSpontaneousInputs,
   stepDown,
+  type LogAndCommitIndex,
 } from "./term-model.ts";
-import type { LogAndCommitIndex } from "./term-model.ts";
 
 /** A set of invariants: bit `i` stands for `safetyProperties[i]`. */
 export type InvariantBitmask = number;

@@ -7,12 +7,16 @@ import { featureGroups } from "../../../../model/cluster/features.ts";
 import { formatWithThousandsSeparators } from "../../../../traces/util/format.ts";
 import { listSearchGaps } from "../../exhaustive/search-gaps.ts";
 import { describeBrokenAssumption } from "./assumptions.ts";
-import { checkAsyncSafety } from "./async-safety.ts";
-import type { AsyncSafetyOutcome } from "./async-safety.ts";
+import { checkAsyncSafety, type AsyncSafetyOutcome } from "./async-safety.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
-import { assertCovered, ProofFailure, selectProperties } from "../../method.ts";
-import type { Finding, Method } from "../../method.ts";
+import {
+  assertCovered,
+  ProofFailure,
+  selectProperties,
+  type Finding,
+  type Method,
+} from "../../method.ts";
 
 const { memberFaults, messageFaults, asynchrony } = featureGroups;
 

@@ -8,26 +8,32 @@
 
 import { groupBy } from "es-toolkit";
 
-import { asLogIndex, incrementIndex } from "../../../../model/raft/ids.ts";
-import type { Term } from "../../../../model/raft/ids.ts";
-import { withTimeoutDraws } from "../../../../model/raft/inputs.ts";
-import type { InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts";
+import { asLogIndex, incrementIndex, type Term } from "../../../../model/raft/ids.ts";
+import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import { lastIndex, lastIndexOfEntries } from "../../../../model/raft/log.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState, PeerProgress } from "../../../../model/raft/node.ts";
 import { copyProgress } from "../../../../model/raft/update.ts";
-import { relabelInput, relabelMessage, relabelNode } from "../../../../model/reductions/relabel.ts";
-import type { MemberPermutation, Relabeling } from "../../../../model/reductions/relabel.ts";
+import {
+  relabelInput,
+  relabelMessage,
+  relabelNode,
+  type MemberPermutation,
+  type Relabeling,
+} from "../../../../model/reductions/relabel.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
 import type { Dice } from "../../sampling/dice.ts";
 import { observeNode, unreadSharedState } from "../../sampling/runner.ts";
 import { addCoverage, recordCoverage, runWithoutCoverage } from "../../../variants/coverage.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../../variants/step-call.ts";
-import { copyTimers, kindOf } from "./abstract-protocol.ts";
-import type { AbstractProtocol } from "./abstract-protocol.ts";
-import { listLogTerms, obeysTermOrder, simulateStep } from "./assumptions.ts";
-import type { BrokenAssumption } from "./assumptions.ts";
+import { copyTimers, kindOf, type AbstractProtocol } from "./abstract-protocol.ts";
+import {
+  listLogTerms,
+  obeysTermOrder,
+  simulateStep,
+  type BrokenAssumption,
+} from "./assumptions.ts";
 import { BoundCoverage, countEntries } from "./bound-coverage.ts";
 import {
   createDeliveryInput,

@@ -11,11 +11,17 @@ import {
   termAt,
   truncateLog,
 } from "../../../../model/raft/log.ts";
-import { createMessage } from "../../../../model/raft/message.ts";
-import type { Message, MessageType } from "../../../../model/raft/message.ts";
-import { asLogIndex, noIndex, noNode, asNodeId, asTerm } from "../../../../model/raft/ids.ts";
+import { createMessage, type Message, type MessageType } from "../../../../model/raft/message.ts";
+import {
+  asLogIndex,
+  noIndex,
+  noNode,
+  asNodeId,
+  asTerm,
+  type NodeId,
+  type Term,
+} from "../../../../model/raft/ids.ts";
 import type { RaftLog, NodeState } from "../../../../model/raft/node.ts";
-import type { NodeId, Term } from "../../../../model/raft/ids.ts";
 import { createPeerProgress } from "../../../../model/raft/peer-progress.ts";
 import { createNode } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";

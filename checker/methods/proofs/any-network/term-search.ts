@@ -58,8 +58,7 @@ import type {
   InvariantBitmask,
   MemberReachableStatesCache,
 } from "./local-closure.ts";
-import { createLogTermRanker, logEntriesKey } from "./term-model.ts";
-import type { LogAndCommitIndex } from "./term-model.ts";
+import { createLogTermRanker, logEntriesKey, type LogAndCommitIndex } from "./term-model.ts";
 
 /** An abstract state within a term. Each array has one element per member. */
 export interface AbstractStateInTerm {

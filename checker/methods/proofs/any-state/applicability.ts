@@ -1,19 +1,15 @@
 /** Tests whether every fair execution of a model satisfies the assumptions in README.md. */
 
-import { featureGroups } from "../../../../model/cluster/features.ts";
-import type { Feature } from "../../../../model/cluster/features.ts";
+import { featureGroups, type Feature } from "../../../../model/cluster/features.ts";
 import { getMaxMessageDelayTicks } from "../../../../model/cluster/config.ts";
 import { toObservableEnvironmentState } from "../../../../model/cluster/environment.ts";
-import { toObservableMemberState } from "../../../../model/cluster/member.ts";
-import type { Member } from "../../../../model/cluster/member.ts";
+import { toObservableMemberState, type Member } from "../../../../model/cluster/member.ts";
 import type { Scenario } from "../../../../model/cluster/scenarios.ts";
-import type { ModelSetup } from "../../../../model/cluster/setup.ts";
-import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
+import { resolveSetupRules, type ModelSetup } from "../../../../model/cluster/setup.ts";
 import { createInitialState } from "../../../../model/cluster/initial-state.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
 import * as logs from "../../../../model/raft/log.ts";
-import { quorumSize } from "../../../../model/raft/node.ts";
-import type { NodeState } from "../../../../model/raft/node.ts";
+import { quorumSize, type NodeState } from "../../../../model/raft/node.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
 import { assertCovered, ProofFailure } from "../../method.ts";
 

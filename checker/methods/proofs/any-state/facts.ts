@@ -4,8 +4,7 @@ import { computeMaxElectionTimeout } from "../../../../model/raft/election.ts";
 import { asTerm, incrementIndex } from "../../../../model/raft/ids.ts";
 import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
 import type { Message } from "../../../../model/raft/message.ts";
-import { quorumSize } from "../../../../model/raft/node.ts";
-import type { NodeState } from "../../../../model/raft/node.ts";
+import { quorumSize, type NodeState } from "../../../../model/raft/node.ts";
 import {
   createTaughtNode,
   deliver,
@@ -14,8 +13,8 @@ import {
   listRepresentatives,
   reachesAll,
   runInput,
+  type Protocol,
 } from "./steps.ts";
-import type { Protocol } from "./steps.ts";
 
 /** @throws ProofFailure if a fact is not true of the protocol. */
 export function checkFacts(protocol: Protocol): void {

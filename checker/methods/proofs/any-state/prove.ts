@@ -6,13 +6,16 @@ import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import { quorumSize } from "../../../../model/raft/node.ts";
 import type { Budget } from "../../../explore/budget.ts";
 import { checkFacts } from "./facts.ts";
-import { demand, listAnswers, listTallies, listTimeouts } from "./steps.ts";
-import type {
-  AbstractMember,
-  AbstractMessage,
-  AbstractStep,
-  Protocol,
-  RelativeTerm,
+import {
+  demand,
+  listAnswers,
+  listTallies,
+  listTimeouts,
+  type AbstractMember,
+  type AbstractMessage,
+  type AbstractStep,
+  type Protocol,
+  type RelativeTerm,
 } from "./steps.ts";
 
 /** A running member, and the campaigner's requests that are in flight to it, oldest first. */

@@ -12,12 +12,12 @@ import {
   noIndex,
   noNode,
   noTerm,
+  type NodeId,
+  type Term,
 } from "../../../../model/raft/ids.ts";
-import type { NodeId, Term } from "../../../../model/raft/ids.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
 import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
-import { createMessage } from "../../../../model/raft/message.ts";
-import type { Message, MessageType } from "../../../../model/raft/message.ts";
+import { createMessage, type Message, type MessageType } from "../../../../model/raft/message.ts";
 import type { NodeState, RaftLog, Role } from "../../../../model/raft/node.ts";
 import { createPeerProgress } from "../../../../model/raft/peer-progress.ts";
 import { createNode } from "../../../../model/raft/restart.ts";

@@ -9,13 +9,11 @@
 import { groupBy } from "es-toolkit";
 
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
-import { BudgetSpentError } from "../../../explore/budget.ts";
-import type { Budget } from "../../../explore/budget.ts";
+import { BudgetSpentError, type Budget } from "../../../explore/budget.ts";
 import { hasLeaderWithQuorum, isLogCommittedOnAll } from "../../../properties/invariants.ts";
 import { ProofFailure } from "../../method.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
-import { toModelMembers } from "./model.ts";
-import type { UntimedModel, UntimedState } from "./model.ts";
+import { toModelMembers, type UntimedModel, type UntimedState } from "./model.ts";
 
 /**
  * Shows that the recurrent states with a leader have committed their entries, and will commit the

@@ -4,15 +4,12 @@
  */
 
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
-import { proveWithoutTickCounters } from "./prove.ts";
-import type { UntimedProof } from "./prove.ts";
+import { proveWithoutTickCounters, type UntimedProof } from "./prove.ts";
 import { completeEvidence } from "../../../properties/evidence.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
-import { submitsWrite } from "../../../properties/properties.ts";
-import type { Property } from "../../../properties/properties.ts";
+import { submitsWrite, type Property } from "../../../properties/properties.ts";
 import { listExercisedInvariants } from "../../exhaustive/lasso-search.ts";
-import { selectProperties } from "../../method.ts";
-import type { Finding, Method } from "../../method.ts";
+import { selectProperties, type Finding, type Method } from "../../method.ts";
 
 export const untimedProof: Method = {
   name: "untimed",

@@ -51,18 +51,21 @@
 
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
-import { createMember } from "../../../../model/cluster/member.ts";
-import type { Member } from "../../../../model/cluster/member.ts";
-import { featureGroups } from "../../../../model/cluster/features.ts";
-import type { Feature } from "../../../../model/cluster/features.ts";
+import { createMember, type Member } from "../../../../model/cluster/member.ts";
+import { featureGroups, type Feature } from "../../../../model/cluster/features.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
 import { memoizeByObject } from "../../../../model/memoize.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
 import { lastIndex } from "../../../../model/raft/log.ts";
 import { ProofFailure } from "../../method.ts";
-import { assertTimerInRange } from "./steps.ts";
-import type { UntimedMessage, UntimedNode, UntimedStep, UntimedSteps } from "./steps.ts";
+import {
+  assertTimerInRange,
+  type UntimedMessage,
+  type UntimedNode,
+  type UntimedStep,
+  type UntimedSteps,
+} from "./steps.ts";
 
 export interface UntimedMember {
   readonly node: UntimedNode;

@@ -20,8 +20,11 @@ import { range } from "es-toolkit";
 import { maxDraws } from "../../../../model/cluster/step-cache.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import { getVariantModuleTransitions } from "../../../../model/cluster/variant-modules.ts";
-import { withTimeoutDraws } from "../../../../model/raft/inputs.ts";
-import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
+import {
+  withTimeoutDraws,
+  type InputWithoutTimeoutDraws,
+  type RaftStepResult,
+} from "../../../../model/raft/inputs.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import { copyNode, copyWith } from "../../../../model/raft/update.ts";
@@ -30,8 +33,7 @@ import { reconcileEvents } from "../../../variants/audited-transitions.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
 import { isSameStepResult } from "../../../variants/step-call.ts";
 import { ProofFailure } from "../../method.ts";
-import { assertTimerInRange, stepRenamed, SymmetryBroken } from "./steps.ts";
-import type { UntimedRules } from "./steps.ts";
+import { assertTimerInRange, stepRenamed, SymmetryBroken, type UntimedRules } from "./steps.ts";
 
 /**
  * Adapts a loaded module. Its functions throw {@link ProofFailure} or a `VariantModuleContractError`.

@@ -5,8 +5,7 @@
  */
 
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
-import { toObservableMemberState } from "../../../../model/cluster/member.ts";
-import type { Member } from "../../../../model/cluster/member.ts";
+import { toObservableMemberState, type Member } from "../../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
@@ -20,14 +19,11 @@ import { VariantModuleContractError } from "../../../variants/step-call.ts";
 import { assertCovered, ProofFailure } from "../../method.ts";
 import { observeNode, unreadSharedState } from "../../sampling/runner.ts";
 import { proveWriteCommits } from "./client-write.ts";
-import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
-import type { UntimedGraph } from "./graph.ts";
-import { toModelMembers, untimedFeatures, UntimedModel } from "./model.ts";
-import type { UntimedState } from "./model.ts";
+import { exploreUntimedModel, findFairRecurrence, type UntimedGraph } from "./graph.ts";
+import { toModelMembers, untimedFeatures, UntimedModel, type UntimedState } from "./model.ts";
 import { adaptModule } from "./module.ts";
 import { avoidTermZero, createRenumberer } from "./renumber.ts";
-import { SymmetryBroken, UntimedSteps } from "./steps.ts";
-import type { UntimedNode } from "./steps.ts";
+import { SymmetryBroken, UntimedSteps, type UntimedNode } from "./steps.ts";
 
 export interface UntimedProof {
   readonly states: number;

@@ -23,18 +23,15 @@ import { memoize } from "es-toolkit";
 
 import { overrideSearchConfig } from "../../../../model/cluster/config.ts";
 import { createInitialState } from "../../../../model/cluster/initial-state.ts";
-import { createMember } from "../../../../model/cluster/member.ts";
-import type { Member } from "../../../../model/cluster/member.ts";
-import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
-import type { ModelSetup } from "../../../../model/cluster/setup.ts";
+import { createMember, type Member } from "../../../../model/cluster/member.ts";
+import { resolveSetupRules, type ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { CanonicalStateRelabeling } from "../../../../model/cluster/system.ts";
 import { createNumbering } from "../../../../model/memoize.ts";
 import { createCanonicalizer } from "../../../../model/reductions/canonical.ts";
 import { ProofFailure } from "../../method.ts";
 import { staysSafe } from "../any-state/applicability.ts";
 import { IntegerSetInterner, memoizeByIds } from "../id-sets.ts";
-import { changeMember } from "./model.ts";
-import type { UntimedMember, UntimedState } from "./model.ts";
+import { changeMember, type UntimedMember, type UntimedState } from "./model.ts";
 import type { UntimedMessage, UntimedNode, UntimedSteps } from "./steps.ts";
 
 type Renumbering = (state: UntimedState) => UntimedState;

@@ -18,10 +18,12 @@ import {
   progressKey,
 } from "../../../../model/cluster/member.ts";
 import { computeMaxElectionTimeout } from "../../../../model/raft/election.ts";
-import { noNode } from "../../../../model/raft/ids.ts";
-import type { NodeId } from "../../../../model/raft/ids.ts";
-import { withTimeoutDraws } from "../../../../model/raft/inputs.ts";
-import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
+import { noNode, type NodeId } from "../../../../model/raft/ids.ts";
+import {
+  withTimeoutDraws,
+  type InputWithoutTimeoutDraws,
+  type RaftStepResult,
+} from "../../../../model/raft/inputs.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { countImmediateRestartTicks } from "../../../../model/raft/restart.ts";
@@ -34,8 +36,8 @@ import {
   relabelMessage,
   relabelNode,
   relabelResult,
+  type MemberPermutation,
 } from "../../../../model/reductions/relabel.ts";
-import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
 import { RowTable } from "../../../explore/row-table.ts";
 import { stepResultKey } from "../../../variants/step-call.ts";
 import { isRequest, isResponse, keepsEntries } from "../../exhaustive/delivery-order.ts";

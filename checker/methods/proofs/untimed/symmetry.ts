@@ -11,8 +11,7 @@ import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import { PairCache } from "../../../explore/caches.ts";
 import { mixHash, RowTable } from "../../../explore/row-table.ts";
-import { untimedBudgetKinds } from "./model.ts";
-import type { UntimedMember, UntimedState } from "./model.ts";
+import { untimedBudgetKinds, type UntimedMember, type UntimedState } from "./model.ts";
 
 const refinementRounds = 2;
 

@@ -5,11 +5,16 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
-import { overrideSearchConfig } from "../../../../model/cluster/config.ts";
+import { overrideSearchConfig, type SearchConfig } from "../../../../model/cluster/config.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { exploreStateSpace } from "../../../../checker/explore/explore.ts";
-import type { MemberView, UserProperty, ScenarioFile } from "../../../../checker/api.ts";
-import { parseTrace, replay } from "../../../../checker/api.ts";
+import {
+  parseTrace,
+  replay,
+  type MemberView,
+  type UserProperty,
+  type ScenarioFile,
+} from "../../../../checker/api.ts";
 import { loadUserProperties } from "../../../../checker/check/options/user-files.ts";
 import {
   adaptUserInvariant,
@@ -17,7 +22,6 @@ import {
 } from "../../../../checker/properties/user-property.ts";
 import { check } from "../../../support/api.ts";
 import { buildModelSetup } from "../../../support/model.ts";
-import type { SearchConfig } from "../../../../model/cluster/config.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import { createTempDirectory } from "../../../support/temp-directory.ts";
 import { withInvariantReductions } from "../../../../checker/methods/exhaustive/reductions.ts";

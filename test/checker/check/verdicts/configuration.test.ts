@@ -6,8 +6,12 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { UsageError } from "../../../../checker/api.ts";
-import type { CheckOptions, ModelConfig, ScenarioFile } from "../../../../checker/api.ts";
+import {
+  UsageError,
+  type CheckOptions,
+  type ModelConfig,
+  type ScenarioFile,
+} from "../../../../checker/api.ts";
 import { resolveModelOptions, resolveVariant } from "../../../../checker/check/options/setup.ts";
 import { resolveProperties } from "../../../../checker/check/options/user-files.ts";
 import { computeCheckExitCode } from "../../../../checker/check/expectations.ts";

@@ -12,10 +12,10 @@ import { buildModelSetup } from "../../../support/model.ts";
 import { createUnreducedStateMachine } from "../../../../checker/methods/exhaustive/concretize.ts";
 import { verifyTrace } from "../../../../checker/check/replay.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
-import { recordTrace } from "../../../../traces/format/record.ts";
-import type {
-  ModelClusterState,
-  ClusterStepWithOutputs,
+import {
+  recordTrace,
+  type ModelClusterState,
+  type ClusterStepWithOutputs,
 } from "../../../../traces/format/record.ts";
 import { simulateRecovery } from "../../methods/probability/simulate.support.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";

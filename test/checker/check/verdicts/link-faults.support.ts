@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { replay } from "../../../../checker/api.ts";
-import type { ModelConfig, ScenarioFile } from "../../../../checker/api.ts";
+import { replay, type ModelConfig, type ScenarioFile } from "../../../../checker/api.ts";
 import { check } from "../../../support/api.ts";
 
 /**

@@ -12,12 +12,12 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { replay } from "../../../../checker/api.ts";
-import type {
-  ModelConfig,
-  PropertyResult,
-  UserProperty,
-  VariantFile,
+import {
+  replay,
+  type ModelConfig,
+  type PropertyResult,
+  type UserProperty,
+  type VariantFile,
 } from "../../../../checker/api.ts";
 import { reductionSwitchNames } from "../../../../model/reductions/registry.ts";
 import { toCliArguments } from "../../../../traces/format/options.ts";
@@ -31,8 +31,8 @@ import {
   runComparisonOnGeneratedInputs,
   memberNames,
   tryResolveModel,
+  type RandomModelConfig,
 } from "../../../support/random-config.ts";
-import type { RandomModelConfig } from "../../../support/random-config.ts";
 import { runQuorate } from "../../cli/in-process.ts";
 
 const numRuns = 6;

@@ -4,8 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { check } from "../../../../checker/api.ts";
-import type { ScenarioFile } from "../../../../checker/api.ts";
+import { check, type ScenarioFile } from "../../../../checker/api.ts";
 
 const findCase = (name: string): string =>
   fileURLToPath(new URL(`../../variants/cases/${name}.variant.mjs`, import.meta.url));

@@ -12,8 +12,11 @@ import { Budget } from "../../../../checker/explore/budget.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
 import type { SearchConfigOverrides } from "../../../../model/cluster/config.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
-import type { RandomModelConfig } from "../../../support/random-config.ts";
-import { tryResolveModel, withSearchOverrides } from "../../../support/random-config.ts";
+import {
+  tryResolveModel,
+  withSearchOverrides,
+  type RandomModelConfig,
+} from "../../../support/random-config.ts";
 import {
   computeMaxSamplingError,
   computeKsDistance,

@@ -4,11 +4,9 @@
  */
 
 import { createSeededRandom } from "../../../support/random-walks.ts";
-import type { ModelSetup } from "../../../../model/cluster/setup.ts";
-import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
+import { resolveSetupRules, type ModelSetup } from "../../../../model/cluster/setup.ts";
 import { hasLeaderWithQuorum } from "../../../../checker/properties/invariants.ts";
-import { isLinkUp } from "../../../../model/cluster/member.ts";
-import type { Member } from "../../../../model/cluster/member.ts";
+import { isLinkUp, type Member } from "../../../../model/cluster/member.ts";
 import { defaultSearchConfig } from "../../../../model/cluster/config.ts";
 import { resolveMemberRules } from "../../../../model/cluster/scenarios.ts";
 import { createInitialState } from "../../../../model/cluster/initial-state.ts";

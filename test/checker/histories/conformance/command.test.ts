@@ -8,8 +8,10 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { UsageError } from "../../../../checker/usage-error.ts";
-import { runValidateLogsCommand } from "../../../../checker/cli/commands/validate.ts";
-import type { ValidateLogsCommandOptions } from "../../../../checker/cli/commands/validate.ts";
+import {
+  runValidateLogsCommand,
+  type ValidateLogsCommandOptions,
+} from "../../../../checker/cli/commands/validate.ts";
 import { parseQuorateDocument } from "../../../../traces/format/read.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "incident.txt");

@@ -1,9 +1,8 @@
 /** Generates Raft logs from seeded random executions of the model. */
 
 import { createNode } from "../../../../model/raft/restart.ts";
-import { asLogIndex, noNode, asNodeId, asTerm } from "../../../../model/raft/ids.ts";
+import { asLogIndex, noNode, asNodeId, asTerm, type NodeId } from "../../../../model/raft/ids.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
-import type { NodeId } from "../../../../model/raft/ids.ts";
 import type { NodeInput } from "../../../../model/raft/inputs.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";

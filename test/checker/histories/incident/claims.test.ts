@@ -4,8 +4,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test from "node:test";
-import type { TestContext } from "node:test";
+import test, { type TestContext } from "node:test";
 
 import type { Trace } from "../../../../traces/format/documents.ts";
 import { runQuorate } from "../../cli/in-process.ts";

@@ -12,8 +12,10 @@ import {
   checkIncident,
   describeIncident,
 } from "../../../../checker/histories/incident/incident.ts";
-import { checkImprovement } from "../../../../checker/histories/incident/improvement.ts";
-import type { ImprovementRequest } from "../../../../checker/histories/incident/improvement.ts";
+import {
+  checkImprovement,
+  type ImprovementRequest,
+} from "../../../../checker/histories/incident/improvement.ts";
 import type { RecordedLogFile } from "../../../tools/incidents/recording.ts";
 import { readLogHistoryOrThrow } from "../helpers.ts";
 

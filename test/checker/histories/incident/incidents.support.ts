@@ -2,10 +2,9 @@
 
 import assert from "node:assert/strict";
 
-import { readIncidentCorpus } from "../../../tools/incidents/recording.ts";
+import { readIncidentCorpus, type IncidentRecording } from "../../../tools/incidents/recording.ts";
 import { explainLogs, scoreExplanation, pickWorstGrade } from "../../../tools/incidents/score.ts";
 import { generateRearrangedLogs } from "../../../tools/incidents/collections.ts";
-import type { IncidentRecording } from "../../../tools/incidents/recording.ts";
 
 export const corpus = readIncidentCorpus();
 

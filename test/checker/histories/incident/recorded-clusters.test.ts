@@ -6,13 +6,17 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { analyzeLogHistory } from "../../../../checker/histories/incident/analysis.ts";
-import type { LogAnalysis } from "../../../../checker/histories/incident/analysis.ts";
+import {
+  analyzeLogHistory,
+  type LogAnalysis,
+} from "../../../../checker/histories/incident/analysis.ts";
 import { findFirstAfterTime, sliceByTime } from "../../../../traces/logs/history/intervals.ts";
 import { filterElectionEventsByKind } from "../../../../traces/logs/history/observations.ts";
 import { readHistoryFromFiles } from "../../../../traces/logs/ingest/read-files.ts";
-import { readRecordedClusterRuns } from "../../../support/recorded-clusters.ts";
-import type { RecordedClusterRun } from "../../../support/recorded-clusters.ts";
+import {
+  readRecordedClusterRuns,
+  type RecordedClusterRun,
+} from "../../../support/recorded-clusters.ts";
 
 /**
  * The error allowed in measured times, by the extension of the log files. The timestamps of a

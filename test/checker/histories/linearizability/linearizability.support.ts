@@ -7,13 +7,21 @@ import fc from "fast-check";
 
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { checkLinearizability } from "../../../../checker/histories/linearizability/linearizability.ts";
-import { dataTypeNames } from "../../../../traces/format/linearizability.ts";
-import type { ClientOperation, DataTypeName } from "../../../../traces/format/linearizability.ts";
-import { parseClientHistory } from "../../../../traces/jepsen/client-history.ts";
-import type { ClientHistory } from "../../../../traces/jepsen/client-history.ts";
+import {
+  dataTypeNames,
+  type ClientOperation,
+  type DataTypeName,
+} from "../../../../traces/format/linearizability.ts";
+import {
+  parseClientHistory,
+  type ClientHistory,
+} from "../../../../traces/jepsen/client-history.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
-import { generateLinearizableHistory } from "./client-histories.ts";
-import type { HistoryEvent, HistoryShape } from "./client-histories.ts";
+import {
+  generateLinearizableHistory,
+  type HistoryEvent,
+  type HistoryShape,
+} from "./client-histories.ts";
 
 export function toHistory(events: readonly HistoryEvent[], dataType: DataTypeName): ClientHistory {
   const text = events.map((event) => JSON.stringify(event)).join("\n");

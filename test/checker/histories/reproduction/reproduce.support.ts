@@ -6,8 +6,10 @@ import {
   listEpisodeLines,
   splitIntoEpisodes,
 } from "../../../../checker/histories/reproduction/episodes.ts";
-import { reproduceEpisode } from "../../../../checker/histories/reproduction/reproduce.ts";
-import type { EpisodeReproduction } from "../../../../checker/histories/reproduction/reproduce.ts";
+import {
+  reproduceEpisode,
+  type EpisodeReproduction,
+} from "../../../../checker/histories/reproduction/reproduce.ts";
 import type { LogHistory } from "../../../../traces/logs/history/history.ts";
 import { collectLogObservations } from "../../../../traces/logs/history/observations.ts";
 import { getVariantByName } from "../helpers.ts";

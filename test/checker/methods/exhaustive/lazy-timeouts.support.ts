@@ -3,23 +3,31 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { StepGraph } from "../../../../checker/methods/probability/steps.ts";
-import type { LinkedState, Outcome } from "../../../../checker/methods/probability/steps.ts";
+import {
+  StepGraph,
+  type LinkedState,
+  type Outcome,
+} from "../../../../checker/methods/probability/steps.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import { buildModelSetup } from "../../../support/model.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
 import { noIndex } from "../../../../model/raft/ids.ts";
 import { nodeStateKey } from "../../../../model/cluster/member.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
-import { defaultSearchConfig, overrideSearchConfig } from "../../../../model/cluster/config.ts";
-import type { SearchConfigOverrides, SearchConfig } from "../../../../model/cluster/config.ts";
+import {
+  defaultSearchConfig,
+  overrideSearchConfig,
+  type SearchConfigOverrides,
+  type SearchConfig,
+} from "../../../../model/cluster/config.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import {
   tickAllWithUpfrontTimeouts,
   startUpfrontTimeoutCluster,
   enumerateTimeoutDraws,
+  type DrawTimeout,
+  type UpfrontTimeoutCluster,
 } from "./eager-timeout-cluster.ts";
-import type { DrawTimeout, UpfrontTimeoutCluster } from "./eager-timeout-cluster.ts";
 
 function createRejoinCluster(
   variant: string,

@@ -9,8 +9,8 @@ import {
   checkAlwaysEventually,
   checkAlwaysReachable,
   findStableStates,
+  type AlwaysEventuallyResult,
 } from "../../../../checker/methods/exhaustive/liveness.ts";
-import type { AlwaysEventuallyResult } from "../../../../checker/methods/exhaustive/liveness.ts";
 import type { StateGraph } from "../../../../checker/explore/graph.ts";
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import {

@@ -24,8 +24,8 @@ import {
   arbitraryStateFlags,
   buildGraphFromEdges,
   computeTransitiveClosure,
+  type LabeledEdge,
 } from "./graph-helpers.ts";
-import type { LabeledEdge } from "./graph-helpers.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
 import {
   arbitraryCase,

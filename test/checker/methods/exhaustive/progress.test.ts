@@ -30,10 +30,9 @@ import {
   buildLeader,
   buildMembers,
   buildMemberBrokenLinkFields,
+  type MemberFixtureOverrides,
 } from "../../../support/builders.ts";
-import type { MemberFixtureOverrides } from "../../../support/builders.ts";
-import { buildGraphFromEdges, isGraphFullyExplored } from "./graph-helpers.ts";
-import type { LabeledEdge } from "./graph-helpers.ts";
+import { buildGraphFromEdges, isGraphFullyExplored, type LabeledEdge } from "./graph-helpers.ts";
 import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
 
 const { campaign, stepDown, election, fault, time } = edgeLabelFlags;

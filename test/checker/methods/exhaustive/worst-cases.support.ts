@@ -5,10 +5,10 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { findSccs } from "../../../../checker/methods/exhaustive/scc.ts";
-import type {
-  SccDecomposition,
-  SubgraphFilter,
+import {
+  findSccs,
+  type SccDecomposition,
+  type SubgraphFilter,
 } from "../../../../checker/methods/exhaustive/scc.ts";
 import type { StateGraph } from "../../../../checker/explore/graph.ts";
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
@@ -27,10 +27,8 @@ import {
 import {
   countEdgesWithLabel,
   findWorstCasePath,
-} from "../../../../checker/methods/exhaustive/worst-case.ts";
-import type {
-  WorstCasePath,
-  WorstCaseOptions,
+  type WorstCasePath,
+  type WorstCaseOptions,
 } from "../../../../checker/methods/exhaustive/worst-case.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
 

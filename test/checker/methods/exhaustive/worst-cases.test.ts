@@ -18,14 +18,14 @@ import {
   arbitraryStateGraph,
   buildGraphFromEdges,
   isGraphFullyExplored,
+  type LabeledEdge,
 } from "./graph-helpers.ts";
 import {
   BfsPathFinder,
   findShortestPath,
   findEdgeSource,
+  type EdgeVisitor,
 } from "../../../../checker/methods/exhaustive/paths.ts";
-import type { EdgeVisitor } from "../../../../checker/methods/exhaustive/paths.ts";
-import type { LabeledEdge } from "./graph-helpers.ts";
 import { assertFieldsEqual } from "../../../support/assertions.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
 import {

@@ -2,8 +2,7 @@
 
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { createRandom, simulateBatch } from "../../../../checker/methods/probability/method.ts";
-import { Simulator } from "../../../../checker/methods/probability/simulator.ts";
-import type { LatencyRange } from "../../../../checker/methods/probability/simulator.ts";
+import { Simulator, type LatencyRange } from "../../../../checker/methods/probability/simulator.ts";
 import { summarizeBatches } from "../../../../checker/methods/probability/statistics.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 

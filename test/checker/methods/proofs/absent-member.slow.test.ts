@@ -5,8 +5,7 @@ import test from "node:test";
 
 import { eraseLogAndFlowControl } from "../../../../checker/methods/proofs/absent-member/timing-automaton.ts";
 import type { ModelOptions } from "../../../../checker/api.ts";
-import { nodeStateKey } from "../../../../model/cluster/member.ts";
-import type { Member } from "../../../../model/cluster/member.ts";
+import { nodeStateKey, type Member } from "../../../../model/cluster/member.ts";
 import { memoizeByObject } from "../../../../model/memoize.ts";
 import { lastIndex } from "../../../../model/raft/log.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";

@@ -13,8 +13,10 @@ import { withoutStateSpaceReductions } from "../../../../checker/methods/exhaust
 import { awaitsElectionMessage } from "../../../../model/cluster/collisions.ts";
 import { overrideSearchConfig } from "../../../../model/cluster/config.ts";
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
-import { crashMember } from "../../../../model/cluster/member-transition.ts";
-import type { ModelMemberTransition } from "../../../../model/cluster/member-transition.ts";
+import {
+  crashMember,
+  type ModelMemberTransition,
+} from "../../../../model/cluster/member-transition.ts";
 import type { Member } from "../../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";

@@ -13,10 +13,8 @@ import { analyzeProgressProperties } from "../../../../checker/methods/exhaustiv
 import { proveFromAnyState } from "../../../../checker/methods/proofs/any-state/prove.ts";
 import { findProofFailure } from "../../../support/proofs.ts";
 import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
-import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
-import type { ModelSetup } from "../../../../model/cluster/setup.ts";
-import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
-import type { RaftStepResult } from "../../../../model/raft/inputs.ts";
+import { resolveSetupRules, type ModelSetup } from "../../../../model/cluster/setup.ts";
+import { stepWithoutOutput, type RaftStepResult } from "../../../../model/raft/inputs.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { checkAsyncSafety } from "../../../../checker/methods/proofs/any-network/async-safety.ts";
-import type {
-  AsyncSafetyRequest,
-  AsyncSafetyOutcome,
+import {
+  checkAsyncSafety,
+  type AsyncSafetyRequest,
+  type AsyncSafetyOutcome,
 } from "../../../../checker/methods/proofs/any-network/async-safety.ts";
 import { replay } from "../../../../checker/api.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";

@@ -10,8 +10,10 @@ import test from "node:test";
 import { currentTermPlaceholder } from "../../../../checker/methods/proofs/any-network/term-model.ts";
 import { check as checkQuestions } from "../../../../checker/check/check.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
-import { electionSafetyInvariant } from "../../../../checker/properties/invariants.ts";
-import type { ClusterInvariant } from "../../../../checker/properties/invariants.ts";
+import {
+  electionSafetyInvariant,
+  type ClusterInvariant,
+} from "../../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../../checker/variants/mutants.ts";
 import { noTerm } from "../../../../model/raft/ids.ts";

@@ -10,8 +10,7 @@ import {
   logEntriesKey,
 } from "../../../../checker/methods/proofs/any-network/term-model.ts";
 import { TermByTermSearch } from "../../../../checker/methods/proofs/any-network/term-search.ts";
-import { buildModelSetup } from "../../../support/model.ts";
-import type { ModelSetupOptions } from "../../../support/model.ts";
+import { buildModelSetup, type ModelSetupOptions } from "../../../support/model.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";

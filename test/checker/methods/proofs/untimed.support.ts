@@ -29,17 +29,18 @@ import {
   toModelMembers,
   untimedBudgetKinds,
   UntimedModel,
+  type UntimedState,
 } from "../../../../checker/methods/proofs/untimed/model.ts";
-import type { UntimedState } from "../../../../checker/methods/proofs/untimed/model.ts";
 import { createRenumberer } from "../../../../checker/methods/proofs/untimed/renumber.ts";
-import { UntimedSteps } from "../../../../checker/methods/proofs/untimed/steps.ts";
-import type { UntimedRules } from "../../../../checker/methods/proofs/untimed/steps.ts";
+import {
+  UntimedSteps,
+  type UntimedRules,
+} from "../../../../checker/methods/proofs/untimed/steps.ts";
 import { loadVariantModuleObject } from "../../../../checker/variants/load.ts";
 import type { VariantModule } from "../../../../checker/variants/types.ts";
 import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
-import { toObservableMemberState } from "../../../../model/cluster/member.ts";
-import type { Member } from "../../../../model/cluster/member.ts";
+import { toObservableMemberState, type Member } from "../../../../model/cluster/member.ts";
 import { listUncoveredFeatures } from "../../../../model/cluster/features.ts";
 import { tryProof } from "../../../support/proofs.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";

@@ -31,8 +31,8 @@ import {
   provesNoPanic,
   testAgainstExecutions,
   testAgainstUnreducedModel,
+  type Condition,
 } from "./untimed.support.ts";
-import type { Condition } from "./untimed.support.ts";
 
 /** Returns the steps of a cluster whose built-in rules are replaced. */
 const replaceRules = (setup: ModelSetup, stepNode: typeof stepNodeUnfrozen): UntimedSteps =>
