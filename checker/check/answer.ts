@@ -17,6 +17,7 @@ import {
   presupposesStableLeader,
   submitsWrite,
   withPremises,
+  isWorstCase,
   type Property,
 } from "../properties/properties.ts";
 import { recordCoverage, type ModuleCoverage } from "../variants/coverage.ts";
@@ -83,7 +84,7 @@ function mayChangeVerdict(
   // A limit is examined even beside a livelock, because its own counterexample says more.
   if (submitsWrite(property)) return liveness !== "violated";
   // A sample refutes a worst case with a livelock.
-  if (method.kind === "sample" && "unit" in property && liveness === "holds") return false;
+  if (method.kind === "sample" && isWorstCase(property) && liveness === "holds") return false;
   // A premise that was not requested matters only while a property depends on it.
   return (
     asked.includes(property) ||

@@ -19,7 +19,7 @@ import { untimedProof } from "../methods/proofs/untimed/method.ts";
 import { untimedFeatures } from "../methods/proofs/untimed/model.ts";
 import { trapSearch } from "../methods/recovery/method.ts";
 import { randomSearch } from "../methods/sampling/method.ts";
-import type { Property } from "../properties/properties.ts";
+import { isWorstCase, type Property } from "../properties/properties.ts";
 
 /** Each method is given the properties that those before it have left undecided. */
 export const methodOrder: readonly Method[] = [
@@ -37,9 +37,7 @@ export const methodOrder: readonly Method[] = [
     listUncoveredFeatures(setup, untimedFeatures).length === 0 ? 100_000 : 0,
   ),
   limitStates(progressSearch, ({ properties, setup }) =>
-    properties.some((property) => "unit" in property) && setup.searchConfig.network.delay === "sync"
-      ? 200_000
-      : 10_000,
+    properties.some(isWorstCase) && setup.searchConfig.network.delay === "sync" ? 200_000 : 10_000,
   ),
   faultFreeLassoSearch,
   faultyLassoSearch,

@@ -37,6 +37,8 @@ import {
   dependsOnFairTimeouts,
   findProgressProperty,
   submitsWrite,
+  isWorstCase,
+  isGoalProperty,
 } from "../properties/properties.ts";
 import {
   userLivenessViolationText,
@@ -178,9 +180,9 @@ function deriveProgressClaim(
   const isStable = (state: ModelClusterState): boolean =>
     hasLeaderWithQuorum(state.localStates) && !canChange(state);
   const { expectation, violation } = property;
-  if (kind === "witness" && "unit" in property) {
+  if (kind === "witness" && isWorstCase(property)) {
     let count =
-      "label" in property
+      property.expectation === "boundedCount"
         ? stepLabels.filter((labels) => (labels & property.label) !== 0).length
         : countRecoveryTicks(stepLabels, states, isStable);
     // The count must not depend on ticks that pass under a stable leader.
@@ -191,7 +193,8 @@ function deriveProgressClaim(
   }
   const last = states.at(-1)!;
   if (kind === "deadlock" && (isHalted(last) || !keepsTicking(cluster, last))) {
-    const missesGoal = isHalted(last) && "goal" in property && !property.goal(last.localStates);
+    const missesGoal =
+      isHalted(last) && isGoalProperty(property) && !property.goal(last.localStates);
     const isViolated = missesGoal || expectation === "alwaysReachable";
     return { claim, reason: isViolated ? violation : timeDeadlockViolationText };
   }

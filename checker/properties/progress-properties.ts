@@ -16,8 +16,8 @@ import {
 /**
  * A condition on a state. It must treat all members alike, and may read only what the reductions
  * preserve: roles, leaders, links, and the order of terms and of log indexes.
+ * It must read no election timer and no message, because states that differ in those share a result.
  */
-/** It must read no election timer and no message, because states that differ in those share a result. */
 type Goal = (members: readonly Member[]) => boolean;
 
 type Expectation =
@@ -54,6 +54,9 @@ export type ProgressProperty = Expectation & {
   /** The upper limit on the worst case. Without it, any finite value satisfies the property. */
   readonly max?: number;
 };
+
+export type WorstCaseProperty = Extract<ProgressProperty, { unit: string }>;
+export type GoalProperty = Extract<ProgressProperty, { goal: Goal }>;
 
 export const eventuallyStableLeader: ProgressProperty = {
   kind: "progress",

@@ -1,7 +1,6 @@
 /** Converts paths of canonical states into concrete steps, for recording and replaying traces. */
 
-import { sha256 } from "@noble/hashes/sha2.js";
-import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
+import { createHash } from "node:crypto";
 
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
@@ -35,7 +34,8 @@ export function createUnreducedStateMachine(
     initial: cluster.initial[0],
     successors: (state) => listEnabledSteps(cluster, state).map(({ step }) => step),
     limitingBounds: (state) => computeSuccessors(cluster, state).refused,
-    hashOf: (state) => bytesToHex(sha256(utf8ToBytes(clusterStateKey(state)))).slice(0, hashDigits),
+    hashOf: (state) =>
+      createHash("sha256").update(clusterStateKey(state)).digest("hex").slice(0, hashDigits),
     canonicalKey: (state) =>
       clusterStateKey(canonicalizeState(cluster, normalizeCrashedMembers(cluster, state))),
   };

@@ -24,6 +24,7 @@ import {
   countsCollisions,
   dependsOnFairTimeouts,
   submitsWrite,
+  isWorstCase,
 } from "../../properties/properties.ts";
 import {
   eventuallyCommitted,
@@ -142,7 +143,7 @@ const firstCheckpointStates = 50_000;
  * cases without a limit, which they cannot end early, but only bound if the time runs out.
  */
 function nextCheckpoint(states: number, properties: readonly ProgressProperty[]): number {
-  if (properties.every((each) => "unit" in each && each.max === undefined)) return 8 * states;
+  if (properties.every((each) => isWorstCase(each) && each.max === undefined)) return 8 * states;
   return states * (states < 500_000 ? 2 : 4);
 }
 
@@ -336,7 +337,7 @@ function toFinding(
   if (violation === null && gaps.length === 0) gaps = listTimeGaps(search);
   let summary = violation ?? gaps[0] ?? property.description;
   let reached = {};
-  if (typeof largest === "number" && "unit" in property) {
+  if (typeof largest === "number" && isWorstCase(property)) {
     reached = { count: largest, unit: property.unit };
     const amount = formatCountWithNoun(largest, property.unit);
     if (largest > (property.max ?? Infinity)) violation = `an execution has ${amount}`;

@@ -8,6 +8,7 @@ import { verifyAbsentMemberCannotDisrupt } from "./absent-member.ts";
 import { completeEvidence } from "../../../properties/evidence.ts";
 import { selectProperties, type Finding, type Method } from "../../method.ts";
 import { withoutStateSpaceReductions } from "../../exhaustive/reductions.ts";
+import { isWorstCase } from "../../../properties/properties.ts";
 
 export const absentMemberProof: Method = {
   name: "absent-member",
@@ -35,7 +36,7 @@ export const absentMemberProof: Method = {
     const findings = properties.map((property): Finding => ({
       property,
       ...completeEvidence,
-      ...("unit" in property && { largest: 0 }),
+      ...(isWorstCase(property) && { largest: 0 }),
       notes: [note],
     }));
     const { states, transitions, depth, frontier, stopReason } = proof.explored;

@@ -7,7 +7,7 @@ import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import { proveWithoutTickCounters, type UntimedProof } from "./prove.ts";
 import { completeEvidence } from "../../../properties/evidence.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
-import { submitsWrite, type Property } from "../../../properties/properties.ts";
+import { submitsWrite, isGoalProperty, type Property } from "../../../properties/properties.ts";
 import { listExercisedInvariants } from "../../exhaustive/lasso-search.ts";
 import { selectProperties, type Finding, type Method } from "../../method.ts";
 
@@ -18,7 +18,7 @@ export const untimedProof: Method = {
 
   plan(question) {
     const progress = selectProperties(question, "progress").filter(
-      (property) => "goal" in property || property.expectation === "boundedCount",
+      (property) => isGoalProperty(property) || property.expectation === "boundedCount",
     );
     return [[...selectProperties(question, "safety", "counter"), ...progress]];
   },
@@ -50,7 +50,7 @@ function deriveFinding(property: Property, proof: UntimedProof): Finding | null 
     return proof.bounds.get(label)! <= bound.max ? holds : null;
   }
   if (submitsWrite(property) && !proof.commitsWrite) return null;
-  if ("goal" in property)
+  if (isGoalProperty(property))
     return proof.recurrentStates?.every(property.goal) === true ? holds : null;
   if (property.expectation !== "boundedCount") return null;
   const upperBound = proof.bounds.get(property.label) ?? Infinity;
