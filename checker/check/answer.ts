@@ -10,6 +10,7 @@ import {
   type Method,
   type MethodOutcome,
   type Question,
+  type Announce,
 } from "../methods/method.ts";
 import { deriveVerdict } from "../properties/evidence.ts";
 import { eventuallyStableLeader } from "../properties/progress-properties.ts";
@@ -22,7 +23,7 @@ import {
 } from "../properties/properties.ts";
 import { recordCoverage, type ModuleCoverage } from "../variants/coverage.ts";
 import { listModuleStatements } from "../variants/load.ts";
-import { planRuns } from "./order.ts";
+import { methodTitles, planRuns } from "./order.ts";
 
 /** The outcome of running one method on some properties of a question. */
 export interface MethodRun extends MethodOutcome {
@@ -40,9 +41,14 @@ const attemptLimits = { maxFrontier: 40_000 };
 /**
  * Runs the methods on this thread. `Budget.allot` divides the time among them.
  *
+ * @param onPartial - Receives the answer that stands if the current method never returns.
  * @throws UsageError if a variant module or a user's property breaks its contract.
  */
-export async function answerQuestion(question: Question, budget: Budget): Promise<MethodRun[]> {
+export async function answerQuestion(
+  question: Question,
+  budget: Budget,
+  onPartial?: (runs: MethodRun[]) => void,
+): Promise<MethodRun[]> {
   // Without bounded clock skew, the model has no time, and thus no fair executions.
   const hasTime = question.setup.searchConfig.network.skew !== "async";
   const asked = question.properties;
@@ -62,11 +68,43 @@ export async function answerQuestion(question: Question, budget: Budget): Promis
       );
     const isAttempt = open.every(({ name }) => question.attempted?.includes(name));
     const share = budget.allot(plan.length, later.length).with(isAttempt ? attemptLimits : {});
-    runs.push(await runMethod(method, { ...question, properties }, share));
+    const gap = `the ${methodTitles[method.name]} did not stop when told to, and was ended`;
+    let early: readonly Finding[] = [];
+    const announce: Announce = (findings) => {
+      early = [...early, ...findings];
+      onPartial?.([...runs, describeUnfinished(method, asked, gap, early)]);
+    };
+    announce([]);
+    runs.push(await runMethod(method, { ...question, properties }, share, announce));
     if (refutesSafety(question, runs)) break;
   }
   return runs;
 }
+
+/** Returns the answer that stands until the first method of a question begins. */
+export function describeUnstarted(question: Question): MethodRun[] {
+  const { method } = planRuns(question)[0]!;
+  const gap = "the check was stopped before this search began";
+  return [describeUnfinished(method, question.properties, gap)];
+}
+
+/** Returns a run that leaves each property unknown, unless `early` or an earlier run decides it. */
+const describeUnfinished = (
+  { name, kind }: Method,
+  properties: readonly Property[],
+  gap: string,
+  early: readonly Finding[] = [],
+): MethodRun => ({
+  method: name,
+  kind,
+  examined: properties.map((property) => property.name),
+  findings: [
+    ...properties.map((property) => ({ property, violation: null, gaps: [gap], vacuity: null })),
+    ...early,
+  ],
+  searches: [{ states: 0, stopReason: "interrupted" }],
+  coverage: null,
+});
 
 function mayChangeVerdict(
   method: Method,
@@ -92,14 +130,19 @@ function mayChangeVerdict(
   );
 }
 
-async function runMethod(method: Method, question: Question, budget: Budget): Promise<MethodRun> {
+async function runMethod(
+  method: Method,
+  question: Question,
+  budget: Budget,
+  announce: Announce,
+): Promise<MethodRun> {
   const isModule = listModuleStatements(question.setup.variant) !== null;
-  // Ctrl-C arrives through the event loop, and a proof may compute for long before it first polls.
+  // An abort arrives through the event loop, and a proof may compute for long before it first polls.
   await setImmediate();
   const run = async (): Promise<MethodOutcome> =>
     method.kind === "proof" && budget.options.isInterrupted()
       ? describeFailure(new BudgetSpentError("interrupted"))
-      : await method.run(question, budget).catch(describeFailure);
+      : await method.run(question, budget, announce).catch(describeFailure);
   const [running, coverage] = isModule ? recordCoverage(run) : [run(), null];
   const outcome = await running;
   budget.progress.done();

@@ -1,8 +1,7 @@
 /** Derives the limits of a check from its options and from the memory of this machine. */
 
-import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
-import { resourceLimits, type ResourceLimits } from "node:worker_threads";
+import { resourceLimits } from "node:worker_threads";
 
 import {
   searchLimitOptionSchemas,
@@ -13,6 +12,7 @@ import { Budget, type BudgetLimits, type MemoryLimit } from "../explore/budget.t
 import type { Question } from "../methods/method.ts";
 import { isLibraryVariant } from "../variants/load.ts";
 import { createOptionsValidator } from "./options/options-validator.ts";
+import { computeMemoryLimitBytes } from "./threads/worker-entry.ts";
 
 /** Returns its argument, or throws `UsageError` if a limit is malformed. */
 export const validateSearchLimits = createOptionsValidator(
@@ -21,15 +21,6 @@ export const validateSearchLimits = createOptionsValidator(
   [],
   (name) => `--${toFlagName(name)}`,
 );
-
-/** The fraction of the machine's memory at which a search stops. */
-const memoryShare = 0.5;
-
-/** Returns the memory of the machine or its container, whichever is smaller, in bytes. */
-function availableMemoryBytes(): number {
-  const containerBytes = process.constrainedMemory();
-  return containerBytes > 0 ? Math.min(containerBytes, totalmem()) : totalmem();
-}
 
 /** The time limit of a check, unless the user sets one. */
 export const defaultMaxSeconds = 60;
@@ -45,7 +36,7 @@ export const getDefaultMaxSeconds = (questions: readonly Question[]): number =>
  * @param memoryFraction - The part of the memory limit that the tables of one search may use.
  */
 export function startBudget(limits: SearchLimitOptions | BudgetLimits, memoryFraction = 1): Budget {
-  const maxBytes = availableMemoryBytes() * memoryShare;
+  const maxBytes = computeMemoryLimitBytes();
   const findFullMemory = (tableBytes: number): MemoryLimit | null => {
     if (tableBytes > maxBytes * memoryFraction || process.memoryUsage.rss() > maxBytes)
       return "machine";
@@ -53,17 +44,9 @@ export function startBudget(limits: SearchLimitOptions | BudgetLimits, memoryFra
   };
   const budget = new Budget({ maxStates: limits.maxStates ?? Infinity, findFullMemory });
   if ("deadlineMs" in limits) return budget.with(limits);
-  return budget.within(1000 * (limits.maxSeconds ?? defaultMaxSeconds));
+  const deadlineMs = budget.options.nowMs() + 1000 * (limits.maxSeconds ?? defaultMaxSeconds);
+  return budget.with({ deadlineMs, finalDeadlineMs: deadlineMs });
 }
-
-/**
- * Returns the resource limits of a worker thread, which replace Node's default heap limit of at
- * most 4 GB. The young generation is enlarged because a search creates many short-lived objects.
- */
-export const computeWorkerResourceLimits = (): ResourceLimits => ({
-  maxOldGenerationSizeMb: Math.floor((availableMemoryBytes() * memoryShare) / 2 ** 20),
-  maxYoungGenerationSizeMb: 192,
-});
 
 /** The part of the heap limit that is reserved for the young generation. */
 const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 48) * 2 ** 20;

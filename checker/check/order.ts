@@ -92,10 +92,11 @@ function limitStates(method: Method, getMaxStates: (question: Question) => numbe
   return {
     ...method,
     plan: (question) => (getMaxStates(question) > 0 ? method.plan(question) : []),
-    async run(question, budget) {
+    async run(question, budget, announce) {
       const factor = question.setup.variant.rules.module === undefined ? 1 : moduleFactor;
       const limit = Math.min(factor * getMaxStates(question), budget.limits.maxStates);
-      const outcome = await method.run(question, budget.with({ maxStates: limit, maxFrontier }));
+      const limited = budget.with({ maxStates: limit, maxFrontier });
+      const outcome = await method.run(question, limited, announce);
       if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
       const findings = outcome.findings.filter(isFinal);
       const searches = outcome.searches.map((search) => ({ ...search, stopReason: null }));

@@ -11,7 +11,6 @@ import {
   mkdtempSync,
   readFileSync,
   readdirSync,
-  realpathSync,
   renameSync,
   rmSync,
   statSync,
@@ -45,7 +44,7 @@ function hashSources() {
 
 /**
  * Lets each source file see its own location in `import.meta.url`, so that it finds the files of
- * the checkout as it does under tsx. The two exceptions ask where the running code is.
+ * the checkout as it does under tsx. The exception asks where the running code is.
  *
  * @type {import("esbuild").Plugin}
  */
@@ -53,7 +52,7 @@ const keepSourceLocations = {
   name: "keep-source-locations",
   setup(build) {
     build.onLoad({ filter: /\.tsx?$/ }, ({ path }) => {
-      if (/[\\/](cli[\\/]main|worker-entry)\.ts$/.test(path)) return undefined;
+      if (/[\\/]worker-entry\.ts$/.test(path)) return undefined;
       const url = JSON.stringify(pathToFileURL(path).href);
       const contents = readFileSync(path, "utf8").replaceAll(/(?<!")import\.meta\.url/g, () => url);
       return { contents, loader: extname(path) === ".tsx" ? "tsx" : "ts" };
@@ -98,8 +97,7 @@ function createBuildDirectory() {
 }
 
 try {
-  process.argv[1] = realpathSync(join(await provideBundle(), "cli.js"));
-  await import(pathToFileURL(process.argv[1]).href);
+  await import(pathToFileURL(join(await provideBundle(), "cli.js")).href);
 } catch (error) {
   const isUninstalled = /^Cannot find package|Could not resolve "[^.]/.test(error.message);
   const problem = isUninstalled

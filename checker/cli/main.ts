@@ -1,43 +1,104 @@
 #!/usr/bin/env node
-/** The command-line entry point. Each command is declared and run by its file in commands/. */
+/**
+ * The command-line entry point. It runs the command on another thread, and supervises it.
+ *
+ * A search polls its budget, so a command normally stops by itself. But nothing can make every loop
+ * poll, least of all one in a user's module. So the command keeps this thread informed of what it
+ * has decided. If it overruns its time limit or ignores Ctrl-C, this thread prints that and ends it.
+ */
 
-import { existsSync, readFileSync, realpathSync, writeSync } from "node:fs";
+import { existsSync, readFileSync, writeSync } from "node:fs";
 import { SourceMap, type SourceMapPayload } from "node:module";
 import { Socket } from "node:net";
 import type { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 
-import { Command, CommanderError, Help, Option, type Argument } from "commander";
-
-import manifest from "../../package.json" with { type: "json" };
-import { addCheckCommand } from "./commands/check.ts";
-import { addExportCommand } from "./commands/export.ts";
-import { addReplayCommand } from "./commands/replay.ts";
-import { addIncidentCommand } from "./commands/incident.ts";
-import { addListCommand } from "./commands/list.ts";
-import { addSweepCommand } from "./commands/sweep.ts";
-import { addValidateLogsCommand } from "./commands/validate.ts";
-import { describeSystemError } from "../../traces/format/write.ts";
-import { escapeControlCharacters } from "./output/terminal.ts";
+import { describeSystemError } from "../../traces/util/format.ts";
 import { tuneCompiler } from "../check/threads/tune-compiler.ts";
-import { UsageError } from "../usage-error.ts";
+import { graceMs, startWorker, watchForOverrun } from "../check/threads/worker-entry.ts";
+import { createStatusLine } from "./output/status-line.ts";
+import type { CommandMessage, PartialReport, SupervisorData } from "./output/supervisor.ts";
+import { escapeControlCharacters } from "./output/terminal.ts";
 
-export interface OutputStreams {
-  readonly out: (line: string) => void;
-  readonly err: (text: string) => void;
+/** npm and tsx forward SIGINT, so signals that are this close count as a single Ctrl-C. */
+const repeatedSignalWindowMs = 500;
+
+/** A thread that takes longer than this to terminate is blocked in a system call. */
+const terminationTimeoutMs = 3000;
+
+function superviseCommand(argv: string[]): void {
+  const workerData: SupervisorData = { interruptFlag: new Int32Array(new SharedArrayBuffer(4)) };
+  const worker = startWorker("cli/command-worker", { argv, workerData, stdin: argv.includes("-") });
+  if (worker.stdin !== null) process.stdin.pipe(worker.stdin);
+  const statusLine = createStatusLine();
+  let partial: PartialReport = { text: "", exitCode: 3 };
+  let [deadlineMs, interruptedMs] = [Infinity, Infinity];
+
+  function interrupt(): void {
+    if (performance.now() - interruptedMs > repeatedSignalWindowMs) endCommand();
+    interruptedMs = Math.min(interruptedMs, performance.now());
+    Atomics.store(workerData.interruptFlag, 0, 1);
+    worker.postMessage("interrupt");
+  }
+
+  function endCommand(): void {
+    worker.off("message", handleMessage);
+    const timer = setTimeout(() => process.kill(process.pid, "SIGKILL"), terminationTimeoutMs);
+    void worker.terminate().then(() => clearTimeout(timer));
+    if (process.exitCode !== undefined) return;
+    const cause = interruptedMs < deadlineMs ? "on the interrupt" : "at --max-seconds";
+    statusLine.print(`quorate: the command did not stop ${cause}, so it was ended.`);
+    if (partial.text !== "") printLine(partial.text);
+    process.exitCode = partial.exitCode;
+  }
+
+  function handleMessage(message: CommandMessage): void {
+    switch (message.kind) {
+      case "out":
+        statusLine.done();
+        printLine(message.text);
+        partial = { ...partial, text: "" };
+        break;
+      case "err":
+        statusLine.done();
+        process.stderr.write(message.text);
+        break;
+      case "progress":
+        statusLine[message.method](message.text);
+        break;
+      case "limit":
+        deadlineMs = performance.now() + message.remainingMs;
+        break;
+      case "partial":
+        partial = message.report;
+        // Until there is something to report, a signal simply ends the process.
+        for (const name of ["SIGINT", "SIGTERM"] as const)
+          if (!process.listeners(name).includes(interrupt)) process.on(name, interrupt);
+        break;
+      case "finished":
+        process.exitCode = message.exitCode;
+        deadlineMs = performance.now();
+    }
+  }
+
+  const isDue = () => performance.now() >= Math.min(deadlineMs, interruptedMs);
+  const stopWatching = watchForOverrun(isDue, graceMs, endCommand);
+  worker.on("message", handleMessage);
+  worker.on("error", exitWithInternalError);
+  worker.on("exit", () => {
+    stopWatching();
+    if (worker.stdin !== null) process.stdin.destroy();
+    if (process.exitCode === undefined) exitWithInternalError("the command ended without a result");
+  });
 }
-
-const standardStreams: OutputStreams = {
-  out: (text) => print(`${escapeControlCharacters(text)}\n`),
-  err: (text) => process.stderr.write(text),
-};
 
 /**
  * Writes to standard output. When output is redirected to a file, Node's stream ignores the partial
  * writes that occur on a full disk. For a file, we therefore write to the file descriptor directly
  * until all bytes are written or a write fails.
  */
-function print(text: string): void {
+function printLine(line: string): void {
+  const text = `${escapeControlCharacters(line)}\n`;
   const stdout: Writable = process.stdout;
   if (stdout instanceof Socket) {
     stdout.write(text);
@@ -47,90 +108,6 @@ function print(text: string): void {
     for (let rest = Buffer.from(text); rest.length > 0;) rest = rest.subarray(writeSync(1, rest));
   } catch (error) {
     stdout.emit("error", error);
-  }
-}
-
-/** Returns an option's help text. The default value is omitted if it is false or an empty array. */
-function describeOption(option: Option): string {
-  const defaultValue: unknown = option.defaultValue;
-  const isTrivial =
-    defaultValue === false || (Array.isArray(defaultValue) && defaultValue.length === 0);
-  return isTrivial ? option.description : new Help().optionDescription(option);
-}
-
-/** The commands, in the order in which `--help` lists them. */
-const commands = [
-  addIncidentCommand,
-  addCheckCommand,
-  addValidateLogsCommand,
-  addReplayCommand,
-  addExportCommand,
-  addSweepCommand,
-  addListCommand,
-];
-
-const formatArgument = (argument: Argument): string => {
-  const text = `${argument.name()}${argument.variadic ? "..." : ""}`;
-  return argument.required ? `<${text}>` : `[${text}]`;
-};
-
-const examples = `
-Examples:
-  quorate check etcd-3.1.4            find the election livelock
-  quorate check etcd-3.4+prevote      verify that PreVote prevents the livelock
-  quorate check etcd-3.4 etcd-3.5     compare two variants
-  quorate incident mn-0.log mn-1.log  analyze an outage of your own cluster
-  quorate validate history.edn        check a Jepsen history
-
-Exit codes: 0 success; 1 a property is violated; 2 invalid usage or input;
-3 unknown, because the search was incomplete; 70 internal error.`;
-
-/** Adds `--json` to a command that supports `--format json`. */
-function addJsonAlias(command: Command): void {
-  const format = command.options.find((option) => option.attributeName() === "format");
-  if (format?.argChoices?.includes("json") !== true) return;
-  command.option("--json", "same as --format json");
-  command.on("option:json", () => command.setOptionValueWithSource("format", "json", "cli"));
-}
-
-/**
- * Runs the command line and returns the exit code. A usage error is printed; any other error is
- * thrown.
- */
-export async function runCli(
-  args: readonly string[],
-  { out, err } = standardStreams,
-): Promise<number> {
-  const quorate = new Command("quorate")
-    .description("A Jepsen-style model checker for Raft histories, following etcd's rules.")
-    .version(manifest.version, "-V, --version", "print the version")
-    .exitOverride()
-    .configureOutput({ writeErr: err, writeOut: (text) => out(text.trimEnd()) })
-    .configureHelp({
-      optionDescription: describeOption,
-      subcommandTerm: (command) =>
-        [command.name(), ...command.registeredArguments.map(formatArgument)].join(" "),
-      // The top-level help lists only commands.
-      visibleOptions: (command) =>
-        command.parent === null ? [] : new Help().visibleOptions(command),
-    })
-    .helpCommand("help [command]", "show the options of a command")
-    .addHelpText("after", examples)
-    .showHelpAfterError('Run "quorate --help" for usage.');
-  let exitCode = 0;
-  const context = { out, setExitCode: (code: number) => void (exitCode = code) };
-  for (const addCommand of commands) addCommand(quorate, context);
-  quorate.commands.forEach(addJsonAlias);
-  for (const command of quorate.commands)
-    command.showHelpAfterError(`Run "quorate ${command.name()} --help" for usage.`);
-  try {
-    await quorate.parseAsync([...args], { from: "user" });
-    return exitCode;
-  } catch (error) {
-    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-    if (!(error instanceof UsageError)) throw error;
-    err(`quorate: ${escapeControlCharacters(error.message)}\n`);
-    return 2;
   }
 }
 
@@ -180,13 +157,7 @@ function guardOutput(): void {
   });
 }
 
-const [, entryPath] = process.argv;
-if (entryPath !== undefined && realpathSync(entryPath) === fileURLToPath(import.meta.url)) {
-  tuneCompiler();
-  guardOutput();
-  process.on("uncaughtException", exitWithInternalError);
-  await runCli(process.argv.slice(2)).then(
-    (code) => (process.exitCode = code),
-    exitWithInternalError,
-  );
-}
+tuneCompiler();
+guardOutput();
+process.on("uncaughtException", exitWithInternalError);
+superviseCommand(process.argv.slice(2));

@@ -19,6 +19,8 @@ export interface BudgetLimits {
 }
 
 export interface BudgetOptions extends BudgetLimits {
+  /** The deadline of the command or job, of whose time this budget may be only a share. */
+  readonly finalDeadlineMs: number;
   /** The largest level that a breadth-first search expands. A large model reaches it early. */
   readonly maxFrontier: number;
   /** Returns the memory limit that is exceeded, given the size of the search's tables. */
@@ -41,6 +43,7 @@ const unlimited: BudgetOptions = {
   maxStates: Infinity,
   maxFrontier: Infinity,
   deadlineMs: Infinity,
+  finalDeadlineMs: Infinity,
   findFullMemory: () => null,
   isInterrupted: () => false,
   nowMs: () => performance.timeOrigin + performance.now(),
@@ -132,7 +135,7 @@ export class Budget {
     if (stopReason !== null) throw new BudgetSpentError(stopReason);
   }
 
-  /** From time to time, reports progress and yields to the event loop, which delivers Ctrl-C. */
+  /** From time to time, reports progress and yields to the event loop, where other threads report. */
   async yieldIfDue(states?: number): Promise<void> {
     if (this.options.nowMs() - this.#yieldedMs < msBetweenYields) return;
     if (states !== undefined)

@@ -85,8 +85,15 @@ export interface Method<Decidable extends Property = Property, Kind = Scope["kin
    *
    * @throws ProofFailure or BudgetSpentError if it gives up without a finding.
    */
-  run(question: Question<Decidable, Kind>, budget: Budget): Promise<MethodOutcome>;
+  run(
+    question: Question<Decidable, Kind>,
+    budget: Budget,
+    announce?: Announce,
+  ): Promise<MethodOutcome>;
 }
+
+/** Receives violations while their search goes on, so that they survive if it has to be ended. */
+export type Announce = (violations: readonly Finding[]) => void;
 
 /** Ends a proof that does not apply or does not succeed, and says why. It refutes nothing. */
 export class ProofFailure extends Error {}

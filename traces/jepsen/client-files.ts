@@ -3,7 +3,6 @@
 import { createReadStream, statSync } from "node:fs";
 import { Readable } from "node:stream";
 
-import { describeSystemError } from "../format/write.ts";
 import { err, type Result } from "../util/result.ts";
 import { selectEventParser } from "./client-events.ts";
 import {
@@ -14,6 +13,7 @@ import {
 import { decompress, type FileChunks } from "../logs/ingest/lines.ts";
 import { listFilesRecursively, type LogSource } from "../logs/ingest/read-files.ts";
 import type { StreamedLogFile } from "../logs/ingest/read-logs.ts";
+import { describeSystemError } from "../util/format.ts";
 
 export interface ClassifiedFile extends StreamedLogFile {
   readonly isHistory: boolean;

@@ -65,3 +65,7 @@ export const formatTimesOccurred = (count: number): string =>
 /** Quotes a word for a POSIX shell, unless it needs no quotes. */
 export const quoteForShell = (text: string): string =>
   /^[\w+,./:=@-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+
+/** Returns the message of a system error without the trailing system call and path. */
+export const describeSystemError = (error: unknown): string =>
+  error instanceof Error ? error.message.replace(/, \w+(?: '.*')?$/, "") : String(error);

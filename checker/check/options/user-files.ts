@@ -33,7 +33,6 @@ import {
 } from "../../../traces/format/read.ts";
 import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
 import { pickDefined } from "../../../traces/format/options.ts";
-import { describeSystemError } from "../../../traces/format/write.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
 import {
   propertyCatalog,
@@ -46,6 +45,7 @@ import { adaptUserProperty, type UserProperty } from "../../properties/user-prop
 import { compileModule, evaluateModule, isModulePath } from "../../variants/compile.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
 import { mutantVariants } from "../../variants/mutants.ts";
+import { describeSystemError } from "../../../traces/util/format.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
 

@@ -24,7 +24,9 @@ async function handleRequest(request: WorkerRequest): Promise<void> {
     isInterrupted: () => Atomics.load(request.interrupted, 0) === 1,
   });
   try {
-    const runs = await answerQuestion(restoreQuestion(request.question), budget);
+    const runs = await answerQuestion(restoreQuestion(request.question), budget, (partial) =>
+      post({ kind: "partial", runs: partial.map(serializeRun) }),
+    );
     post({ kind: "done", runs: runs.map(serializeRun) });
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;

@@ -1,11 +1,55 @@
 /**
- * Locates the entry point of a worker thread: a source file under tsx, or otherwise a bundle.
+ * Starts worker threads, from a source file under tsx or otherwise from a bundle, and watches them.
  *
  * An entry point is a file under `checker/` whose name ends in `-worker.ts`. `checker/cli/bundle.js` bundles
  * each one next to the other entry points.
  */
 
+import { totalmem } from "node:os";
+import { Worker, type WorkerOptions } from "node:worker_threads";
+
 type WorkerName = `${string}-worker`;
+
+/** Returns half of the memory of the machine or its container. A search stops at that size. */
+export const computeMemoryLimitBytes = (): number =>
+  Math.min(process.constrainedMemory() || Infinity, totalmem()) / 2;
+
+/**
+ * Starts a thread without Node's default heap limit of at most 4 GB. The young generation is
+ * enlarged because a search creates many short-lived objects.
+ */
+export function startWorker(name: WorkerName, options: WorkerOptions = {}): Worker {
+  const resourceLimits = {
+    maxOldGenerationSizeMb: Math.floor(computeMemoryLimitBytes() / 2 ** 20),
+    maxYoungGenerationSizeMb: 192,
+  };
+  return new Worker(resolveWorkerUrl(name), { ...options, resourceLimits });
+}
+
+/** The time that a command has to stop by itself. A debugger or a test may need more. */
+export const graceMs = Number(process.env["QUORATE_GRACE_MS"]) || 1300;
+
+const msBetweenWatches = 20;
+
+/**
+ * Calls `onOverrun` once `isDue` has stayed true for `toleranceMs`.
+ *
+ * @returns A function that cancels the watch.
+ */
+export function watchForOverrun(
+  isDue: () => boolean,
+  toleranceMs: number,
+  onOverrun: () => void,
+): () => void {
+  let dueSinceMs = Infinity;
+  const timer = setInterval(() => {
+    dueSinceMs = isDue() ? Math.min(dueSinceMs, performance.now()) : Infinity;
+    if (performance.now() - dueSinceMs < toleranceMs) return;
+    clearInterval(timer);
+    onOverrun();
+  }, msBetweenWatches);
+  return () => clearInterval(timer);
+}
 
 /** Returns the URL to pass to `new Worker`, for a name such as "check/threads/job-worker". */
 export function resolveWorkerUrl(name: WorkerName): URL {

@@ -1,19 +1,19 @@
 /** Answers questions on worker threads, for `quorate check`, `quorate incident` and sweeps. */
 
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 
 import type { Budget, BudgetLimits } from "../../explore/budget.ts";
 import type { Question } from "../../methods/method.ts";
 import { UsageError } from "../../usage-error.ts";
 import type { QuestionRunner } from "../check.ts";
-import { computeWorkerResourceLimits } from "../limits.ts";
 import {
   restoreRun,
   serializeQuestion,
   type SerializedQuestion,
   type SerializedRun,
 } from "./job.ts";
-import { resolveWorkerUrl } from "./worker-entry.ts";
+import { graceMs, startWorker, watchForOverrun } from "./worker-entry.ts";
+import { describeUnstarted } from "../answer.ts";
 
 export interface WorkerRequest {
   readonly question: SerializedQuestion;
@@ -27,9 +27,10 @@ export interface WorkerRequest {
 
 export type WorkerResponse =
   | { readonly kind: "note" | "print" | "usageError"; readonly text: string }
-  | { readonly kind: "done"; readonly runs: readonly SerializedRun[] };
+  | { readonly kind: "partial" | "done"; readonly runs: readonly SerializedRun[] };
 
-const msBetweenInterruptChecks = 20;
+/** A thread is ended sooner than the command would be, so that the command can still report. */
+const toleranceMs = 0.75 * graceMs;
 
 /** Starts threads on demand, and reuses them. */
 export class WorkerPool {
@@ -39,19 +40,27 @@ export class WorkerPool {
   /** @param size - The number of searches that will run at a time, and thus share the memory. */
   constructor(readonly size: number) {}
 
-  /** Answers a question on an idle thread. If the thread dies, only this question fails. */
-  readonly answer: QuestionRunner = async (question, budget) => {
-    const worker = this.#idle.pop() ?? this.#startWorker();
+  /**
+   * Answers a question on an idle thread. If the thread dies, only this question fails. If it
+   * ignores an interrupt or the final deadline, it is ended, and its last partial answer stands.
+   */
+  readonly answer: QuestionRunner = async (question, budget, onPartial) => {
+    let runs = describeUnstarted(question);
+    const { isInterrupted, nowMs, finalDeadlineMs } = budget.options;
+    if (isInterrupted() || nowMs() >= finalDeadlineMs + toleranceMs) return runs;
+    const worker = this.#idle.pop() ?? startWorker("check/threads/job-worker");
+    this.#workers.add(worker);
+    let hasFinished = false;
     try {
-      const runs = await this.#ask(worker, question, budget);
-      this.#idle.push(worker);
-      return runs.map((run) => restoreRun(run, question));
-    } catch (error) {
-      this.#workers.delete(worker);
-      await worker.terminate();
-      throw error;
+      hasFinished = await this.#ask(worker, question, budget, (received) => {
+        runs = received.map((run) => restoreRun(run, question));
+        onPartial?.(runs);
+      });
+      return runs;
     } finally {
       for (const event of ["message", "error", "exit"]) worker.removeAllListeners(event);
+      if (hasFinished) this.#idle.push(worker);
+      else if (this.#workers.delete(worker)) void worker.terminate();
     }
   };
 
@@ -60,27 +69,26 @@ export class WorkerPool {
     await Promise.all([...this.#workers].map((worker) => worker.terminate()));
   }
 
-  #startWorker(): Worker {
-    const worker = new Worker(resolveWorkerUrl("check/threads/job-worker"), {
-      resourceLimits: computeWorkerResourceLimits(),
-    });
-    this.#workers.add(worker);
-    return worker;
-  }
-
-  #ask(worker: Worker, question: Question, budget: Budget): Promise<readonly SerializedRun[]> {
-    const { limits, progress, options } = budget;
+  /** Returns whether the thread has finished its answer, rather than overrun. */
+  #ask(
+    worker: Worker,
+    question: Question,
+    { limits, progress, options }: Budget,
+    onRuns: (runs: readonly SerializedRun[]) => void,
+  ): Promise<boolean> {
     const interrupted = new Int32Array(new SharedArrayBuffer(4));
     const forwardInterrupt = () => Atomics.store(interrupted, 0, Number(options.isInterrupted()));
-    forwardInterrupt();
-    const timer = setInterval(forwardInterrupt, msBetweenInterruptChecks);
-    return new Promise<readonly SerializedRun[]>((resolve, reject) => {
+    const isDue = () => forwardInterrupt() === 1 || options.nowMs() >= options.finalDeadlineMs;
+    let stopWatching: () => void;
+    return new Promise<boolean>((resolve, reject) => {
+      stopWatching = watchForOverrun(isDue, toleranceMs, () => resolve(false));
       worker.on("error", reject);
       worker.on("exit", () => reject(new Error("the worker thread was terminated")));
       worker.on("message", (response: WorkerResponse) => {
-        if (response.kind === "done") resolve(response.runs);
+        if ("runs" in response) onRuns(response.runs);
         else if (response.kind === "usageError") reject(new UsageError(response.text));
         else progress[response.kind](response.text);
+        if (response.kind === "done") resolve(true);
       });
       worker.postMessage({
         question: serializeQuestion(question),
@@ -89,6 +97,6 @@ export class WorkerPool {
         interrupted,
         memoryFraction: 1 / this.size,
       } satisfies WorkerRequest);
-    }).finally(() => clearInterval(timer));
+    }).finally(() => stopWatching());
   }
 }

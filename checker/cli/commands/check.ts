@@ -5,7 +5,6 @@ import { availableParallelism } from "node:os";
 import type { Command } from "commander";
 import { range } from "es-toolkit";
 
-import { listUncoveredFeatures } from "../../../model/cluster/features.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import {
@@ -14,7 +13,7 @@ import {
   type ModelOptions,
   type SearchLimitOptions,
 } from "../../../traces/format/options.ts";
-import { check } from "../../check/check.ts";
+import { check, buildUnstartedResult, type QuestionRunner } from "../../check/check.ts";
 import {
   attachExpectedVerdicts,
   computeCheckExitCode,
@@ -41,8 +40,9 @@ import { formatCheckReport } from "../output/check-report.ts";
 import { formatGithubAnnotations } from "../output/github.ts";
 import { formatJunitReport } from "../output/junit.ts";
 import { formatNarrowerCommand } from "../output/narrower-command.ts";
-import { runInterruptibleSearch } from "../output/status-line.ts";
 import { TraceFileSaver } from "../output/trace-files.ts";
+import { setPartialReport, startCommandClock, type PartialReport } from "../output/supervisor.ts";
+import type { Budget } from "../../explore/budget.ts";
 
 interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
   readonly property: readonly string[];
@@ -106,6 +106,8 @@ async function runCheckCommand(
       `--verbose has no effect with --format ${options.format}. It applies only to the text report.`,
     );
   }
+  validateSearchLimits(pickDefined(options, ["maxStates", "maxSeconds"]));
+  const startSearches = startCommandClock(options);
   const properties = loadProperties(options.property);
   const modelOptions = pickDefined(
     options,
@@ -118,104 +120,101 @@ async function runCheckCommand(
 
   const startMs = performance.now();
   const files = new TraceFileSaver(options.out);
-  const outcomes = await checkVariants(checks, options, files);
-  const finished = outcomes.flatMap((outcome) => ("value" in outcome ? [outcome.value] : []));
+  function buildReport(finished: readonly CheckResult[]): PartialReport {
+    const combined = buildCheckReport(finished);
+    const report: CheckReport = {
+      ...combined,
+      results: attachExpectedVerdicts(combined.results, expectations),
+      ...(files.directory !== null && { traceDirectory: files.directory }),
+      run: { elapsedMs: Math.round(performance.now() - startMs) },
+    };
+    const traces = finished.flatMap((result) => Object.values(result.traces));
+    const given = { variants, checks, modelOptions, ...options };
+    const formatters = {
+      json: () => serializeQuorateDocument(report).trimEnd(),
+      junit: () => formatJunitReport(report),
+      github: () => formatGithubAnnotations(report),
+      text: () =>
+        [
+          ...formatCheckReport(report, traces, options.verbose),
+          ...formatNarrowerCommand(report, given),
+        ].join("\n"),
+    };
+    return { text: formatters[options.format](), exitCode: computeCheckExitCode(report.results) };
+  }
 
-  const combined = buildCheckReport(finished);
-  const report: CheckReport = {
-    ...combined,
-    results: attachExpectedVerdicts(combined.results, expectations),
-    ...(files.directory !== null && { traceDirectory: files.directory }),
-    run: { elapsedMs: Math.round(performance.now() - startMs) },
-  };
-  const traces = finished.flatMap((result) => Object.values(result.traces));
-  const given = { variants, checks, modelOptions, ...options };
-  const formatters = {
-    json: () => serializeQuorateDocument(report).trimEnd(),
-    junit: () => formatJunitReport(report),
-    github: () => formatGithubAnnotations(report),
-    text: () =>
-      [
-        ...formatCheckReport(report, traces, options.verbose),
-        ...formatNarrowerCommand(report, given),
-      ].join("\n"),
-  };
+  const known = checks.map(buildUnstartedResult);
+  setPartialReport(() => buildReport(known));
+  const budget = startSearches(getDefaultMaxSeconds(checks.flat()));
+  const outcomes = await checkVariants(checks, options, budget, async (i, share, runners) => {
+    const result = await check(checks[i]!, share, runners, (partial) =>
+      setPartialReport(() => {
+        known[i] = files.saveWithPages(partial);
+        return buildReport(known);
+      }),
+    );
+    known[i] = await files.saveTraces(result);
+  });
+  const finished = known.filter((_, i) => outcomes[i]!.status === "fulfilled");
+  const report = finished.length > 0 ? buildReport(finished) : null;
   // Print what was computed before reporting that a variant or a file failed.
-  if (finished.length > 0) out(formatters[options.format]());
+  if (report !== null) out(report.text);
   for (const outcome of outcomes) if ("reason" in outcome) throw outcome.reason;
   files.throwIfFailed();
-  return computeCheckExitCode(report.results);
+  return report!.exitCode;
 }
 
 /**
- * Runs `check` once for each variant. The threads are divided among the variants, and those of one
- * variant among its questions. A variant's traces are saved as soon as its check ends.
+ * Calls `checkVariant` once for each variant. The threads are divided among the variants, and those
+ * of one variant among its questions.
  */
-function checkVariants(
+async function checkVariants(
   checks: readonly (readonly Question[])[],
   options: CheckCommandOptions,
-  files: TraceFileSaver,
-): Promise<PromiseSettledResult<CheckResult>[]> {
-  const limits = validateSearchLimits(pickDefined(options, ["maxStates", "maxSeconds"]));
-  const { threads, usesMainThread } = planThreads(checks.flat(), options);
+  budget: Budget,
+  checkVariant: (i: number, share: Budget, runners: QuestionRunner[]) => Promise<void>,
+): Promise<PromiseSettledResult<void>[]> {
+  const threads = countThreads(checks.flat(), options);
   const pool = new WorkerPool(threads);
+  // Searching on this thread saves the start of a worker. But a module that never returns would keep
+  // this thread from receiving the results of the others.
+  const hasModule = checks.flat().some(({ setup }) => setup.variant.rules.module !== undefined);
+  const usesThisThread = threads === 1 || !hasModule;
   const runners = range(threads).map((i) =>
-    i === 0 && usesMainThread ? answerQuestion : pool.answer,
+    i === 0 && usesThisThread ? answerQuestion : pool.answer,
   );
   const lanes = Math.min(threads, checks.length);
-  const { maxSeconds = getDefaultMaxSeconds(checks.flat()) } = limits;
-  return runInterruptibleSearch({ ...limits, maxSeconds, quiet: options.quiet }, async (budget) => {
-    // The variants run in batches of `lanes`, and each batch has an equal part of the time limit.
-    const batches = Math.ceil(checks.length / lanes);
-    const shares = checks.map((_, i) => budget.share(Math.ceil((i + 1) / lanes) / batches));
-    const results: Promise<CheckResult>[] = [];
-    async function checkRemaining(lane: number): Promise<void> {
-      const own = runners.filter((_, i) => i % lanes === lane);
-      while (results.length < checks.length) {
-        const i = results.length;
-        const checked = check(checks[i]!, shares[i]!.share(1), own);
-        results.push(checked.then((result) => files.saveTraces(result)));
-        await Promise.allSettled([results[i]]);
-      }
+  // The variants run in batches of `lanes`, and each batch has an equal part of the time limit.
+  const batches = Math.ceil(checks.length / lanes);
+  const shares = checks.map((_, i) => budget.share(Math.ceil((i + 1) / lanes) / batches));
+  const started: Promise<void>[] = [];
+  async function checkRemaining(lane: number): Promise<void> {
+    const own = runners.filter((_, i) => i % lanes === lane);
+    while (started.length < checks.length) {
+      const i = started.length;
+      started.push(checkVariant(i, shares[i]!.share(1), own));
+      await Promise.allSettled([started[i]!]);
     }
-    await Promise.all(range(lanes).map(checkRemaining));
-    await pool.close();
-    return await Promise.allSettled(results);
-  });
+  }
+  await Promise.all(range(lanes).map(checkRemaining));
+  await pool.close();
+  return await Promise.allSettled(started);
 }
 
 /** A time limit, in seconds, of which the start of a worker thread would take too much. */
 const briefCheckSeconds = 5;
 
-/**
- * Decides how many threads answer the questions, and whether the main thread is one of them. That
- * saves the start of a worker. But a worker has a larger heap, and can be interrupted even during a
- * synchronous analysis, so long searches run only on workers.
- */
-function planThreads(
+function countThreads(
   questions: readonly Question[],
   { jobs, maxStates = Infinity, maxSeconds = Infinity }: CheckCommandOptions,
-): { threads: number; usesMainThread: boolean } {
+): number {
   // A user-defined property is a function, which cannot be sent to a worker.
   const hasPropertyFile = questions.some(({ properties }) =>
     properties.some(({ kind }) => kind === "user" || kind === "eventually"),
   );
   if (hasPropertyFile && jobs !== undefined && jobs > 1)
-    throw new UsageError(`--jobs ${jobs} has no effect: a property file runs on the main thread.`);
+    throw new UsageError(`--jobs ${jobs} has no effect: a property file runs on one thread.`);
   const isLimited = maxStates <= 10_000 || maxSeconds <= briefCheckSeconds;
-  if (hasPropertyFile || jobs === 1 || (jobs === undefined && isLimited))
-    return { threads: 1, usesMainThread: true };
-  return {
-    threads: Math.min(questions.length, jobs ?? availableParallelism()),
-    usesMainThread: jobs === undefined && questions.every(isBriefQuestion),
-  };
-}
-
-/** Tests whether a question is expected to take only seconds. This affects no verdict. */
-function isBriefQuestion({ scope, setup }: Question): boolean {
-  const { members, electionTick } = setup.scenario;
-  if (members > 3 || scope.kind !== "scenario") return members <= 3;
-  const harmless = ["module", "membership", "memberOverrides", "staleProgress"] as const;
-  const isFaultless = listUncoveredFeatures(setup, harmless).length === 0;
-  return isFaultless && electionTick <= 5 && setup.searchConfig.network.skew === 1;
+  if (hasPropertyFile || (jobs === undefined && isLimited)) return 1;
+  return Math.min(questions.length, jobs ?? availableParallelism());
 }

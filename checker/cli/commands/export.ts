@@ -5,11 +5,12 @@ import { dirname } from "node:path";
 
 import { Option, type Command } from "commander";
 
-import { describeSystemError, ensureDirectory } from "../../../traces/format/write.ts";
+import { ensureDirectory } from "../../../traces/format/write.ts";
 import { traceExporters, verifyAndExportTrace } from "../../histories/export-trace.ts";
 import { UsageError } from "../../usage-error.ts";
 import type { CommandContext } from "./options.ts";
 import { readTraceFile, variantHelp } from "./replay.ts";
+import { describeSystemError } from "../../../traces/util/format.ts";
 
 export function addExportCommand(program: Command, { out }: CommandContext): void {
   const to = new Option(

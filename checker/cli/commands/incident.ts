@@ -35,10 +35,9 @@ import {
   type CommandContext,
 } from "./options.ts";
 import { formatLogFindings, formatModelResults } from "../output/incident-screen.ts";
-import { runInterruptibleSearch } from "../output/status-line.ts";
+import { setPartialReport, startCommandClock } from "../output/supervisor.ts";
 
 export interface IncidentCommandOptions extends IncidentOptions {
-  /** The time limit of all searches together. */
   readonly maxSeconds?: number;
   readonly member: readonly string[];
   /** The directory for the HTML report, the traces and the scenario, or false to write no file. */
@@ -62,7 +61,7 @@ export function addIncidentCommand(program: Command, { out, setExitCode }: Comma
     )
     .option(
       "--max-seconds <time>",
-      `time limit of all searches together (default: ${defaultMaxSeconds})`,
+      `time limit (default: ${defaultMaxSeconds} for the searches)`,
       parseDurationSeconds,
     )
     .option("--out <dir>", "directory for the report and traces", join("traces-out", "incident"))
@@ -94,6 +93,7 @@ export async function runIncidentCommand(
   options: IncidentCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
+  const startSearches = startCommandClock(options);
   // Other commands need no log parser, so these modules are loaded on demand.
   const { parseMemberAlias } = await import("../../../traces/logs/ingest/members.ts");
   const { readHistoryFromFiles } = await import("../../../traces/logs/ingest/read-files.ts");
@@ -103,20 +103,22 @@ export async function runIncidentCommand(
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
 
   const described = describeIncident(history, options);
-  // Ctrl-C stops the searches only, so that their results are still saved and printed.
-  const { findings, analyzed, model } = await runInterruptibleSearch(
-    options,
-    async (budget, signal) => {
-      if (options.format === "text") out(formatLogFindings(buildIncidentReport(described, null)));
-      const analysis = await runOnTwoThreads(budget, (runners, quietBudget) =>
-        checkIncident(described, options, runners, quietBudget),
-      );
-      budget.progress.done();
-      if (signal.aborted) budget.progress.print("Interrupted. The results so far follow.");
-      await saveAndPrint(analysis, options, out);
-      return analysis;
-    },
+  const setPartial = (known: IncidentAnalysis): void =>
+    setPartialReport(() => ({
+      text: formatRemainder(known, options, null),
+      exitCode: known.findings.violations.length > 0 ? 1 : 3,
+    }));
+  setPartial(described);
+  if (options.format === "text") out(formatLogFindings(buildIncidentReport(described, null)));
+  const budget = startSearches(defaultMaxSeconds);
+  const analysis = await runOnTwoThreads(budget, (runners, quietBudget) =>
+    checkIncident(described, options, runners, quietBudget, setPartial),
   );
+  setPartial(analysis);
+  if (budget.options.isInterrupted())
+    budget.progress.print("Interrupted. The results so far follow.");
+  await saveAndPrint(analysis, options, out);
+  const { findings, analyzed, model } = analysis;
   if (findings.violations.length > 0) return 1;
   return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
 }
@@ -131,13 +133,21 @@ async function saveAndPrint(
   try {
     if (options.out !== false) directory = await writeReportFiles(analysis, options.out);
   } finally {
-    const report = buildIncidentReport(analysis, directory);
-    const text =
-      options.format === "json"
-        ? serializeQuorateDocument(report).trimEnd()
-        : formatModelResults(report);
+    const text = formatRemainder(analysis, options, directory);
     if (text !== "") out(text);
   }
+}
+
+/** Formats the part of the report that is not printed before the searches. */
+function formatRemainder(
+  analysis: IncidentAnalysis,
+  { format }: IncidentCommandOptions,
+  directory: string | null,
+): string {
+  const report = buildIncidentReport(analysis, directory);
+  return format === "json"
+    ? serializeQuorateDocument(report).trimEnd()
+    : formatModelResults(report);
 }
 
 /** Gives `analyze` this thread to run checks on and, if there is a second core, a worker thread. */

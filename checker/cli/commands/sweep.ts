@@ -27,7 +27,7 @@ import {
   type CommandContext,
 } from "./options.ts";
 import { formatFields, listAssumptions } from "../output/bounds.ts";
-import { createProgressReporter } from "../output/status-line.ts";
+import { createInterruptSignal, createProgressReporter } from "../output/supervisor.ts";
 import { formatCsvTable, formatTerminalTable, type TextTable } from "../output/table.ts";
 
 interface SweepCommandOptions {
@@ -74,11 +74,8 @@ export function addSweepCommand(program: Command, { out, setExitCode }: CommandC
     });
 }
 
-const createLogger =
-  (isQuiet: boolean) =>
-  (text: string): void => {
-    if (!isQuiet) process.stderr.write(`quorate: ${text}\n`);
-  };
+const createLogger = (isQuiet: boolean) => (text: string) =>
+  createProgressReporter(isQuiet).print(`quorate: ${text}`);
 
 /** Runs the jobs of other sweeps until the process is stopped. */
 async function runWorkerCommand(options: SweepCommandOptions): Promise<void> {
@@ -94,18 +91,8 @@ async function runWorkerCommand(options: SweepCommandOptions): Promise<void> {
   await runRedisQueueWorker(
     { url, sourceVersion: getQuorateSourceHash(), log: createLogger(quiet) },
     jobs,
-    createShutdownSignal(),
+    createInterruptSignal(0),
   );
-}
-
-/**
- * Returns a signal that is aborted on the first SIGINT or SIGTERM. Sending the same signal again
- * terminates the process.
- */
-function createShutdownSignal(): AbortSignal {
-  const abort = new AbortController();
-  for (const name of ["SIGINT", "SIGTERM"] as const) process.once(name, () => abort.abort());
-  return abort.signal;
 }
 
 /**
@@ -177,7 +164,7 @@ async function runSweepJobs(
     if (outcome.result !== null) store.put(id, outcome.result);
     progress.note(`${outcomes.size} of ${cells.length} jobs done`);
   };
-  if (missing.length > 0) await execute(missing, onOutcome, createShutdownSignal());
+  if (missing.length > 0) await execute(missing, onOutcome, createInterruptSignal(3));
   progress.done();
   const report: SweepReport = {
     format: "quorate-sweep",

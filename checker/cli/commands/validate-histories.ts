@@ -30,15 +30,16 @@ import {
 } from "../../../traces/render/linearizability.ts";
 import { formatCountWithNoun, formatList, wrapText } from "../../../traces/util/format.ts";
 import type { Result } from "../../../traces/util/result.ts";
-import { startBudget } from "../../check/limits.ts";
+import { defaultMaxSeconds } from "../../check/limits.ts";
 import { checkLinearizability } from "../../histories/linearizability/linearizability.ts";
 import { UsageError } from "../../usage-error.ts";
 import { formatTerminalTable } from "../output/table.ts";
 import { formatReportNote } from "../output/validation-report.ts";
+import { setPartialReport, startCommandClock } from "../output/supervisor.ts";
 
 interface HistoryOptions extends HistoryReadingOptions {
   readonly format: "text" | "json";
-  readonly maxSeconds: number;
+  readonly maxSeconds?: number;
   readonly maxStates?: number;
   readonly out?: string;
 }
@@ -59,14 +60,26 @@ export async function validateClientHistories(
   const startMs = Date.now();
   const histories: LinearizabilityResult[] = [];
   const errors: string[] = [];
+  const count = (verdict: LinearizabilityResult["verdict"]): number =>
+    histories.filter((result) => result.verdict === verdict).length;
+  function formatJson(): string {
+    const run = { seconds: (Date.now() - startMs) / 1000 };
+    const format = "quorate-linearizability";
+    return serializeQuorateDocument({ format, version: 2, histories, skipped, run }).trimEnd();
+  }
   for (const file of files) {
     if (isSkippedFile(file)) continue;
+    const startSearch = startCommandClock(options);
+    setPartialReport(() => ({
+      text: options.format === "json" && histories.length > 0 ? formatJson() : "",
+      exitCode: count("not-linearizable") > 0 ? 1 : 3,
+    }));
     const history = await readClientHistory(file, options);
     if (!history.ok) {
       errors.push(history.error);
       continue;
     }
-    let result = checkLinearizability(history.value, startBudget(options));
+    let result = checkLinearizability(history.value, startSearch(defaultMaxSeconds));
     if (options.out !== undefined) {
       const saved = await saveTimeline(history.value, result, options.out);
       if (saved.ok) result = { ...result, html: saved.value };
@@ -75,13 +88,7 @@ export async function validateClientHistories(
     histories.push(result);
     if (options.format === "text") out(formatResult(history.value, result));
   }
-  const count = (verdict: LinearizabilityResult["verdict"]): number =>
-    histories.filter((result) => result.verdict === verdict).length;
-  if (options.format === "json" && histories.length > 0) {
-    const run = { seconds: (Date.now() - startMs) / 1000 };
-    const format = "quorate-linearizability";
-    out(serializeQuorateDocument({ format, version: 2, histories, skipped, run }).trimEnd());
-  }
+  if (options.format === "json" && histories.length > 0) out(formatJson());
   if (options.format === "text" && histories.length > 1) {
     const counts = `${count("linearizable")} linearizable, ${count("not-linearizable")} not linearizable, ${count("unknown")} unknown`;
     out(`${histories.length} histories: ${counts}.`);

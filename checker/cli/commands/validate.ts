@@ -5,7 +5,7 @@ import { Option, type Command } from "commander";
 import { dataTypeNames } from "../../../traces/format/linearizability.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
-import { startBudget } from "../../check/limits.ts";
+import { defaultMaxSeconds } from "../../check/limits.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
 import {
   addLogOptions,
@@ -16,12 +16,13 @@ import {
   type CommandContext,
 } from "./options.ts";
 import { formatValidationReport } from "../output/validation-report.ts";
+import { setPartialReport, startCommandClock } from "../output/supervisor.ts";
 
 export interface ValidateLogsCommandOptions {
   readonly variant: string;
   readonly member: readonly string[];
   readonly electionTick?: number;
-  readonly maxSeconds: number;
+  readonly maxSeconds?: number;
   readonly format: "text" | "json";
 }
 
@@ -49,12 +50,12 @@ export function addValidateLogsCommand(
     .option("--max-states <n>", "state limit for each history", createIntegerParser(1))
     .option(
       "--max-seconds <time>",
-      "stop after this time, such as 90s, and report the verdict as unknown",
+      `stop after this time, such as 90s, and report the verdict as unknown (default: ${defaultMaxSeconds})`,
       parseDurationSeconds,
-      60,
     )
     .addOption(createFormatOption("text", "json"))
     .action(async (paths: string[], options: ValidateLogsCommandOptions, command: Command) => {
+      const startSearches = startCommandClock(options);
       const { classifyFiles } = await import("../../../traces/jepsen/client-files.ts");
       const files = unwrapOrThrowUsageError(await classifyFiles(paths));
       if (files.some(({ isHistory }) => isHistory)) {
@@ -67,7 +68,7 @@ export function addValidateLogsCommand(
           historyOptions,
           `applies to a client history, not to etcd's logs. "quorate incident" finds their traces.`,
         );
-        setExitCode(await runValidateLogsCommand(files, options, out));
+        setExitCode(await runValidateLogsCommand(files, options, out, startSearches));
       }
     });
 }
@@ -95,6 +96,7 @@ export async function runValidateLogsCommand(
   paths: readonly LogSource[],
   options: ValidateLogsCommandOptions,
   out: (text: string) => void,
+  startSearches = startCommandClock(options),
 ): Promise<number> {
   const { parseMemberAlias } = await import("../../../traces/logs/ingest/members.ts");
   const { readHistoryFromFiles } = await import("../../../traces/logs/ingest/read-files.ts");
@@ -103,7 +105,8 @@ export async function runValidateLogsCommand(
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(paths, { members }));
   const startMs = Date.now();
-  const budget = startBudget({ maxSeconds: options.maxSeconds });
+  const budget = startSearches(defaultMaxSeconds);
+  setPartialReport(() => ({ text: "", exitCode: exitCodes.unknown }));
 
   const validation = await validateLogsAgainstVariants(history, options, budget);
   const run = { seconds: (Date.now() - startMs) / 1000 };

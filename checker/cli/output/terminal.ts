@@ -1,15 +1,15 @@
 /** Provides terminal colors and the escaping of control characters. */
 
-import pc from "picocolors";
+import { isatty } from "node:tty";
 
-const { stdout } = process;
+import pc from "picocolors";
 
 /**
  * The color functions, which are enabled only if standard output is a terminal and `NO_COLOR` is
  * not set. This overrides picocolors' default, which would also color redirected output whenever
  * `CI` is set.
  */
-export const terminalColors = pc.createColors(stdout.isTTY === true && !process.env["NO_COLOR"]);
+export const terminalColors = pc.createColors(isatty(1) && !process.env["NO_COLOR"]);
 
 /**
  * Replaces control characters, except tabs and newlines, with JSON escapes such as `\u001b`. ANSI

@@ -21,6 +21,8 @@ export class TraceFileSaver {
   /** The output directory, or null if nothing is saved. */
   readonly directory: string | null;
   readonly #savesWorstCases: boolean;
+  /** The names of the files that this command has saved for each variant. */
+  readonly #saved = new Map<string, string[]>();
   #error: Error | null = null;
 
   /**
@@ -39,6 +41,19 @@ export class TraceFileSaver {
    * @returns The result, with the names of the files.
    */
   async saveTraces(checked: CheckResult): Promise<CheckResult> {
+    if (this.directory === null) return checked;
+    const pages = new Map<Trace, string | null>();
+    for (const { property, verdict } of checked.results) {
+      const trace = checked.traces[property];
+      if (trace === undefined || verdict !== "violated" || pages.has(trace)) continue;
+      const jsonPath = join(this.directory, formatTraceFileName(trace));
+      pages.set(trace, await this.#renderPage(trace, jsonPath));
+    }
+    return this.saveWithPages(checked, pages);
+  }
+
+  /** Like {@link saveTraces}, but renders no page, so that a search need not wait for it. */
+  saveWithPages(checked: CheckResult, pages = new Map<Trace, string | null>()): CheckResult {
     const { directory } = this;
     if (directory === null) return checked;
     const files = new Map<string, string>();
@@ -52,11 +67,14 @@ export class TraceFileSaver {
       }
       const name = formatTraceFileName(trace);
       files.set(name, serializeQuorateDocument(trace, directory));
-      const page = isViolated ? await this.#renderPage(trace, join(directory, name)) : null;
+      const page = pages.get(trace) ?? null;
       if (page !== null) files.set(toPageName(name), page);
       results.push({ ...result, trace: name, ...(page !== null && { html: toPageName(name) }) });
     }
-    const superseded = [...files.keys(), ...listDecidedNames(checked)];
+    const { variant } = checked.results[0]!;
+    const earlier = this.#saved.get(variant) ?? [];
+    this.#saved.set(variant, [...files.keys()]);
+    const superseded = [...files.keys(), ...earlier, ...listDecidedNames(checked)];
     const names = new Set([...superseded, ...superseded.map(toPageName)]);
     const written = replaceReportFiles(directory, (name) => names.has(name), files);
     if (written.ok) return { ...checked, results };

@@ -17,6 +17,7 @@ import { noCheckQuorumSuffix, resolveVariant } from "../../check/options/setup.t
 import { UsageError } from "../../usage-error.ts";
 import { assertNotVariantModule } from "../../variants/load.ts";
 import type { Budget } from "../../explore/budget.ts";
+import { stopDescriptions } from "../../methods/exhaustive/search-gaps.ts";
 
 /**
  * Validates the logs against the given variant or, for "auto", against the best-matching of the
@@ -29,7 +30,7 @@ export async function validateLogsAgainstVariants(
   budget: Budget,
 ): Promise<LogValidationReport> {
   const ticks = electionTick ?? inferElectionTick(history);
-  /** Validates against each variant in turn, and lets Ctrl-C through in between. */
+  /** Validates against each variant in turn, and yields to the event loop in between. */
   const validateEach = async (names: readonly string[], allowsAnyGap = false) => {
     const results: VariantValidation[] = [];
     for (const name of names) {
@@ -75,12 +76,13 @@ export async function validateLogsAgainstVariants(
   others = others.filter(
     (other) => other.variant !== found.variant && explainsAsWell(other, found),
   );
-  const isStopped = found.verdict === "unknown" && budget.isSpent();
+  const stopReason = found.verdict === "unknown" ? budget.findStopReason() : null;
+  const stopNotes = stopReason === null ? [] : [`the check ${stopDescriptions[stopReason]}`];
   return {
     ...found,
     violations,
     otherConformingVariants: others.map((other) => other.variant),
-    notes: [...(isStopped ? ["the check reached --max-seconds"] : []), ...(found.notes ?? [])],
+    notes: [...stopNotes, ...(found.notes ?? [])],
   };
 }
 

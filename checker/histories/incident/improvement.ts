@@ -4,7 +4,7 @@
  * given only if the logs leave the question open, show that state, and agree with the results.
  */
 
-import { sumBy } from "es-toolkit";
+import { compact, sumBy } from "es-toolkit";
 
 import { quorumSize } from "../../../model/raft/node.ts";
 import type {
@@ -22,7 +22,7 @@ import type { ModelOptions } from "../../../traces/format/options.ts";
 import { formatChance, formatEstimatedTime } from "../../../traces/render/estimate.ts";
 import { formatDuration, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
 import type { Question } from "../../methods/method.ts";
-import { check, type QuestionRunner } from "../../check/check.ts";
+import { buildUnstartedResult, check, type QuestionRunner } from "../../check/check.ts";
 import { defaultLatencyMs, resolveQuestions } from "../../check/questions.ts";
 import type { CheckResult } from "../../check/results.ts";
 import { buildModel, resolveVariant } from "../../check/options/setup.ts";
@@ -46,6 +46,8 @@ export interface ImprovementRequest {
   readonly runners: readonly QuestionRunner[];
   /** The budget of all checks together. */
   readonly budget: Budget;
+  /** Receives the result after each check. What is still to be checked is unknown in it. */
+  readonly onPartial?: (result: ImprovementResult) => void;
 }
 
 export interface ImprovementResult {
@@ -89,106 +91,140 @@ const maxMembersForWorstTime = 3;
 /** The share of the time for the checks on which the conclusion depends. */
 const firstShare = 0.7;
 
+/** A check, whose result is unknown until `runChecks` replaces it. */
+interface PlannedCheck {
+  readonly questions: readonly Question[];
+  result: CheckResult;
+}
+
+/** One variant, and its checks from the start of the outage. */
+interface Column {
+  readonly title: string;
+  readonly variant: string;
+  readonly progress: PlannedCheck;
+  readonly recovery: PlannedCheck;
+  readonly safety: PlannedCheck;
+}
+
+type Heading = Pick<Column, "title" | "variant">;
+
+interface Columns<Content = Column> {
+  readonly asItWas: Content;
+  /** It is null unless PreVote needs an upgrade. */
+  readonly upgraded: Content | null;
+  readonly withPreVote: Content;
+}
+
+interface Comparison extends Columns {
+  /** PreVote is enabled before the rejoin. It is null if no rejoin caused the outage. */
+  readonly prevention: PlannedCheck | null;
+  /** Liveness under harder conditions, with a check for each column. */
+  harderRows: readonly { readonly label: string; readonly checks: readonly PlannedCheck[] }[];
+}
+
+const listColumns = <Content>({ asItWas, upgraded, withPreVote }: Columns<Content>): Content[] =>
+  compact([asItWas, upgraded, withPreVote]);
+
 /** Runs the checks, and states whether PreVote would have helped. */
 export async function checkImprovement(request: ImprovementRequest): Promise<ImprovementResult> {
-  const { outage, scenario } = request;
-  const columns = listColumns(request);
-  const withoutTable = (conclusion: Conclusion): ImprovementResult => ({
-    improvement: { ...conclusion, columns, rows: [], bounds: describeBounds(scenario) },
-  });
-  const settled = columns.length === 1 ? alreadyOn : concludeFromLogs(request);
-  if (settled !== null) return withoutTable(settled);
-  const ask = (variant: string, options: ModelOptions, names: readonly string[]) =>
-    resolveQuestions(variant, options, resolveProperties(names));
-  const askEachColumn = (options: ModelOptions, names: readonly string[]) =>
-    columns.map(({ variant }) => ask(variant, options, names));
-
-  const hasWorstTime = countRunning(scenario) <= maxMembersForWorstTime;
-  const first = (request.isStateKnown ? columns : []).map(({ variant }, i) => {
-    const properties = [liveness, "ElectionRounds"];
-    // The lasso of StepDowns shows a livelock best, because leaders keep stepping down in it.
-    if (i === 0) properties.push("StepDowns");
-    // The worst time is compared with the real outage, and drawn for PreVote.
-    if (hasWorstTime && (i === 0 || i === columns.length - 1))
-      properties.push("TimeToStableLeader");
-    return ask(variant, { scenario }, properties);
-  });
-  // Nothing prevents an outage if one of two members is away.
-  const isRejoin = outage.cause.kind === "higherTerm" && scenario.cluster!.length > 2;
-  if (isRejoin)
-    first.push(
-      ask(columns.at(-1)!.variant, createPreventionOptions(scenario), preventionProperties),
-    );
-  const progress = await runChecks(first, firstShare, request);
-  const prevention = isRejoin ? progress.pop()! : null;
-  const [asItWas, withPreVote] = [progress[0], progress.at(-1)];
-  if (asItWas === undefined || withPreVote === undefined || isContradicted(asItWas, request)) {
-    if (isPrevented(prevention)) return withoutTable(recommendPreVote(columns, [], prevention));
-    const reason = request.isStateKnown
-      ? "the outage lasted longer than the model allows without further faults"
-      : "the logs do not show the state at the start of the outage";
-    return withoutTable({ preVote: "unknown", conclusion: `Unknown: ${reason}.` });
+  const { scenario, variant, release: title } = request;
+  if (resolveVariant(variant).rules.preVote)
+    return omitTable(alreadyOn, [{ title, variant }], scenario);
+  const headings = selectVariants({ title, variant });
+  const settled = concludeFromLogs(request);
+  if (settled !== null) return omitTable(settled, listColumns(headings), scenario);
+  const prevention = planPrevention(headings.withPreVote, request);
+  const concludeWithoutState = (reason: string): ImprovementResult => {
+    const conclusion: Conclusion = isPrevented(prevention)
+      ? recommendPreVote(headings, prevention)
+      : { preVote: "unknown", conclusion: `Unknown: ${reason}.` };
+    return omitTable(conclusion, listColumns(headings), scenario);
+  };
+  if (!request.isStateKnown) {
+    await runChecks(compact([prevention]), 1, request);
+    return concludeWithoutState("the logs do not show the state at the start of the outage");
   }
 
-  const isFixed = verdictOf(asItWas) === "violated" && verdictOf(withPreVote) === "holds";
-  const conditions = (isFixed ? harderConditions : []).flatMap(({ label, getOptions }) => {
-    const options = getOptions(scenario);
-    return options === null ? [] : [{ label, options }];
-  });
-  const seconds = Math.max(1, Math.round(outage.durationMs / 100)) / 10;
-  const further = await runChecks(
-    [
-      ...askEachColumn({ scenario }, [`RecoveryTime:${seconds}s`]).map(halveSamples),
-      ...askEachColumn({ scenario }, ["safety"]),
-      ...conditions.flatMap(({ options }) => askEachColumn(options, [liveness])),
-    ],
-    1,
-    request,
-  );
-  const mergeNext = (result: CheckResult) => mergeResults(result, further.shift()!);
-  const checked = progress.map(mergeNext).map(mergeNext);
-  const fillRow = ({ label, format }: Row) => ({ label, cells: checked.map(format) });
-  const harderRows = conditions.map(({ label }) => ({
-    label,
-    cells: further.splice(0, columns.length).map((result) => formatVerdicts(result, [liveness])),
-  }));
+  const comparison: Comparison = { ...planColumns(headings, request), prevention, harderRows: [] };
+  const columns = listColumns(comparison);
+  const fitsLogs = () => !isContradicted(comparison.asItWas.progress.result, request);
+  const summarize = (): ImprovementResult =>
+    fitsLogs()
+      ? buildTable(comparison, request)
+      : concludeWithoutState(
+          "the outage lasted longer than the model allows without further faults",
+        );
+  const onResult = () => request.onPartial?.(summarize());
+  const decisive = compact([...columns.map(({ progress }) => progress), prevention]);
+  await runChecks(decisive, firstShare, request, onResult);
+  if (!fitsLogs()) return summarize();
 
-  const livelock = asItWas.traces["StepDowns"]?.claim.kind === "lasso" ? "StepDowns" : liveness;
-  return {
-    improvement: {
-      ...drawConclusion(columns, checked, prevention),
-      columns,
-      rows: [
-        ...[safetyRow, livenessRow].map(fillRow),
-        ...harderRows,
-        ...listRecoveryRows(seconds).map(fillRow),
-      ],
-      bounds: describeBounds(scenario, isFixed ? selectDelay(scenario) : 0),
-    },
-    livelock: asItWas.traces[livelock],
-    worstWithPreVote:
-      verdictOf(withPreVote) === "holds" ? withPreVote.traces["TimeToStableLeader"] : undefined,
-  };
+  if (isFixed(comparison)) comparison.harderRows = planHarderRows(columns, scenario);
+  const further = [
+    ...columns.map(({ recovery }) => recovery),
+    ...columns.map(({ safety }) => safety),
+    ...comparison.harderRows.flatMap(({ checks }) => checks),
+  ];
+  await runChecks(further, 1, request, onResult);
+  return summarize();
 }
 
 /**
  * Returns the variants to compare. No etcd server before 3.4 can enable PreVote, and the PreVote of
  * the 3.1 library can deadlock (etcd#9586), so the fix for those versions includes an upgrade.
  */
-function listColumns({ variant, release }: ImprovementRequest): IncidentImprovement["columns"] {
-  const asItWas = { title: release, variant };
-  const { rules } = resolveVariant(variant);
-  if (rules.preVote) return [asItWas];
-  if (rules.wording !== "3.1") {
-    const withPreVote = buildModel(variant, { preVote: true }).variant.name;
-    return [asItWas, { title: "with PreVote", variant: withPreVote }];
+function selectVariants(asItWas: Heading): Columns<Heading> {
+  if (resolveVariant(asItWas.variant).rules.wording !== "3.1") {
+    const variant = buildModel(asItWas.variant, { preVote: true }).variant.name;
+    return { asItWas, upgraded: null, withPreVote: { title: "with PreVote", variant } };
   }
-  return [
+  return {
     asItWas,
-    { title: "etcd 3.4", variant: "etcd-3.4" },
-    { title: "3.4 + PreVote", variant: "etcd-3.4+prevote" },
-  ];
+    upgraded: { title: "etcd 3.4", variant: "etcd-3.4" },
+    withPreVote: { title: "3.4 + PreVote", variant: "etcd-3.4+prevote" },
+  };
 }
+
+function planCheck({ variant }: Heading, options: ModelOptions, names: string[]): PlannedCheck {
+  const questions = halveSamples(resolveQuestions(variant, options, resolveProperties(names)));
+  return { questions, result: buildUnstartedResult(questions) };
+}
+
+function planColumns(
+  headings: Columns<Heading>,
+  { scenario, outage }: ImprovementRequest,
+): Columns {
+  const plan = (heading: Heading, ...further: string[]): Column => ({
+    ...heading,
+    progress: planCheck(heading, { scenario }, [liveness, "ElectionRounds", ...further]),
+    recovery: planCheck(heading, { scenario }, [`RecoveryTime:${roundToSeconds(outage)}s`]),
+    safety: planCheck(heading, { scenario }, ["safety"]),
+  });
+  // The worst time is compared with the real outage, and drawn for PreVote.
+  const worstTime = countRunning(scenario) <= maxMembersForWorstTime ? ["TimeToStableLeader"] : [];
+  return {
+    // The lasso of StepDowns shows a livelock best, because leaders keep stepping down in it.
+    asItWas: plan(headings.asItWas, "StepDowns", ...worstTime),
+    upgraded: headings.upgraded && plan(headings.upgraded),
+    withPreVote: plan(headings.withPreVote, ...worstTime),
+  };
+}
+
+const roundToSeconds = ({ durationMs }: LoggedOutage): number =>
+  Math.max(1, Math.round(durationMs / 100)) / 10;
+
+function planPrevention(withPreVote: Heading, { outage, scenario }: ImprovementRequest) {
+  // Nothing prevents an outage if one of two members is away.
+  if (outage.cause.kind !== "higherTerm" || scenario.cluster!.length <= 2) return null;
+  return planCheck(withPreVote, createPreventionOptions(scenario), preventionProperties);
+}
+
+const planHarderRows = (columns: readonly Column[], scenario: ScenarioFile) =>
+  harderConditions.flatMap(({ label, getOptions }) => {
+    const options = getOptions(scenario);
+    if (options === null) return [];
+    return { label, checks: columns.map((column) => planCheck(column, options, [liveness])) };
+  });
 
 /** The table shows at most two digits, so it makes do with half of the usual sample. */
 const halveSamples = (questions: readonly Question[]): Question[] =>
@@ -197,34 +233,28 @@ const halveSamples = (questions: readonly Question[]): Question[] =>
     scope: scope.kind === "latency" ? { ...scope, effort: scope.effort / 2 } : scope,
   }));
 
-const mergeResults = (first: CheckResult, second: CheckResult): CheckResult => ({
-  ...first,
-  results: [...first.results, ...second.results],
-  explorations: [...first.explorations, ...second.explorations],
-});
-
 /**
  * Runs checks in order, on all runners, within `share` of the remaining time. Most checks end long
  * before their limit, so each may use half of that time, and the last on a runner all of it.
  */
 async function runChecks(
-  checks: readonly (readonly Question[])[],
+  checks: readonly PlannedCheck[],
   share: number,
   { runners, budget }: ImprovementRequest,
-): Promise<CheckResult[]> {
+  onResult?: () => void,
+): Promise<void> {
   const shared = budget.share(share);
-  const results: CheckResult[] = [];
   let next = 0;
   await Promise.all(
     runners.map(async (run) => {
       while (next < checks.length) {
-        const i = next++;
-        const isLast = checks.length - i <= runners.length;
-        results[i] = await check(checks[i]!, shared.share(isLast ? 1 : 1 / 2), [run]);
+        const isLast = checks.length - next <= runners.length;
+        const planned = checks[next++]!;
+        planned.result = await check(planned.questions, shared.share(isLast ? 1 : 1 / 2), [run]);
+        onResult?.();
       }
     }),
   );
-  return results;
 }
 
 /** Enlarges a cluster with copies of its most up-to-date running member, as followers. */
@@ -243,65 +273,72 @@ const countRunning = ({ cluster = [] }: ScenarioFile): number =>
 
 /* The table. */
 
-interface Row {
-  readonly label: string;
-  readonly format: (checked: CheckResult) => ComparisonCell;
+const omitTable = (conclusion: Conclusion, columns: Heading[], scenario: ScenarioFile) => ({
+  improvement: { ...conclusion, columns, rows: [], bounds: describeBounds(scenario) },
+});
+
+const invariantNames = safetyProperties.map(({ name }) => name);
+
+function buildTable(comparison: Comparison, request: ImprovementRequest): ImprovementResult {
+  const { asItWas, withPreVote, harderRows } = comparison;
+  const { scenario, outage } = request;
+  const columns = listColumns(comparison);
+  const fill = (label: string, format: (column: Column) => ComparisonCell) => ({
+    label,
+    cells: columns.map(format),
+  });
+  const fillEstimate = (label: string, format: (estimate: RecoveryTimeEstimate) => string) =>
+    fill(label, (column) => {
+      const estimate = findEstimate(column);
+      return estimate === undefined ? unknown : { text: format(estimate) };
+    });
+  const formatLiveness = (checked: PlannedCheck) => formatVerdicts(checked, [liveness]);
+  const rows = [
+    fill(`Safety (${invariantNames.length} invariants)`, ({ safety }) =>
+      formatVerdicts(safety, invariantNames),
+    ),
+    fill("Liveness (a stable leader)", ({ progress }) => formatLiveness(progress)),
+    ...harderRows.map(({ label, checks }) => ({ label, cells: checks.map(formatLiveness) })),
+    fill("Election rounds, worst case", ({ progress }) =>
+      formatWorstCase(findResult(progress, "ElectionRounds")),
+    ),
+    fillEstimate("Recovery time, mean", ({ meanMs }) => formatEstimatedTime(meanMs, 2)),
+    fillEstimate("  99th percentile", ({ p99Ms }) => formatEstimatedTime(p99Ms, 2)),
+    fillEstimate(`Chance of ${roundToSeconds(outage)} s or more`, ({ atLeast }) =>
+      formatChance(atLeast[0]!.chance),
+    ),
+  ];
+  const [before, after] = [asItWas.progress.result.traces, withPreVote.progress.result.traces];
+  return {
+    improvement: {
+      ...drawConclusion(comparison),
+      columns: columns.map(({ title, variant }) => ({ title, variant })),
+      rows,
+      bounds: describeBounds(scenario, harderRows.length > 0 ? selectDelay(scenario) : 0),
+    },
+    livelock: before[before["StepDowns"]?.claim.kind === "lasso" ? "StepDowns" : liveness],
+    worstWithPreVote: verdictOf(withPreVote) === "holds" ? after["TimeToStableLeader"] : undefined,
+  };
 }
-
-const safety = safetyProperties.map(({ name }) => name);
-
-const safetyRow: Row = {
-  label: `Safety (${safety.length} invariants)`,
-  format: (checked) => formatVerdicts(checked, safety),
-};
-
-const livenessRow: Row = {
-  label: "Liveness (a stable leader)",
-  format: (checked) => formatVerdicts(checked, [liveness]),
-};
-
-/** @param seconds - The length of the real outage. */
-const listRecoveryRows = (seconds: number): Row[] => [
-  {
-    label: "Election rounds, worst case",
-    format: (checked) => formatWorstCase(findResult(checked, "ElectionRounds")),
-  },
-  {
-    label: "Recovery time, mean",
-    format: formatIfEstimated(({ meanMs }) => formatEstimatedTime(meanMs, 2)),
-  },
-  {
-    label: "  99th percentile",
-    format: formatIfEstimated(({ p99Ms }) => formatEstimatedTime(p99Ms, 2)),
-  },
-  {
-    label: `Chance of ${seconds} s or more`,
-    format: formatIfEstimated(({ atLeast }) => formatChance(atLeast[0]!.chance)),
-  },
-];
 
 const unknown: ComparisonCell = { text: "unknown", status: "unknown" };
 
-const formatIfEstimated =
-  (format: (estimate: RecoveryTimeEstimate) => string) =>
-  (checked: CheckResult): ComparisonCell => {
-    const estimate = findEstimate(checked);
-    return estimate === undefined ? unknown : { text: format(estimate) };
-  };
-
-function findResult({ results }: CheckResult, property: string): PropertyResult {
+function findResult({ result: { results } }: PlannedCheck, property: string): PropertyResult {
   const result = results.find((candidate) => candidate.property === property);
   if (result === undefined) throw new Error(`${property} was not checked`);
   return result;
 }
 
-const verdictOf = (checked: CheckResult) => findResult(checked, liveness).verdict;
+const verdictOf = ({ progress }: Column) => findResult(progress, liveness).verdict;
+
+const isFixed = ({ asItWas, withPreVote }: Columns): boolean =>
+  verdictOf(asItWas) === "violated" && verdictOf(withPreVote) === "holds";
 
 /** Returns the recovery time, unless its simulation was stopped or some runs did not recover. */
-const findEstimate = ({ results }: CheckResult): RecoveryTimeEstimate | undefined =>
-  results.find(({ verdict }) => verdict === "estimated")?.recovery;
+const findEstimate = ({ recovery }: Column): RecoveryTimeEstimate | undefined =>
+  recovery.result.results.find(({ verdict }) => verdict === "estimated")?.recovery;
 
-function formatVerdicts(checked: CheckResult, properties: readonly string[]): ComparisonCell {
+function formatVerdicts(checked: PlannedCheck, properties: readonly string[]): ComparisonCell {
   const verdicts = properties.map((property) => findResult(checked, property).verdict);
   if (verdicts.includes("violated"))
     return { text: properties.includes(liveness) ? "FAIL (livelock)" : "FAIL", status: "fail" };
@@ -387,23 +424,15 @@ function createPreventionOptions({ cluster, tickMs, electionTick }: ScenarioFile
 /** PreVote counts as shortening a recovery if it cuts the mean time to at most this fraction. */
 const helpfulFraction = 0.8;
 
-/**
- * @param checked - The results of the columns.
- * @param prevention - The result with PreVote enabled before a rejoin, or null if none caused the
- *   outage.
- */
-function drawConclusion(
-  columns: IncidentImprovement["columns"],
-  checked: readonly CheckResult[],
-  prevention: CheckResult | null,
-): Conclusion {
-  const [asItWas, withPreVote] = [checked[0]!, checked.at(-1)!];
+function drawConclusion(comparison: Comparison): Conclusion {
+  const { asItWas, upgraded, withPreVote, prevention } = comparison;
   const [before, after] = [verdictOf(asItWas), verdictOf(withPreVote)];
-  if (isPrevented(prevention) || (before === "violated" && after === "holds"))
-    return recommendPreVote(columns, checked, prevention);
+  const isUpgradeFutile = upgraded !== null && verdictOf(upgraded) === "violated";
+  if (isPrevented(prevention) || isFixed(comparison))
+    return recommendPreVote(comparison, prevention, isUpgradeFutile);
   if (after === "violated") return doesNotHelp("with it, a stable leader may never be elected.");
   if (after !== "holds" || prevention !== null) {
-    const searches = (prevention ?? withPreVote).explorations;
+    const searches = (prevention ?? withPreVote.progress).result.explorations;
     const stop = searches.findLast(({ stopReason }) => stopReason !== null)?.stopReason;
     const reason = stop == null ? "the checks leave it open" : `a search ${stopDescriptions[stop]}`;
     return { preVote: "unknown", conclusion: `Unknown: ${reason}.` };
@@ -422,23 +451,20 @@ function drawConclusion(
   return { preVote: "doesNotPrevent", conclusion };
 }
 
-const isPrevented = (prevention: CheckResult | null): boolean =>
-  prevention?.results.every(({ verdict, worst = 0 }) => verdict === "holds" && worst === 0) ===
-  true;
+const isPrevented = (prevention: PlannedCheck | null): boolean =>
+  prevention?.result.results.every(
+    ({ verdict, worst = 0 }) => verdict === "holds" && worst === 0,
+  ) === true;
 
 function recommendPreVote(
-  columns: IncidentImprovement["columns"],
-  [, upgraded]: readonly CheckResult[],
-  prevention: CheckResult | null,
+  { upgraded }: Columns<Heading>,
+  prevention: PlannedCheck | null,
+  isUpgradeFutile = false,
 ): Conclusion {
-  const needsUpgrade = columns.length === 3;
-  let conclusion = needsUpgrade
-    ? "Yes. Run etcd 3.4 or later with --pre-vote"
-    : "Yes. Enable --pre-vote";
-  const isUpgradeFutile =
-    needsUpgrade && upgraded !== undefined && verdictOf(upgraded) === "violated";
+  let conclusion =
+    upgraded === null ? "Yes. Enable --pre-vote" : "Yes. Run etcd 3.4 or later with --pre-vote";
   conclusion += isUpgradeFutile ? "; the upgrade alone does not help." : ".";
-  if (isPrevented(prevention)) conclusion += ` ${describePrevention(prevention!)}`;
+  if (isPrevented(prevention)) conclusion += ` ${describePrevention(prevention!.result)}`;
   return { preVote: "helps", conclusion };
 }
 

@@ -78,12 +78,17 @@ export function describeIncident(history: LogHistory, options: IncidentOptions):
   return { title, logs, findings, analyzed, reproductions: new Map(), model: null };
 }
 
-/** Adds the parts that need the model: the traces, and the checks with and without PreVote. */
+/**
+ * Adds the parts that need the model: the traces, and the checks with and without PreVote.
+ *
+ * @param onPartial - Receives the analysis whenever a part has been added.
+ */
 export async function checkIncident(
   described: IncidentAnalysis,
   options: IncidentOptions,
   runners: readonly QuestionRunner[],
   budget: Budget,
+  onPartial?: (analysis: IncidentAnalysis) => void,
 ): Promise<IncidentAnalysis> {
   const { logs, findings, analyzed } = described;
   if (analyzed === null) return described;
@@ -100,6 +105,7 @@ export async function checkIncident(
     budget.within(timeShares.analyzed * totalMs),
   );
   reproductions.set(analyzed, reproduction);
+  onPartial?.(result);
   const others = budget.within(timeShares.others * totalMs);
   const longestFirst = [...periods.keys()].sort(
     (a, b) => findings.outages[b]!.durationMs - findings.outages[a]!.durationMs,
@@ -114,6 +120,24 @@ export async function checkIncident(
   const outage = findings.outages[analyzed]!;
   const scenario = createOutageScenario(trace, outage, periods[analyzed]!, logs);
   const release = findLoggedRelease(history);
+  const addModel = (checked: ImprovementResult): IncidentAnalysis => {
+    let bounds = `${checked.improvement.bounds} (${timers.source}).`;
+    if (release === undefined)
+      bounds += ` The logs do not state the version; ${trace.variant} is one that matches them.`;
+    const improvement = { ...checked.improvement, bounds };
+    if (
+      improvement.preVote === "alreadyOn" &&
+      release === undefined &&
+      !inferPreVote(history.members)
+    ) {
+      improvement.preVote = "unknown";
+      improvement.conclusion = "Unknown: the logs do not show whether PreVote is on.";
+    }
+    if (outage.cause.kind === "leaderStalled")
+      improvement.conclusion +=
+        " The model does not explain the stall. A shorter election timeout would let more stalls depose the leader.";
+    return { ...result, model: { ...checked, improvement, scenario } };
+  };
   const checked = await checkImprovement({
     outage,
     rounds: countRounds(periods[analyzed]!, logs),
@@ -126,6 +150,7 @@ export async function checkIncident(
     release: release ?? trace.variant,
     runners,
     budget,
+    onPartial: (partial) => onPartial?.(addModel(partial)),
   }).catch((error: unknown) => {
     // Logs can describe a cluster that `check` does not accept, such as one with extreme timers.
     if (error instanceof UsageError) return error.message;
@@ -135,22 +160,7 @@ export async function checkIncident(
     const note = `The state at the start of the outage cannot be checked: ${checked}`;
     return { ...result, findings: { ...findings, notes: [...findings.notes, note] } };
   }
-  let bounds = `${checked.improvement.bounds} (${timers.source}).`;
-  if (release === undefined)
-    bounds += ` The logs do not state the version; ${trace.variant} is one that matches them.`;
-  const improvement = { ...checked.improvement, bounds };
-  if (
-    improvement.preVote === "alreadyOn" &&
-    release === undefined &&
-    !inferPreVote(history.members)
-  ) {
-    improvement.preVote = "unknown";
-    improvement.conclusion = "Unknown: the logs do not show whether PreVote is on.";
-  }
-  if (outage.cause.kind === "leaderStalled")
-    improvement.conclusion +=
-      " The model does not explain the stall. A shorter election timeout would let more stalls depose the leader.";
-  return { ...result, model: { ...checked, improvement, scenario } };
+  return addModel(checked);
 }
 
 /** Counts the campaigns of an outage. The terms also show those of members without a log. */

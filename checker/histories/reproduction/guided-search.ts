@@ -83,7 +83,7 @@ export async function searchForExecution(
   budget: Budget,
 ): Promise<GuidedSearchResult> {
   const searches = strategies.map((strategy) => ({
-    states: exploreExecutions(episode, variant, scenario, strategy),
+    states: exploreExecutions(episode, variant, scenario, strategy, budget),
     statesPerTurn: strategy.statesPerTurn,
     matchedLines: -1,
   }));
@@ -106,7 +106,7 @@ export async function searchForExecution(
     }
     if (stalledStates === statesPerTurn) searches.push(search);
   }
-  return { best: best!, stopReason: "exhausted" };
+  return { best: best!, stopReason: budget.findStopReason() ?? "exhausted" };
 }
 
 /** An execution that is computed only when the search reaches it. */
@@ -123,8 +123,9 @@ function* exploreExecutions(
   variant: RaftVariant,
   scenario: Scenario,
   strategy: Strategy,
+  budget: Budget,
 ): Generator<GuidedExecution, undefined> {
-  const context = createContext(episode, variant, scenario, strategy);
+  const context = createContext(episode, variant, scenario, strategy, budget);
   /** Stacks of executions, by their cost less their progress. */
   const queue = new Map<number, QueuedExecution[]>();
   const enqueue = (progress: number, queued: QueuedExecution): void => {
@@ -188,6 +189,7 @@ function createContext(
   variant: RaftVariant,
   given: Scenario,
   { isPunctual }: Strategy,
+  budget: Budget,
 ): GuidedExecutionContext {
   const rules = resolveSetupRules({ variant, scenario: given });
   const timing = new EpisodeTimingConstraints(episode, { ...given, isPunctual });
@@ -200,7 +202,7 @@ function createContext(
     { variant, scenario: allowAllFaults(scenario), searchConfig: guidedSearchConfig },
     { steps: createUncachedSteps(rules) },
   );
-  return { episode, scenario, cluster, timing, lookAhead };
+  return { episode, scenario, cluster, timing, lookAhead, budget };
 }
 
 const allowAllFaults = (scenario: Scenario): Scenario => ({

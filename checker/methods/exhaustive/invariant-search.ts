@@ -30,7 +30,13 @@ import { markDifferencesOnPath } from "../../variants/differences.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import { labelSearch, toMethodSearch, type FinishedSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
-import { selectProperties, type Finding, type Method, type MethodOutcome } from "../method.ts";
+import {
+  selectProperties,
+  type Finding,
+  type Method,
+  type MethodOutcome,
+  type Announce,
+} from "../method.ts";
 import {
   withInvariantReductions,
   withoutAbstraction,
@@ -52,12 +58,13 @@ export const invariantSearch: Method<ClusterInvariant> = {
     selectProperties(question, "user"),
   ],
 
-  run({ setup, properties }, budget) {
+  run({ setup, properties }, budget, announce) {
     const searchConfig = withInvariantReductions(setup.searchConfig, properties[0]!);
     const isUnbounded =
       isUserProperty(properties[0]!) && setup.searchConfig.bounds.maxCampaigns === null;
+    const search = isUnbounded ? searchWithGrowingBound : searchInvariants;
     return searchWithModuleSafeguards(
-      isUnbounded ? searchWithGrowingBound : searchInvariants,
+      (...args) => search(...args, announce),
       { ...setup, searchConfig },
       properties,
       budget,
@@ -74,15 +81,16 @@ async function searchWithGrowingBound(
   setup: ModelSetup,
   properties: readonly ClusterInvariant[],
   budget: Budget,
+  announce?: Announce,
 ): Promise<MethodOutcome> {
-  const outcome = await searchInvariants(setup, properties, budget);
+  const outcome = await searchInvariants(setup, properties, budget, announce);
   const [violated, open] = partition(outcome.findings, ({ violation }) => violation !== null);
   const { stopReason, boundHits } = outcome.searches[0]!;
   if (open.length === 0 || stopReason !== null || !boundHits?.["campaigns"]) return outcome;
   const bound = setup.searchConfig.bounds.maxCampaigns!;
   const searchConfig = overrideSearchConfig(setup.searchConfig, { maxCampaigns: 2 * bound });
   const rest = properties.filter((asked) => open.some(({ property }) => property === asked));
-  const larger = await searchWithGrowingBound({ ...setup, searchConfig }, rest, budget);
+  const larger = await searchWithGrowingBound({ ...setup, searchConfig }, rest, budget, announce);
   const note = `no violation was found within ${bound} campaigns; add --max-campaigns ${bound} to check only that many`;
   const findings = larger.findings.map((finding) =>
     finding.gaps.length > 0 && !finding.notes?.length ? { ...finding, notes: [note] } : finding,
@@ -95,9 +103,19 @@ export async function searchInvariants(
   setup: ModelSetup,
   properties: readonly ClusterInvariant[],
   budget: Budget,
+  announce?: Announce,
 ): Promise<MethodOutcome> {
   const cluster = createClusterForProperties(setup, properties);
-  const label = labelSearch(setup);
+  const unannounced: number[] = [];
+  function announceViolation(i: number, explored: FinishedSearch["explored"]): void {
+    const [property, violation] = [properties[i]!, explored.violations[i]!];
+    const trace = recordCounterexample({ setup, explored, violation }, property);
+    if (trace === null) return;
+    announce?.([{ property, violation: trace.reason, gaps: [], vacuity: null, trace }]);
+    budget.progress.print(
+      `${labelSearch(setup)}: ${property.name} is violated. Still searching; press Ctrl-C to stop and print the report.`,
+    );
+  }
   const explored = await exploreStateSpace(
     { ...cluster, ...orderDeliveries(setup, cluster) },
     {
@@ -105,11 +123,10 @@ export async function searchInvariants(
       keepsGraph: false,
       exploresAll: false,
       budget,
-      onViolation: (i) => {
-        if (properties.length > 1)
-          budget.progress.print(
-            `${label}: ${properties[i]!.name} is violated. Still searching; press Ctrl-C to stop and print the report.`,
-          );
+      onViolation: (i) => unannounced.push(i),
+      isDecided: (_states, snapshot) => {
+        for (const i of unannounced.splice(0)) announceViolation(i, snapshot());
+        return false;
       },
     },
   );
@@ -125,7 +142,7 @@ export async function searchInvariants(
     const trace = recordCounterexample(counterexample, property);
     if (trace === null) {
       const searchConfig = withoutAbstraction(withoutTermNormalization(setup.searchConfig));
-      return await searchInvariants({ ...setup, searchConfig }, properties, budget);
+      return await searchInvariants({ ...setup, searchConfig }, properties, budget, announce);
     }
     const notes = counterexample.isShortest ? [] : [notShortestNote];
     findings.push({ property, violation: trace.reason, gaps: [], vacuity: null, trace, notes });
@@ -235,7 +252,7 @@ async function findShortestViolations(
  * merged distinct states.
  */
 function recordCounterexample(
-  { setup, explored, violation }: Counterexample,
+  { setup, explored, violation }: Pick<Counterexample, "setup" | "explored" | "violation">,
   property: ClusterInvariant,
 ): Trace | null {
   const cluster = createClusterForProperties(setup, [property], stepNode);

@@ -45,6 +45,7 @@ import {
   type Method,
   type MethodOutcome,
   type MethodSearch,
+  type Announce,
 } from "../method.ts";
 import { continueWithFixedTimeouts } from "./progress-continuation.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
@@ -59,10 +60,10 @@ export const progressSearch: Method<ProgressProperty> = {
 
   plan: (question) => [selectProperties(question, "progress")],
 
-  run({ setup, properties, collisions }, budget) {
+  run({ setup, properties, collisions }, budget, announce) {
     const searchConfig = withProgressReductions(setup.searchConfig);
     return searchWithModuleSafeguards(
-      (...args) => searchProgress(...args, collisions),
+      (...args) => searchProgress(...args, collisions, announce),
       { ...setup, searchConfig },
       properties,
       budget,
@@ -161,13 +162,14 @@ export async function searchProgress(
   properties: readonly ProgressProperty[],
   budget: Budget,
   collisions = 0,
+  announce?: Announce,
 ): Promise<MethodOutcome> {
   const cluster = createCluster(setup);
   const selection = selectSteps({ setup, cluster }, properties, collisions);
   const analysis = new IncrementalAnalysis({ setup, cluster }, properties, budget, collisions);
   const { explored, findings } = analysis.finish(
     await exploreStateGraph({ ...cluster, ...selection }, budget, (states, snapshot) =>
-      analysis.update(states, snapshot),
+      analysis.update(states, snapshot, announce),
     ),
   );
   const search = { setup, cluster, explored };
@@ -224,7 +226,11 @@ class IncrementalAnalysis {
   ) {}
 
   /** Does the work that is due at this size. Returns whether every property is refuted. */
-  async update(states: number, snapshot: () => ClusterSearchResult): Promise<boolean> {
+  async update(
+    states: number,
+    snapshot: () => ClusterSearchResult,
+    announce?: Announce,
+  ): Promise<boolean> {
     const known = listRefuted(this.#findings);
     if (states >= this.#checkpoint) {
       this.#checkpoint = nextCheckpoint(states, this.properties);
@@ -234,10 +240,11 @@ class IncrementalAnalysis {
     const refuted = listRefuted(this.#findings);
     if (refuted.length === this.properties.length) return true;
     const names = difference(refuted, known).join(", ");
-    if (names !== "")
-      this.budget.progress.print(
-        `${labelSearch(this.model.setup)}: found a counterexample for ${names}. Still searching; press Ctrl-C to stop and print the report.`,
-      );
+    if (names === "") return false;
+    announce?.(this.#findings!.filter(({ violation }) => violation !== null));
+    this.budget.progress.print(
+      `${labelSearch(this.model.setup)}: found a counterexample for ${names}. Still searching; press Ctrl-C to stop and print the report.`,
+    );
     return false;
   }
 

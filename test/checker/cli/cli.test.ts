@@ -124,7 +124,7 @@ test("help lists the commands and documents the exit codes", async () => {
 });
 
 test("loads no log parser and no HTML renderer until a command needs them", () => {
-  const loaded = new Set(["checker/cli/main.ts"]);
+  const loaded = new Set(["checker/cli/main.ts", "checker/cli/command-worker.ts"]);
   for (const file of loaded) {
     for (const { path, kind, external } of bundledInputs[file]!.imports)
       if (kind === "import-statement" && external !== true) loaded.add(path);

@@ -1,7 +1,7 @@
 /** Runs the command line in the test process, which is much faster than spawning it. */
 
 process.env["NO_COLOR"] = "1";
-const { runCli: main } = await import("../../../checker/cli/main.ts");
+const { runCli: main } = await import("../../../checker/cli/program.ts");
 
 /** The exit code, standard output and standard error of a command. */
 export interface CommandOutput {

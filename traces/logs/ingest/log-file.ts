@@ -5,9 +5,8 @@
 
 import { maxBy, partition } from "es-toolkit";
 
-import { formatCountWithNoun } from "../../util/format.ts";
+import { formatCountWithNoun, describeSystemError } from "../../util/format.ts";
 import { loggingMemberIdOf } from "../../format/raft-lines.ts";
-import { describeSystemError } from "../../format/write.ts";
 import { parseLocalMemberId } from "./server-lines.ts";
 import type { SourceLocation, UnparsedLine } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";

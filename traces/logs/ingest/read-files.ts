@@ -4,9 +4,9 @@ import { createReadStream, readdirSync, realpathSync, statSync } from "node:fs";
 import { join } from "node:path";
 
 import { err, type Result } from "../../util/result.ts";
-import { describeSystemError } from "../../format/write.ts";
 import type { LogHistory } from "../history/history.ts";
 import { readHistoryFromStreams, type LogReadOptions, type StreamedLogFile } from "./read-logs.ts";
+import { describeSystemError } from "../../util/format.ts";
 
 export type { LogReadOptions };
 

@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync/atomic"
+	"time"
 
 	"go.etcd.io/raft/v3"
 	ran "go.etcd.io/raft/v3/quorate_ran"
@@ -23,6 +25,7 @@ func main() {
 	}
 	var probes []int
 	exitOnError(json.Unmarshal([]byte(os.Args[1]), &probes))
+	go exitIfStuck()
 	serve(os.NewFile(3, "requests"), os.NewFile(4, "responses"), probes)
 }
 
@@ -31,6 +34,21 @@ func exitOnError(err error) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
+}
+
+// stepEdges counts the beginnings and ends of steps, so it is odd during a step.
+var stepEdges atomic.Int64
+
+// exitIfStuck ends the driver if one step runs for a second, because the client cannot interrupt
+// its blocking read. It counts its own turns, so time in which the process stood still is ignored.
+func exitIfStuck() {
+	for last, turns := int64(0), 0; turns < 20; turns++ {
+		time.Sleep(50 * time.Millisecond)
+		if edges := stepEdges.Load(); edges != last || edges%2 == 0 {
+			last, turns = edges, 0
+		}
+	}
+	exitOnError(fmt.Errorf("a step of the library did not return within a second"))
 }
 
 type response struct {
@@ -51,7 +69,9 @@ func serve(in io.Reader, out io.Writer, probes []int) {
 		exitOnError(err)
 		responses := make([]response, len(requests))
 		for i, request := range requests {
+			stepEdges.Add(1)
 			responses[i] = response{raft.ProbeStep(request), ran.ListPassed(probes)}
+			stepEdges.Add(1)
 		}
 		if encoder.Encode(responses) != nil {
 			return

@@ -1,0 +1,77 @@
+/**
+ * Connects a command to the thread that supervises it (see main.ts). A command that is called
+ * directly has no supervisor, so it shows no progress and stops only by itself.
+ */
+
+import { parentPort, workerData } from "node:worker_threads";
+
+import type { SearchLimitOptions } from "../../../traces/format/options.ts";
+import { startBudget } from "../../check/limits.ts";
+import type { Budget } from "../../explore/budget.ts";
+import { silentProgressReporter, type ProgressReporter } from "../../explore/progress-reporter.ts";
+
+export interface SupervisorData {
+  /** A shared flag, which is set to 1 on Ctrl-C. A loop can read it without yielding. */
+  readonly interruptFlag: Int32Array;
+}
+
+/** What a command has decided, but not printed yet. */
+export interface PartialReport {
+  readonly text: string;
+  readonly exitCode: number;
+}
+
+export type CommandMessage =
+  | { readonly kind: "out" | "err"; readonly text: string }
+  | { readonly kind: "progress"; readonly method: keyof ProgressReporter; readonly text: string }
+  | { readonly kind: "limit"; readonly remainingMs: number }
+  | { readonly kind: "partial"; readonly report: PartialReport }
+  | { readonly kind: "finished"; readonly exitCode: number };
+
+const { interruptFlag } = (workerData ?? {}) as Partial<SupervisorData>;
+const port = interruptFlag === undefined ? null : parentPort;
+
+export const tellSupervisor = (message: CommandMessage): void => port?.postMessage(message);
+
+/** Sets what is reported if the command has to be ended. Any later output discards its text. */
+export function setPartialReport(buildReport: () => PartialReport): void {
+  if (port !== null) tellSupervisor({ kind: "partial", report: buildReport() });
+}
+
+/** Creates a reporter that writes to standard error, or a silent reporter if `isQuiet` is set. */
+export function createProgressReporter(isQuiet: boolean): ProgressReporter {
+  if (isQuiet) return silentProgressReporter;
+  return {
+    note: (text) => tellSupervisor({ kind: "progress", method: "note", text }),
+    print: (text) => tellSupervisor({ kind: "progress", method: "print", text }),
+    done: () => tellSupervisor({ kind: "progress", method: "done", text: "" }),
+  };
+}
+
+/**
+ * Starts the clock of a command. A time limit that the user gave covers all of it, including the
+ * loading of modules and logs. A default limit covers only the searches.
+ *
+ * @returns A function to call when the searches begin, which returns their budget.
+ */
+export function startCommandClock(
+  options: SearchLimitOptions & { readonly quiet?: boolean },
+): (defaultSeconds: number) => Budget {
+  function start(maxSeconds: number): Budget {
+    tellSupervisor({ kind: "limit", remainingMs: 1000 * maxSeconds });
+    return startBudget({ ...options, maxSeconds }).with({
+      progress: createProgressReporter(options.quiet === true),
+      isInterrupted: () => interruptFlag !== undefined && Atomics.load(interruptFlag, 0) === 1,
+    });
+  }
+  const budget = start(options.maxSeconds ?? Infinity);
+  return options.maxSeconds === undefined ? start : () => budget;
+}
+
+/** Returns a signal that is aborted on Ctrl-C. `exitCode` applies if the command then overruns. */
+export function createInterruptSignal(exitCode: number): AbortSignal {
+  const interrupt = new AbortController();
+  port?.once("message", () => interrupt.abort()).unref();
+  setPartialReport(() => ({ text: "", exitCode }));
+  return interrupt.signal;
+}

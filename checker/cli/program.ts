@@ -1,0 +1,103 @@
+/** Parses the command line. Each command is declared and run by its file in commands/. */
+
+import { Command, CommanderError, Help, Option, type Argument } from "commander";
+
+import manifest from "../../package.json" with { type: "json" };
+import { addCheckCommand } from "./commands/check.ts";
+import { addExportCommand } from "./commands/export.ts";
+import { addReplayCommand } from "./commands/replay.ts";
+import { addIncidentCommand } from "./commands/incident.ts";
+import { addListCommand } from "./commands/list.ts";
+import { addSweepCommand } from "./commands/sweep.ts";
+import { addValidateLogsCommand } from "./commands/validate.ts";
+import { escapeControlCharacters } from "./output/terminal.ts";
+import { UsageError } from "../usage-error.ts";
+
+export interface OutputStreams {
+  readonly out: (line: string) => void;
+  readonly err: (text: string) => void;
+}
+
+/** Returns an option's help text. The default value is omitted if it is false or an empty array. */
+function describeOption(option: Option): string {
+  const defaultValue: unknown = option.defaultValue;
+  const isTrivial =
+    defaultValue === false || (Array.isArray(defaultValue) && defaultValue.length === 0);
+  return isTrivial ? option.description : new Help().optionDescription(option);
+}
+
+/** The commands, in the order in which `--help` lists them. */
+const commands = [
+  addIncidentCommand,
+  addCheckCommand,
+  addValidateLogsCommand,
+  addReplayCommand,
+  addExportCommand,
+  addSweepCommand,
+  addListCommand,
+];
+
+const formatArgument = (argument: Argument): string => {
+  const text = `${argument.name()}${argument.variadic ? "..." : ""}`;
+  return argument.required ? `<${text}>` : `[${text}]`;
+};
+
+const examples = `
+Examples:
+  quorate check etcd-3.1.4            find the election livelock
+  quorate check etcd-3.4+prevote      verify that PreVote prevents the livelock
+  quorate check etcd-3.4 etcd-3.5     compare two variants
+  quorate incident mn-0.log mn-1.log  analyze an outage of your own cluster
+  quorate validate history.edn        check a Jepsen history
+
+Exit codes: 0 success; 1 a property is violated; 2 invalid usage or input;
+3 unknown, because the search was incomplete; 70 internal error.`;
+
+/** Adds `--json` to a command that supports `--format json`. */
+function addJsonAlias(command: Command): void {
+  const format = command.options.find((option) => option.attributeName() === "format");
+  if (format?.argChoices?.includes("json") !== true) return;
+  command.option("--json", "same as --format json");
+  command.on("option:json", () => command.setOptionValueWithSource("format", "json", "cli"));
+}
+
+/**
+ * Runs the command line and returns the exit code. A usage error is printed; any other error is
+ * thrown.
+ */
+export async function runCli(
+  args: readonly string[],
+  { out, err }: OutputStreams,
+): Promise<number> {
+  const quorate = new Command("quorate")
+    .description("A Jepsen-style model checker for Raft histories, following etcd's rules.")
+    .version(manifest.version, "-V, --version", "print the version")
+    .exitOverride()
+    .configureOutput({ writeErr: err, writeOut: (text) => out(text.trimEnd()) })
+    .configureHelp({
+      optionDescription: describeOption,
+      subcommandTerm: (command) =>
+        [command.name(), ...command.registeredArguments.map(formatArgument)].join(" "),
+      // The top-level help lists only commands.
+      visibleOptions: (command) =>
+        command.parent === null ? [] : new Help().visibleOptions(command),
+    })
+    .helpCommand("help [command]", "show the options of a command")
+    .addHelpText("after", examples)
+    .showHelpAfterError('Run "quorate --help" for usage.');
+  let exitCode = 0;
+  const context = { out, setExitCode: (code: number) => void (exitCode = code) };
+  for (const addCommand of commands) addCommand(quorate, context);
+  quorate.commands.forEach(addJsonAlias);
+  for (const command of quorate.commands)
+    command.showHelpAfterError(`Run "quorate ${command.name()} --help" for usage.`);
+  try {
+    await quorate.parseAsync([...args], { from: "user" });
+    return exitCode;
+  } catch (error) {
+    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
+    if (!(error instanceof UsageError)) throw error;
+    err(`quorate: ${escapeControlCharacters(error.message)}\n`);
+    return 2;
+  }
+}
