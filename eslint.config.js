@@ -2,6 +2,8 @@ import js from "@eslint/js";
 import { defineConfig } from "eslint/config";
 import tseslint from "typescript-eslint";
 
+const testModifiers = "/^(only|skip|skipIf|runIf|todo|fails)$/";
+
 export default defineConfig(
   { ignores: ["dist/", "coverage/", "traces-out/"] },
   js.configs.recommended,
@@ -13,14 +15,6 @@ export default defineConfig(
     rules: {
       // An async function without await is the simplest way to implement an asynchronous interface.
       "@typescript-eslint/require-await": "off",
-      "@typescript-eslint/no-floating-promises": [
-        "error",
-        {
-          allowForKnownSafeCalls: [
-            { from: "package", package: "node:test", name: ["test", "describe", "suite"] },
-          ],
-        },
-      ],
       "no-duplicate-imports": "error",
       "@typescript-eslint/no-import-type-side-effects": "error",
       "@typescript-eslint/non-nullable-type-assertion-style": "error",
@@ -28,6 +22,21 @@ export default defineConfig(
       "@typescript-eslint/switch-exhaustiveness-check": [
         "error",
         { considerDefaultExhaustiveForUnions: true },
+      ],
+    },
+  },
+  {
+    files: ["test/**/*.ts"],
+    rules: {
+      "no-restricted-syntax": [
+        "error",
+        ...[
+          `MemberExpression[object.name=/^(test|describe|context)$/][property.name=${testModifiers}]`,
+          `CallExpression[callee.name=/^(test|describe)$/] > ObjectExpression > [key.name=${testModifiers}]`,
+        ].map((selector) => ({
+          selector,
+          message: "Every test must run. Move a costly one to the slow or the integration suite.",
+        })),
       ],
     },
   },

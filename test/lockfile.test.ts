@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 

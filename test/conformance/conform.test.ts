@@ -3,8 +3,9 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import test, { type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
+
+import { test, type TestContext } from "vitest";
 
 import { createTempDirectory } from "../support/temp-directory.ts";
 import { findRecordingFiles, readRecordedTraces } from "./recording.ts";

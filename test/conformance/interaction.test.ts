@@ -1,7 +1,8 @@
 /** Tests interaction.ts, which runs the interaction tests of etcd-io/raft on the model. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { etcd3_4RaftRules, etcd3_6RaftRules } from "../../model/cluster/variants.ts";
 import { runInteractionTest } from "./interaction.ts";

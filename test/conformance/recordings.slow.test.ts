@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
 
 import { findRecordingFiles } from "./recording.ts";
 import { replayRecordingFiles } from "./replay.ts";

@@ -1,7 +1,8 @@
 /** Tests the conversion of states and messages to and from the recording format. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   fromRecordedNodeState,

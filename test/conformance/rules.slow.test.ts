@@ -5,8 +5,9 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
 
 import {
   optionalRuleDefinitions,

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { repositoryRoot } from "../support/repository.ts";
 import { documentPaths, matchesExcerpt, parseTranscript, readDocument } from "./markdown.ts";

@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import test, { type TestContext } from "node:test";
+
+import { test, type TestContext } from "vitest";
 
 import { repositoryRoot } from "../support/repository.ts";
 import { createTempDirectory } from "../support/temp-directory.ts";
@@ -81,7 +82,7 @@ export function testTranscripts(
       for (const { line, exitCode, excerpt } of commands) {
         if (line.endsWith("&")) {
           const child = spawn(`exec ${line.slice(0, -1)}`, { cwd, env, shell: true });
-          context.after(() => child.kill("SIGKILL"));
+          context.onTestFinished(() => void child.kill("SIGKILL"));
           continue;
         }
         const options = {

@@ -4,7 +4,8 @@
  */
 
 import assert from "node:assert/strict";
-import { describe, test, type TestContext } from "node:test";
+
+import { describe, test, type TestContext } from "vitest";
 
 import { validateLogsAgainstVariants } from "../../checker/histories/conformance/select-variant.ts";
 import { Budget } from "../../checker/explore/budget.ts";
@@ -27,7 +28,7 @@ async function recordWithRetries(
     return await recordIncident(schedule);
   } catch (error) {
     if (!(error instanceof UnreliableRecordingError) || schedule.electionMs >= 8000) throw error;
-    context.diagnostic(`discarded a run: ${error.message}`);
+    void context.annotate(`discarded a run: ${error.message}`);
     return recordWithRetries({ ...schedule, electionMs: 2 * schedule.electionMs }, context);
   }
 }
@@ -95,7 +96,7 @@ async function checkLineOrder(version: string, context: TestContext): Promise<vo
 }
 
 // The clusters mostly wait, so they run at the same time.
-describe("real servers", { concurrency: true }, () => {
+describe("real servers", { concurrent: true }, () => {
   test("incident names the successor of a killed etcd leader", checkSuccessor);
   for (const version of currentReleases)
     test(`etcd ${version} logs the model's lines in its order`, (context) =>

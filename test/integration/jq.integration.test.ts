@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
 
 import { isEqual } from "es-toolkit";
+import { test } from "vitest";
 
 import { parseTrace, replay, type TraceStep } from "../../checker/api.ts";
 import { requireProgram } from "../support/programs.ts";

@@ -5,14 +5,15 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test, { after, before } from "node:test";
+
+import { afterAll, beforeAll, test } from "vitest";
 
 import { buildPackage } from "../../.ci/build.ts";
 import { parseTranscript, readDocument } from "../documents/markdown.ts";
 import { repositoryRoot } from "../support/repository.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-after(() => rmSync(directory, { recursive: true }));
+afterAll(() => rmSync(directory, { recursive: true }));
 const modules = join(directory, "node_modules");
 
 /** Runs the installed CLI and returns its exit code and output. */
@@ -30,7 +31,7 @@ function quorate(...args: readonly string[]): string {
   return `exit ${status}\n${stdout}${stderr}`;
 }
 
-before(async () => {
+beforeAll(async () => {
   await buildPackage();
   // `--install-links` packs the directory and installs the result.
   const flags = [

@@ -4,7 +4,8 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after } from "node:test";
+
+import { afterAll } from "vitest";
 
 import { startRedisServer } from "../checker/cli/sweep/processes.ts";
 import { testTranscripts } from "../documents/run-transcripts.ts";
@@ -18,7 +19,7 @@ const goCache = execFileSync("go", ["env", "GOCACHE"], { encoding: "utf8" }).tri
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
 const redis = await startRedisServer(directory);
-after(async () => {
+afterAll(async () => {
   await redis.kill();
   rmSync(directory, { recursive: true });
 });

@@ -1,8 +1,8 @@
 /** Tests the run-length encoded Raft log by comparing it with a plain list of terms. */
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import {
   asLogIndex,

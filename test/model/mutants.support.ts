@@ -1,7 +1,8 @@
 /** Shared by mutants.test.ts and mutants.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { canonicalizeState } from "../../checker/explore/successors.ts";
 import { computeReducedSuccessors } from "../checker/explore/naive-search.ts";
@@ -103,7 +104,7 @@ export function testMutantsAndVariants({
       const path = violation.path();
       assert.equal(path.length, violation.depth + 1);
       assertCounterexample(system, property, path);
-      context.diagnostic(`${violation.depth} steps, ${explored.states} states`);
+      void context.annotate(`${violation.depth} steps, ${explored.states} states`);
 
       const baseline = await exploreWithTestDefaults(createCluster(withoutModule(setup)), {
         properties: [property],

@@ -4,7 +4,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { safetyProperties } from "../../checker/properties/properties.ts";
 import { etcdVariants } from "../../model/cluster/variants.ts";

@@ -1,7 +1,8 @@
 /** The slow cases of reads.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { exportTrace } from "../../checker/api.ts";
 import { validateHistories } from "../support/api.ts";

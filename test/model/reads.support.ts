@@ -1,7 +1,8 @@
 /** Shared by reads.test.ts and reads.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { replay, type ModelConfig, type CheckResult } from "../../checker/api.ts";
 import { check } from "../support/api.ts";

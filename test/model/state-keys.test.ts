@@ -1,6 +1,7 @@
 /** Tests that state keys, which the search uses to deduplicate states, depend on every field. */
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { buildModel } from "../../checker/check/options/setup.ts";
 import {

@@ -1,7 +1,8 @@
 /** Runs the data-driven scripts in scenarios/. Set UPDATE=1 to rewrite their expected output. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { runDataDrivenRaftScript } from "./step-script.ts";
 

@@ -3,9 +3,9 @@
  * behavior as choosing it at every timer reset (an eager draw).
  */
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import { createNode } from "../../model/raft/restart.ts";
 import { asLogIndex, noNode, asNodeId, asTerm } from "../../model/raft/ids.ts";

@@ -3,9 +3,8 @@
  * state space small and lets fast-check shrink a failure to the fields that matter.
  */
 
-import type { TestContext } from "node:test";
-
 import fc from "fast-check";
+import type { TestContext } from "vitest";
 
 import type { ModelConfig, ScenarioFile, VariantFile } from "../../checker/api.ts";
 import { resolveModelOptions } from "../../checker/check/options/setup.ts";
@@ -288,7 +287,7 @@ export async function runComparisonOnGeneratedInputs<Input>(
   // Each shrinking attempt costs several searches, so shrinking runs only if QUORATE_SHRINK is set.
   const endOnFailure = process.env["QUORATE_SHRINK"] === undefined;
   await fc.assert(property, { ...options, endOnFailure, includeErrorInReport: true });
-  context.diagnostic(
+  void context.annotate(
     `${options.numRuns} of ${cases} cases conclusive, ${results} results compared`,
   );
 }

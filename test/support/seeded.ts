@@ -1,6 +1,6 @@
 /** Provides the seed for randomized tests. */
 
-import type { TestContext } from "node:test";
+import type { TestContext } from "vitest";
 
 /**
  * Returns fast-check's run options and prints the seed. The seed is fixed by default, so that
@@ -11,6 +11,6 @@ export function createSeededFastCheckOptions(
   numRuns: number,
 ): { seed: number; numRuns: number } {
   const seed = Number(process.env["QUORATE_SEED"] ?? 1);
-  context.diagnostic(`seed ${seed}`);
+  void context.annotate(`seed ${seed}`);
   return { seed, numRuns };
 }

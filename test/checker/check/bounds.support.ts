@@ -1,7 +1,8 @@
 /** Shared by bounds.test.ts and bounds.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { Budget } from "../../../checker/explore/budget.ts";
 import { buildModelSetup } from "../../support/model.ts";

@@ -1,8 +1,9 @@
 /** Tests how a check distributes its questions, which methods it runs, and what its rows say. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 import { setImmediate } from "node:timers/promises";
+
+import { test } from "vitest";
 
 import { answerQuestion } from "../../../checker/check/answer.ts";
 import { check, type QuestionRunner } from "../../../checker/check/check.ts";

@@ -1,6 +1,6 @@
 /** The slow cases of fixed-timeouts.test.ts. */
 
-import test from "node:test";
+import { test } from "vitest";
 
 import { assertReplayableLasso } from "./fixed-timeouts.support.ts";
 

@@ -1,6 +1,6 @@
 /** Tests the search for lassos with fixed timeouts. */
 
-import test from "node:test";
+import { test } from "vitest";
 
 import { assertReplayableLasso } from "./fixed-timeouts.support.ts";
 

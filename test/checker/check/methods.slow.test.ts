@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
 
 import { uniq } from "es-toolkit";
+import { test, vi } from "vitest";
 
 import { methodOrder } from "../../../checker/check/order.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
@@ -33,11 +33,11 @@ test("the table lists every method, in order", () => {
 });
 
 for (const [, name, question, verdict] of rows) {
-  test(`only ${name} decides ${question}`, async (context) => {
+  test(`only ${name} decides ${question}`, async () => {
     const result = await decide(question!);
     assert.deepEqual([result?.method, result?.verdict], [name, verdict]);
     for (const method of methodOrder.filter((method) => method.name === name))
-      context.mock.method(method, "run", async () => ({ findings: [], searches: [] }));
+      vi.spyOn(method, "run").mockImplementation(async () => ({ findings: [], searches: [] }));
     assert.notEqual((await decide(question!))?.verdict, verdict);
   });
 }

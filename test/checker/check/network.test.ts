@@ -1,7 +1,8 @@
 /** Tests that reports tell networks apart. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { nameScope } from "../../../checker/check/assumptions.ts";

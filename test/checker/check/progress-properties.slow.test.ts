@@ -1,7 +1,8 @@
 /** The slow cases of progress-properties.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";

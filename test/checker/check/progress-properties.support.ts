@@ -1,7 +1,8 @@
 /** Shared by progress-properties.test.ts and progress-properties.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   replay,

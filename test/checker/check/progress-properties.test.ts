@@ -1,7 +1,8 @@
 /** Tests EventuallyCommitted, a user's `eventually`, lost snapshots and fair timeouts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   replay,

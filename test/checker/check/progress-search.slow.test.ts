@@ -1,7 +1,8 @@
 /** The slow cases of progress-search.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { Budget } from "../../../checker/explore/budget.ts";

@@ -4,7 +4,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { Budget } from "../../../checker/explore/budget.ts";

@@ -1,7 +1,8 @@
 /** Tests the scopes in which properties are checked. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";

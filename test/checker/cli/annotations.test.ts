@@ -1,7 +1,8 @@
 /** Tests GitHub Actions annotations by parsing the output as the Actions runner does. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
 import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";

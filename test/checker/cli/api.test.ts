@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import * as quorate from "../../../checker/api.ts";
 import { UsageError } from "../../../checker/api.ts";

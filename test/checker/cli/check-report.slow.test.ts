@@ -1,7 +1,8 @@
 /** The slow cases of check-report.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { runQuorate } from "./in-process.ts";
 

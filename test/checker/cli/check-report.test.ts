@@ -6,7 +6,8 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { exportTrace, parseTrace, replay } from "../../../checker/api.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
@@ -18,7 +19,7 @@ import { runQuorate } from "./in-process.ts";
 
 test("prints and saves the etcd 3.1.4 livelock when run with the defaults", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
+  context.onTestFinished(() => rmSync(directory, { recursive: true }));
   const { code, out } = await runQuorate(
     "check",
     "--election-tick",

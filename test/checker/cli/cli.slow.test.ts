@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { runQuorate } from "./in-process.ts";

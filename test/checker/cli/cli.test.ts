@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";

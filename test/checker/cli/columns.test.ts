@@ -1,7 +1,8 @@
 /** Tests `quorate check` with several variants, which the report prints as columns. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { formatFields } from "../../../checker/cli/output/bounds.ts";
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";

@@ -3,8 +3,9 @@
 import assert from "node:assert/strict";
 import { chmodSync, cpSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
 import { brotliDecompressSync } from "node:zlib";
+
+import { test } from "vitest";
 
 import { repositoryRoot } from "../../support/repository.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import test from "node:test";
 import { gunzipSync } from "node:zlib";
+
+import { test } from "vitest";
 
 import { parseTrace, replay } from "../../../checker/api.ts";
 import type { RecordedLogFile } from "../../tools/incidents/recording.ts";

@@ -2,7 +2,8 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { TestContext } from "node:test";
+
+import type { TestContext } from "vitest";
 
 import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";

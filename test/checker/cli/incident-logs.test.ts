@@ -1,7 +1,8 @@
 /** Tests `quorate incident LOG…` on logs other than the default, most of them from real servers. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { runQuorate } from "./in-process.ts";
 import { corpus, parseReport, runIncident } from "./incident-logs.support.ts";

@@ -7,7 +7,8 @@ import assert from "node:assert/strict";
 import { writeFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { parseTrace, replay } from "../../../checker/api.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
@@ -28,7 +29,7 @@ const readExample = (file: string): Trace =>
 
 test("quorate incident prints the results shown in the README and regenerates the example traces", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
+  context.onTestFinished(() => rmSync(directory, { recursive: true }));
   const { code, out } = await runQuorate("incident", "--out", directory, "--quiet");
   assert.equal(code, 0);
   const lines = out.trimEnd().split("\n");

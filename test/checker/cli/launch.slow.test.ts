@@ -13,7 +13,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import test, { type TestContext } from "node:test";
+
+import { test, type TestContext } from "vitest";
 
 import { repositoryRoot } from "../../support/repository.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";

@@ -1,7 +1,8 @@
 /** Tests the search limits and how incomplete searches are reported. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test, vi } from "vitest";
 
 import { check } from "../../../checker/check/check.ts";
 import { methodOrder, planRuns } from "../../../checker/check/order.ts";
@@ -45,11 +46,11 @@ test("the report lists a proof that ran out of time, and does not call its scope
   assert.match(text, /proof without tick counters, stopped \(time\);.* incomplete/);
 });
 
-test("methods that use all of their time leave some for every later method", async (context) => {
+test("methods that use all of their time leave some for every later method", async () => {
   let nowMs = 0;
   const shares: number[] = [];
   for (const method of methodOrder) {
-    context.mock.method(method, "run", (_question: unknown, { remainingMs }: Budget) => {
+    vi.spyOn(method, "run").mockImplementation((_question: unknown, { remainingMs }: Budget) => {
       shares.push(remainingMs);
       nowMs += remainingMs;
       return Promise.resolve({ findings: [], searches: [] });

@@ -1,7 +1,8 @@
 /** Tests the command that is suggested after a limit has left a verdict unknown. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { runQuorate } from "./in-process.ts";
 

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { exportTrace, replay, type ScenarioFile, type UserProperty } from "../../../checker/api.ts";
 import { resolveModelOptions, resolveScenario } from "../../../checker/check/options/setup.ts";

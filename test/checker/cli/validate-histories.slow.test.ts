@@ -3,8 +3,9 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
 import { gzipSync } from "node:zlib";
+
+import { test } from "vitest";
 
 import { exportTrace, parseTrace } from "../../../checker/api.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { directory, rows, smallScenarios, testKnownBugs } from "./bugs.support.ts";
 

@@ -1,9 +1,9 @@
 /** Shared by cluster-graph.test.ts and cluster-graph.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import { omit } from "es-toolkit";
+import { test } from "vitest";
 
 import { buildModelSetup, type ModelSetupOptions } from "../../support/model.ts";
 import type { SearchResult } from "../../../checker/explore/explore.ts";

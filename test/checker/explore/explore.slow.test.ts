@@ -1,7 +1,8 @@
 /** The slow cases of explore.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { runNaiveSearch } from "./naive-search.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";

@@ -1,7 +1,8 @@
 /** Shared by explore.test.ts and explore.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import {

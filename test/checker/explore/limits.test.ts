@@ -1,7 +1,8 @@
 /** Tests that a search stops at each of its limits, and what it returns then. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { silentProgressReporter } from "../../../checker/explore/progress-reporter.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { assertPartialGraph, counters, exploreUntil } from "./memory.support.ts";
@@ -26,7 +27,7 @@ test("a search stops if any one of its tables cannot grow", async (context) => {
   };
   const original = Int32Array;
   install(failingInt32Array);
-  context.after(() => install(original));
+  context.onTestFinished(() => install(original));
   let failures = 0;
   for (let allocation = 1; ; allocation += 1) {
     let hasStarted = false;

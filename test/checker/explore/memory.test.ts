@@ -1,7 +1,8 @@
 /** Tests that running out of memory stops a search, and leaves a consistent partial result. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { PairCache } from "../../../checker/explore/caches.ts";
 import { ensureCapacity } from "../../../checker/explore/memory.ts";

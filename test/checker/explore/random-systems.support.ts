@@ -1,9 +1,9 @@
 /** Shared by random-systems.test.ts and random-systems.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test, { type TestContext } from "node:test";
 
 import fc from "fast-check";
+import { test, type TestContext } from "vitest";
 
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
@@ -149,7 +149,9 @@ export function testRandomSystems(runsFactor: number): void {
       if (actual.transitions > runNaiveSearch(createSystemFromTables(tables, true)).transitions)
         affectedSystems += 1;
     });
-    context.diagnostic(`the second canonical form added transitions in ${affectedSystems} systems`);
+    void context.annotate(
+      `the second canonical form added transitions in ${affectedSystems} systems`,
+    );
     assert.ok(affectedSystems > 0, "the second canonical form never added a transition");
   });
 

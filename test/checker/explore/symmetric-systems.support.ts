@@ -1,9 +1,9 @@
 /** Shared by symmetric-systems.test.ts and symmetric-systems.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test, { type TestContext } from "node:test";
 
 import fc from "fast-check";
+import { test, type TestContext } from "vitest";
 
 import { applyRelabeling } from "../../../checker/explore/successors.ts";
 import { runNaiveSearch, globalStateKey } from "./naive-search.ts";
@@ -84,7 +84,7 @@ export function testSymmetricSystems(runs: number): void {
       states += (await exploreWithTestDefaults(full)).states;
       reducedStates += (await exploreWithTestDefaults(reduced)).states;
     });
-    context.diagnostic(`${states} states, ${reducedStates} with symmetry reduction`);
+    void context.annotate(`${states} states, ${reducedStates} with symmetry reduction`);
     assert.ok(reducedStates < states, "symmetry reduction did not reduce the number of states");
   });
 }

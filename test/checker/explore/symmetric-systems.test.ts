@@ -4,7 +4,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
@@ -71,7 +72,9 @@ test("symmetry reduction preserves symmetric properties, but not those that name
     ];
     if (JSON.stringify(reducedDepths) !== JSON.stringify(fullDepths)) detected += 1;
   });
-  context.diagnostic(`an asymmetric property differs in ${detected} of ${detectionRuns} systems`);
+  void context.annotate(
+    `an asymmetric property differs in ${detected} of ${detectionRuns} systems`,
+  );
   assert.ok(detected > 0, "no random system exposed the unsound reduction");
 });
 
@@ -105,6 +108,6 @@ test("detects a canonical form that drops a field on which transitions depend", 
     };
     if ((await describeReachable(full)) !== (await describeReachable(reduced))) detected += 1;
   });
-  context.diagnostic(`detected in ${detected} of ${detectionRuns} systems`);
+  void context.annotate(`detected in ${detected} of ${detectionRuns} systems`);
   assert.ok(detected > 0, "no random system exposed the unsound reduction");
 });

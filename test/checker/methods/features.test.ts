@@ -1,7 +1,8 @@
 /** Tests that a proof or a reduction covers only the features that it lists. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { methodOrder } from "../../../checker/check/order.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";

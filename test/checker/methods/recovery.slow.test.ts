@@ -1,7 +1,8 @@
 /** Checks that variants which get stuck have a trap, and that etcd has none. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { runCheckAndParseReport } from "../variants/support.ts";

@@ -1,9 +1,9 @@
 /** Tests the search for traps, and the replay and rendering of its traces. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import { once } from "es-toolkit";
+import { test } from "vitest";
 
 import { buildModel } from "../../../checker/check/options/setup.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";

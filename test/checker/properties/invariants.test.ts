@@ -4,9 +4,9 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import * as invariants from "../../../checker/properties/invariants.ts";
 import {

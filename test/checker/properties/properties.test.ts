@@ -1,7 +1,8 @@
 /** Tests the built-in properties on hand-built cluster states. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   commitMonotonicInvariant,

@@ -1,9 +1,9 @@
 /** Shared by reference-invariants.test.ts and reference-invariants.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { describeStepViolation } from "../../../checker/methods/exhaustive/concretize.ts";

@@ -1,7 +1,8 @@
 /** The slow cases of coverage.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { runQuorate } from "../cli/in-process.ts";
 import { resolveExampleVariantPath, runCheckAndParseReport } from "./support.ts";

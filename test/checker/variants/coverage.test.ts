@@ -1,7 +1,8 @@
 /** Tests that a check reports the code of a module that it never ran. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { check as checkQuestions } from "../../../checker/check/check.ts";
 import {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { check } from "../../support/api.ts";

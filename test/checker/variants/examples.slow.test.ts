@@ -1,7 +1,8 @@
 /** Checks the results of the example modules in checker/examples/variants. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
 import { combineVerdicts, isSafetyResult } from "../../../checker/check/expectations.ts";

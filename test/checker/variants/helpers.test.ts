@@ -1,7 +1,8 @@
 /** Tests the functions that modules import from "quorate", and the `base` that modules are given. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   campaign,

@@ -1,7 +1,8 @@
 /** The slow cases of modules.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { check } from "../../support/api.ts";
@@ -18,7 +19,7 @@ test("a worker thread rejects a job whose module has not already been loaded", a
   const properties = resolveProperties(["ElectionRounds:0"]);
   const [question] = resolveQuestions(writeModule(""), options, properties);
   const pool = new WorkerPool(1);
-  context.after(() => pool.close());
+  context.onTestFinished(() => pool.close());
   const [run] = await pool.answer(question!, new Budget());
   assert.deepEqual([run!.method, run!.coverage?.differs], ["absent-member", false]);
 

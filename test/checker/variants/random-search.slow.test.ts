@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { minBy } from "es-toolkit";
+import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { describeAssumptions } from "../../../checker/check/assumptions.ts";

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { once } from "es-toolkit";
+import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import type { Method } from "../../../checker/methods/method.ts";

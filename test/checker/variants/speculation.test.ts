@@ -1,7 +1,8 @@
 /** Runs the speculation that serves etcd's library, with a variation of the model in the place of a checkout. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";

@@ -5,9 +5,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
 
 import { requireProgram } from "../../support/programs.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
@@ -53,7 +54,7 @@ for (const [signal, target] of [
       stdio: "ignore",
       detached: true,
     });
-    context.after(() => drill.kill());
+    context.onTestFinished(() => void drill.kill());
     const closed = once(drill, "close");
     await waitFor("the servers", () => countProcesses(directory) >= 3);
     process.kill(target === "process" ? drill.pid! : -drill.pid!, signal);

@@ -4,9 +4,10 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
+
+import { test } from "vitest";
 
 import { createNamespaceNetwork, type NamespaceNetwork } from "../../tools/drill/netns.ts";
 
@@ -27,7 +28,7 @@ const readFrom = (network: NamespaceNetwork, from: string, to: string): string =
 test("network faults and reboots make only the expected hosts unreachable", async (context) => {
   const network = await createNamespaceNetwork(["mn-0", "mn-1", "sn-2"]);
   const servers: ChildProcess[] = [];
-  context.after(() => {
+  context.onTestFinished(() => {
     for (const server of servers) server.kill();
     network.close();
   });

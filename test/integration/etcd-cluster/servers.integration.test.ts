@@ -1,7 +1,8 @@
 /** Compares real etcd servers with the model. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { inspectEtcdBinary, type EtcdServerSettings } from "../../tools/drill/cluster.ts";
 import { compareRejoinsWithModel } from "../../tools/drill/compare.ts";
@@ -36,7 +37,7 @@ test("a member rejoins real servers as the model predicts", async (context) => {
   );
   for (const [i, settings] of configurations.entries()) {
     const { summary, differences } = await compareRejoinsWithModel(measurements[i]!, settings);
-    context.diagnostic(summary.join(" "));
+    void context.annotate(summary.join(" "));
     assert.deepEqual(differences, [], summary.join(" "));
   }
 });

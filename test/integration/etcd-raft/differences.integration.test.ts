@@ -4,7 +4,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { loadStepFunction } from "../../../checker/variants/load.ts";

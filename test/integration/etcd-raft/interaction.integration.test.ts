@@ -6,7 +6,8 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
 import {
@@ -52,11 +53,11 @@ for (const entry of [`3.7:${downloadEtcdRaft()}/testdata`, ...extraTestdata]) {
       assert.equal(difference, null, name);
       if (unsupportedFeature === null) completed += 1;
       else {
-        context.diagnostic(`${name} stopped at an unsupported feature: ${unsupportedFeature}`);
+        void context.annotate(`${name} stopped at an unsupported feature: ${unsupportedFeature}`);
         assert.match(unsupportedFeature, knownUnsupported, name);
       }
     }
-    context.diagnostic(`${completed} of ${files.length} files ran to completion`);
+    void context.annotate(`${completed} of ${files.length} files ran to completion`);
     assert.ok(2 * completed > files.length, `only ${completed} files ran to completion`);
   });
 }

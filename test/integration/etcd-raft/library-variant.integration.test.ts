@@ -7,8 +7,9 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import test, { type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
+
+import { test, type TestContext } from "vitest";
 
 import { check } from "../../../checker/check/check.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
@@ -28,7 +29,7 @@ type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 
 function createDirectory(context: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), "raft-"));
-  context.after(() => rmSync(directory, { recursive: true }));
+  context.onTestFinished(() => rmSync(directory, { recursive: true }));
   return directory;
 }
 

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { Redis } from "ioredis";
+import { test } from "vitest";
 
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import {
@@ -22,9 +22,9 @@ requireProgram("redis-server", "redis-server");
 
 test("survives a Redis restart, and stops a disconnected worker on SIGTERM", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
+  context.onTestFinished(() => rmSync(directory, { recursive: true }));
   const redis = await startRedisServer(directory, ["--requirepass", "sesame"]);
-  context.after(redis.kill);
+  context.onTestFinished(redis.kill);
   const plan = join(directory, "plan.json");
   const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], property: ["RecoveryTime"] };
   writeFileSync(
@@ -46,7 +46,7 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
   );
   await redis.start();
   const worker = spawnQuorate(["sweep", "--worker", "--jobs", "1"], env);
-  context.after(() => worker.child.kill("SIGKILL"));
+  context.onTestFinished(() => void worker.child.kill("SIGKILL"));
   assert.equal(await sweep.ended, 0, sweep.err());
   assert.match(sweep.out(), /^electionTick,mean s.*\n3,.*\n4,.*\n$/);
 
@@ -77,9 +77,9 @@ test("omits the password from the error message when the connection to Redis fai
 
 test("does not reuse a timed-out result in the next sweep", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
+  context.onTestFinished(() => rmSync(directory, { recursive: true }));
   const redis = await startRedisServer(directory, []);
-  context.after(redis.kill);
+  context.onTestFinished(redis.kill);
   const plan = join(directory, "plan.json");
   const matrix = {
     variant: ["etcd-3.4+prevote"],
@@ -101,13 +101,13 @@ test("does not reuse a timed-out result in the next sweep", async (context) => {
   const startSweep = () => spawnQuorate(["sweep", plan, "--store", join(directory, "store")], env);
 
   const worker = spawnQuorate(["sweep", "--worker", "--jobs", "1"], env);
-  context.after(() => worker.child.kill("SIGKILL"));
+  context.onTestFinished(() => void worker.child.kill("SIGKILL"));
   assert.equal(await startSweep().ended, 3);
   worker.child.kill("SIGTERM");
   await worker.ended;
 
   const second = startSweep();
-  context.after(() => second.child.kill("SIGKILL"));
+  context.onTestFinished(() => void second.child.kill("SIGKILL"));
   await pollUntil("the second sweep to request a worker", 120, () =>
     second.err().includes("waiting for a worker"),
   );
@@ -115,11 +115,11 @@ test("does not reuse a timed-out result in the next sweep", async (context) => {
 
 test("reassigns the job of a worker that is killed", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
+  context.onTestFinished(() => rmSync(directory, { recursive: true }));
   const redis = await startRedisServer(directory, []);
   const client = new Redis(redis.url);
-  context.after(() => client.disconnect());
-  context.after(redis.kill);
+  context.onTestFinished(() => client.disconnect());
+  context.onTestFinished(redis.kill);
   const plan = join(directory, "plan.json");
   // This search is too large to finish, so the job runs until its time limit.
   const matrix = {
@@ -136,7 +136,7 @@ test("reassigns the job of a worker that is killed", async (context) => {
   const env = { QUORATE_QUEUE: redis.url };
   const start = (...args: readonly string[]) => {
     const process = spawnQuorate(["sweep", ...args], env);
-    context.after(() => process.child.kill("SIGKILL"));
+    context.onTestFinished(() => void process.child.kill("SIGKILL"));
     return process;
   };
 

@@ -1,10 +1,10 @@
 /** Checks the rendered geometry of the HTML reports in Chromium, at desktop and phone widths. */
 
 import assert from "node:assert/strict";
-import { after, describe, test } from "node:test";
 
 import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
+import { afterAll, describe, test } from "vitest";
 
 import type { ScenarioFile } from "../../../checker/api.ts";
 import { renderTracePage } from "../../../traces/render/html/page.tsx";
@@ -111,7 +111,7 @@ async function assertNamesUnbroken(page: Page): Promise<void> {
 const chartLabels = ".bar span, .icons, .mark";
 
 describe("HTML report layout", () => {
-  after(closeBrowser);
+  afterAll(closeBrowser);
 
   for (const width of [1366, 390]) {
     test(`index.html shows the verdicts and three timelines with a common time axis at ${width} px`, async () => {

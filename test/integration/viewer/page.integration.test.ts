@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { after, describe, test } from "node:test";
 
 import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
+import { afterAll, describe, test } from "vitest";
 
 import { renderTracePage } from "../../../traces/render/html/page.tsx";
 import {
@@ -78,7 +78,7 @@ async function assertAccessible(page: Page, scheme: "light" | "dark" = "light"):
 }
 
 describe("interactive HTML report", () => {
-  after(closeBrowser);
+  afterAll(closeBrowser);
 
   test("opens at the violation, and the keyboard navigates between events and steps", async () => {
     await withPage(await tracePage, {}, async ({ page }) => {

@@ -1,6 +1,7 @@
 /** Tests campaigns, voting, term changes and restarts, one step at a time. */
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "../../../model/cluster/variants.ts";
 import {

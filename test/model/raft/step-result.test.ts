@@ -1,7 +1,8 @@
 /** Tests the result of a step after a panic and after role changes. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { buildModelSetup } from "../../support/model.ts";
 import type { Member } from "../../../model/cluster/member.ts";

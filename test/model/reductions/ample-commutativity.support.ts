@@ -1,9 +1,9 @@
 /** Shared by ample-commutativity.test.ts and ample-commutativity.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
@@ -178,7 +178,7 @@ export function testCommutativity(runs: number): void {
       ),
       createSeededFastCheckOptions(context, runs),
     );
-    context.diagnostic(`${compared} pairs of steps`);
+    void context.annotate(`${compared} pairs of steps`);
     assert.ok(compared > 0, "no delivery was ample");
   });
 }

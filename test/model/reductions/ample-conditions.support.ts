@@ -1,7 +1,8 @@
 /** Shared by ample-conditions.test.ts and ample-conditions.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
@@ -103,7 +104,7 @@ export function testAmpleConditions(runs: number): void {
         state = step.after;
       }
     });
-    context.diagnostic(`${compared} ample steps checked`);
+    void context.annotate(`${compared} ample steps checked`);
     assert.ok(compared > 0, "no step was ample");
   });
 }

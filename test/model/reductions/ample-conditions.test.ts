@@ -5,7 +5,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { buildModelSetup } from "../../support/model.ts";
 import type { Member } from "../../../model/cluster/member.ts";

@@ -1,9 +1,9 @@
 /** Shared by canonical-successors.test.ts and canonical-successors.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";

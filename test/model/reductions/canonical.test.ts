@@ -1,6 +1,7 @@
 /** Tests the canonicalizer. See model/reductions/canonical.ts for the terminology. */
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { createInitialEnvironment } from "../../../model/cluster/environment.ts";

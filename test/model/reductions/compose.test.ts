@@ -5,7 +5,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { stepWithoutOutput, type RaftStepResult } from "../../../model/raft/inputs.ts";

@@ -1,7 +1,8 @@
 /** Shared by progress-reductions.test.ts and progress-reductions.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { findStableStates } from "../../../checker/methods/exhaustive/liveness.ts";
 import { buildModelSetup } from "../../support/model.ts";

@@ -1,7 +1,8 @@
 /** Shared by random-reductions.test.ts and random-reductions.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
@@ -179,7 +180,7 @@ export function testRandomSetups({
           ([, depth]) => depth !== null,
         ).length;
       });
-      context.diagnostic(`${violationCount} violations compared`);
+      void context.annotate(`${violationCount} violations compared`);
       assert.ok(violationCount > 0, "no property was violated");
     });
   }
@@ -285,6 +286,6 @@ export function testRandomSetups({
       const setup = withSearchOverrides({ ...randomSetup, scenario }, { ...searchConfig, delay });
       if (await comparePartialOrderReduction(setup)) compared += 1;
     });
-    context.diagnostic(`${compared} of ${scaleRuns(3)} setups were explored completely`);
+    void context.annotate(`${compared} of ${scaleRuns(3)} setups were explored completely`);
   });
 }

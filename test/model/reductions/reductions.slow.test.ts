@@ -1,7 +1,8 @@
 /** The slow cases of reductions.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { measureReductionSavings, reductionBenchmarks } from "./reduction-savings.ts";

@@ -1,7 +1,8 @@
 /** Shared by reductions.test.ts and reductions.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { buildModelSetup, type ModelSetupOptions } from "../../support/model.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";

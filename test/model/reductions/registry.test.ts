@@ -3,7 +3,8 @@
  * for the soundness arguments.
  */
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";

@@ -5,7 +5,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { canonicalizeState } from "../../../checker/explore/successors.ts";
 import { buildModelSetup } from "../../support/model.ts";

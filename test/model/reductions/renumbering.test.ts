@@ -3,7 +3,8 @@
  * terminology, and {@link TermIndexSignature} for signatures.
  */
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   committedEntryInCurrentTerm,

@@ -1,6 +1,7 @@
 /** Tests the detection of stable clusters, in which the leader can no longer change. */
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InFlightMessage } from "../../../model/cluster/member.ts";

@@ -1,9 +1,9 @@
 /** Shared by symmetry-soundness.test.ts and symmetry-soundness.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import { concretizePath } from "../../../checker/methods/exhaustive/concretize.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
@@ -217,7 +217,7 @@ export function testSymmetryOnRandomSetups({
         state = step.after;
       }
     });
-    context.diagnostic(`${compared} states compared with a permutation`);
+    void context.annotate(`${compared} states compared with a permutation`);
     assert.ok(compared > 100, "too few states were compared");
   });
 
@@ -274,7 +274,7 @@ export function testSymmetryOnRandomSetups({
       if (reduced.states < full.states || reduced.completeDepth > full.completeDepth)
         reducedSetups += 1;
     });
-    context.diagnostic(
+    void context.annotate(
       `${orbitCount} orbits; the reduction saved states in ${reducedSetups} of ${scaleRuns(5)} setups`,
     );
     // The fast suite uses too few setups to guarantee that the reduction saves states in any of them.

@@ -2,7 +2,8 @@
  * Tests the symmetry reduction, which merges states that differ only by a permutation of members.
  */
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   computeMemberSortKey,

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { compareRuns, predictRecoveryTicks } from "./compare.ts";

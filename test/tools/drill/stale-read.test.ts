@@ -1,7 +1,8 @@
 /** Tests the message delayer of the stale read drill, without starting etcd servers. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { MemberName } from "./cluster.ts";
 import { createMessageDelayer } from "./stale-read.ts";

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { spawnQuorate, pollUntil } from "../../checker/cli/sweep/processes.ts";

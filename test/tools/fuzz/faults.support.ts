@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { spawnTypeScriptSnippet } from "../../checker/cli/sweep/processes.ts";
 import { toyLassoTrace } from "../../traces/format/toy-traces.ts";

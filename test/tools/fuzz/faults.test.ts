@@ -6,7 +6,8 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { ensureDirectory, writeFileAtomic } from "../../../traces/format/write.ts";
 import { repositoryRoot } from "../../support/repository.ts";

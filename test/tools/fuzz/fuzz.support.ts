@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { createFuzzRootDirectory, runFuzzCase } from "./run.ts";
 

@@ -1,9 +1,9 @@
 /** Shared by cluster.test.ts and cluster.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import { createCluster } from "../../../model/reductions/compose.ts";
 import {

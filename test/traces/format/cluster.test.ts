@@ -1,7 +1,8 @@
 /** Tests recording, replaying and exporting traces of the cluster model. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   defaultSearchConfig,

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import test, { type TestContext } from "node:test";
 import { gunzipSync } from "node:zlib";
 
 import fc from "fast-check";
+import { test, type TestContext } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";

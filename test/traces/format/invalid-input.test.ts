@@ -1,9 +1,9 @@
 /** Tests how parseQuorateDocument handles malformed and malicious JSON input. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import type { Result } from "../../../traces/util/result.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import type { RaftEvent } from "../../../model/raft/events.ts";
 import { asLogIndex, asNodeId, asTerm, type NodeId } from "../../../model/raft/ids.ts";

@@ -1,7 +1,8 @@
 /** Shared by replay.test.ts and replay.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { Trace } from "../../../traces/format/documents.ts";
 import { replayTraceSteps } from "../../../traces/format/replay.ts";

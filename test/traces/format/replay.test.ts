@@ -4,9 +4,9 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import type { RecordableClusterModel } from "../../../traces/format/record.ts";
 import { replayTraceSteps } from "../../../traces/format/replay.ts";

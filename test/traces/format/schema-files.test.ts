@@ -3,8 +3,9 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
 import { pathToFileURL } from "node:url";
+
+import { test } from "vitest";
 
 import { schemasByFormat } from "../../../traces/format/read.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";

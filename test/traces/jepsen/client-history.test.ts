@@ -1,7 +1,8 @@
 /** Tests the notations of a Jepsen history, and the errors for malformed ones. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   parseClientHistory,

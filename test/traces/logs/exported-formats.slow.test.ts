@@ -1,8 +1,9 @@
 /** The slow cases of exported-formats.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 import { gzipSync } from "node:zlib";
+
+import { test } from "vitest";
 
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 

@@ -1,7 +1,8 @@
 /** Tests the parsing of logs that were exported or localized by other tools. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { readHistoryFromStreams } from "../../../traces/logs/ingest/read-logs.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";

@@ -1,7 +1,8 @@
 /** Tests the parsing of common log formats and their timestamps. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   electedLeaderLine,

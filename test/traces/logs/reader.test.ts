@@ -4,8 +4,9 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test from "node:test";
 import { gzipSync } from "node:zlib";
+
+import { test } from "vitest";
 
 import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
 import {

@@ -1,7 +1,8 @@
 /** Tests the export of traces as log lines, and the summaries of their steps. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { formatTraceAsLogLines } from "../../../traces/render/text-export.ts";
 import { summarizeStepRanges } from "../../../traces/render/summarize.ts";

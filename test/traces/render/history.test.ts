@@ -5,7 +5,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";

@@ -1,7 +1,8 @@
 /** Tests the Content Security Policy of HTML reports. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { renderTracePage } from "../../../traces/render/html/page.tsx";
 import { toyLassoTrace } from "../format/toy-traces.ts";

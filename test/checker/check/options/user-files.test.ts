@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { overrideSearchConfig, type SearchConfig } from "../../../../model/cluster/config.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import test from "node:test";
 import { Worker } from "node:worker_threads";
+
+import { test } from "vitest";
 
 import { resolveWorkerUrl } from "../../../../checker/check/threads/worker-entry.ts";
 

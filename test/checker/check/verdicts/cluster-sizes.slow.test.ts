@@ -1,7 +1,8 @@
 /** The slow cases of cluster-sizes.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { check } from "../../../support/api.ts";
 import { compareWithUnreduced } from "./cluster-sizes.support.ts";

@@ -1,7 +1,8 @@
 /** Tests the reductions and the proofs on clusters of two and of four members. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { check } from "../../../support/api.ts";
 import { compareWithUnreduced } from "./cluster-sizes.support.ts";

@@ -1,7 +1,8 @@
 /** The slow cases of configuration.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { scenarioFile, verdicts } from "./configuration.support.ts";
 

@@ -1,6 +1,6 @@
 /** Shared by false-verdicts.test.ts and false-verdicts.slow.test.ts. */
 
-import test from "node:test";
+import { test } from "vitest";
 
 import {
   arbitraryModelConfig,

@@ -3,7 +3,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { ModelConfig, ScenarioFile, Trace, UserProperty } from "../../../../checker/api.ts";
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";

@@ -1,7 +1,8 @@
 /** The slow cases of link-faults.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { checkWithOverrides } from "./link-faults.support.ts";
 

@@ -1,7 +1,8 @@
 /** Tests broken and flapping links, process pauses and per-member rules. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { ScenarioFile } from "../../../../checker/api.ts";
 import { checkWithOverrides, healthy } from "./link-faults.support.ts";

@@ -8,9 +8,9 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import {
   replay,

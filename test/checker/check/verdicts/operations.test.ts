@@ -1,8 +1,9 @@
 /** Tests compaction, sequences of membership changes, removed members and unsynced state. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
 
 import { check, type ScenarioFile } from "../../../../checker/api.ts";
 

@@ -1,6 +1,6 @@
 /** Compares the results of the built-in variants after a rejoin with reviewed ones. */
 
-import test from "node:test";
+import { test } from "vitest";
 
 import { combineVerdicts, isSafetyResult } from "../../../../checker/check/expectations.ts";
 import { etcdVariants } from "../../../../model/cluster/variants.ts";

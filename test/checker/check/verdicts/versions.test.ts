@@ -1,7 +1,8 @@
 /** Tests that etcd's changes after 3.4 affect neither the worst cases nor the recovery times. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { check } from "../../../support/api.ts";
 import { buildModelSetup } from "../../../support/model.ts";

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { SweepReport } from "../../../../traces/format/sweep.ts";
 import { parseQuorateDocument } from "../../../../traces/format/read.ts";
@@ -68,7 +69,7 @@ test("a sweep returns the same results as the equivalent commands, and runs only
 test("a thread that dies fails only its own job", async (context) => {
   const { cell, result } = await createFinishedJob();
   const pool = new WorkerPool(1);
-  context.after(() => pool.close());
+  context.onTestFinished(() => pool.close());
   // A question without a network makes the thread throw an uncaught TypeError.
   const question = cell.questions[0]!;
   const setup = { ...question.setup, searchConfig: null as never };

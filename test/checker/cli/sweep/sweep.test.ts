@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { expandSweepPlan, readSweepPlan } from "../../../../checker/cli/sweep/plan.ts";
 import { validateJobOutcome } from "../../../../checker/cli/sweep/queue.ts";

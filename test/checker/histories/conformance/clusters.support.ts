@@ -1,7 +1,8 @@
 /** Shared by clusters.test.ts and clusters.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { validateLogsAgainstVariants } from "../../../../checker/histories/conformance/select-variant.ts";
@@ -100,7 +101,7 @@ export function testClusterLogs({
       const missed = violating.filter(
         (history) => validateAgainstVariant(history, "etcd-3.4", 5).verdict === "conforming",
       );
-      context.diagnostic(
+      void context.annotate(
         `${name}: ${violating.length} histories violate an invariant, ${missed.length} are missed`,
       );
       assert.ok(violating.length > 0 && missed.length === 0, name);

@@ -4,8 +4,9 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
 
 import { UsageError } from "../../../../checker/usage-error.ts";
 import {
@@ -61,7 +62,7 @@ test("reports unknown and exits 3 at the time limit", async () => {
 
 test("throws UsageError for unreadable logs and invalid options", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
+  context.onTestFinished(() => rmSync(directory, { recursive: true }));
   const empty = join(directory, "empty.log");
   writeFileSync(empty, "not a Raft log\n");
   const cases: readonly (readonly [

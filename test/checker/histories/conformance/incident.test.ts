@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
 
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { validateLogsAgainstVariants } from "../../../../checker/histories/conformance/select-variant.ts";

@@ -1,7 +1,8 @@
 /** Shared by members.test.ts and members.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { validateAgainstVariant } from "../helpers.ts";
 import { generateMembershipChangeLogs } from "./random-history.ts";

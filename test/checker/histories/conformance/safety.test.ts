@@ -7,8 +7,9 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
 
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { validateLogsAgainstVariants } from "../../../../checker/histories/conformance/select-variant.ts";
@@ -120,7 +121,7 @@ b2 became candidate at term 3`;
 
 test("validate prints a violated invariant with its lines, and exits with 1", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
+  context.onTestFinished(() => rmSync(directory, { recursive: true }));
   const altered = legal.replace("cast MsgVote for a1", "rejected MsgVote from a1");
   writeFileSync(join(directory, "a.log"), altered.trim().replaceAll(/^/gm, "INFO "));
   const { code, out } = await runQuorate("validate", directory);

@@ -5,7 +5,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { findInvariantViolationsInLogs } from "../../../../checker/histories/conformance/log-invariants.ts";
 import { readHistoryFromTexts, sampleMemberId } from "../../../traces/logs/fixtures.ts";

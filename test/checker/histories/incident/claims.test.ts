@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import test, { type TestContext } from "node:test";
+
+import { test, type TestContext } from "vitest";
 
 import type { Trace } from "../../../../traces/format/documents.ts";
 import { runQuorate } from "../../cli/in-process.ts";
@@ -16,7 +17,7 @@ const readExample = (name: string): Trace =>
 
 function writeInput(context: TestContext, text: string): string {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(directory, { recursive: true }));
+  context.onTestFinished(() => rmSync(directory, { recursive: true }));
   const path = join(directory, "input");
   writeFileSync(path, text);
   return path;

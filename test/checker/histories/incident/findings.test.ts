@@ -6,8 +6,9 @@
 
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
-import test from "node:test";
 import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
 
 import type { LogFindings } from "../../../../traces/format/incident.ts";
 import {

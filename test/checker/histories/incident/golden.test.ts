@@ -6,7 +6,8 @@
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { collectLogFindings } from "../../../../checker/histories/incident/findings.ts";
 import { analyzeLogHistory } from "../../../../checker/histories/incident/analysis.ts";

@@ -1,7 +1,8 @@
 /** The slow cases of incidents.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { replay } from "../../../../checker/api.ts";
 import { answerQuestion } from "../../../../checker/check/answer.ts";

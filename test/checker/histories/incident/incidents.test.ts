@@ -4,7 +4,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { LogFindings } from "../../../../traces/format/incident.ts";
 import { formatIncidentName } from "../../../tools/incidents/recording.ts";

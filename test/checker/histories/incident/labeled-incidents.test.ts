@@ -5,8 +5,9 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import test from "node:test";
 import { brotliDecompressSync } from "node:zlib";
+
+import { test } from "vitest";
 
 import { explainLogs } from "../../../tools/incidents/score.ts";
 

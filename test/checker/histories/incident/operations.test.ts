@@ -6,8 +6,9 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { test } from "node:test";
 import { brotliDecompressSync } from "node:zlib";
+
+import { test } from "vitest";
 
 import { collectLogFindings } from "../../../../checker/histories/incident/findings.ts";
 import { analyzeLogHistory } from "../../../../checker/histories/incident/analysis.ts";

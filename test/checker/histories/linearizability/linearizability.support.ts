@@ -1,9 +1,9 @@
 /** Shared by linearizability.test.ts and linearizability.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { checkLinearizability } from "../../../../checker/histories/linearizability/linearizability.ts";

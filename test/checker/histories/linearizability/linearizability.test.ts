@@ -1,7 +1,8 @@
 /** Compares the linearizability checker with a brute-force search over all orders. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { checkLinearizability } from "../../../../checker/histories/linearizability/linearizability.ts";

@@ -1,7 +1,8 @@
 /** The slow cases of reproduce.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { rankLikelyVariants } from "../../../../checker/histories/conformance/validate.ts";
 import { readIncidentCorpus } from "../../../tools/incidents/recording.ts";

@@ -5,7 +5,8 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { LogHistory, RaftLogLine } from "../../../../traces/logs/history/history.ts";
 import { runQuorate } from "../../cli/in-process.ts";

@@ -1,7 +1,8 @@
 /** Shared by delivery-order.test.ts and delivery-order.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { buildModel } from "../../../../checker/check/options/setup.ts";
 import { orderDeliveries } from "../../../../checker/methods/exhaustive/delivery-order.ts";

@@ -1,7 +1,8 @@
 /** Compares the goals that are evaluated once per key with their evaluation in every state. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { buildModel } from "../../../../checker/check/options/setup.ts";
 import {

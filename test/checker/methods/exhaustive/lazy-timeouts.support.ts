@@ -1,7 +1,8 @@
 /** Shared by lazy-timeouts.test.ts and lazy-timeouts.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   StepGraph,

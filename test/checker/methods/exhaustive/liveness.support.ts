@@ -1,9 +1,9 @@
 /** Shared by liveness.test.ts and liveness.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import {
   checkAlwaysEventually,

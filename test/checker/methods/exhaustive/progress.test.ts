@@ -1,7 +1,8 @@
 /** Tests the liveness and worst-case analyses on hand-built search results. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   checkAlwaysEventually,

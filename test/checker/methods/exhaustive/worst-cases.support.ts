@@ -1,9 +1,9 @@
 /** Shared by worst-cases.test.ts and worst-cases.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import {
   findSccs,

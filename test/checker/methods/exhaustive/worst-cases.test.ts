@@ -4,9 +4,9 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import { findSccs } from "../../../../checker/methods/exhaustive/scc.ts";
 import {

@@ -1,7 +1,8 @@
 /** Tests the options of `RecoveryTime`, and how its estimates are reported. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { formatCheckReport } from "../../../../checker/cli/output/check-report.ts";
 import { formatJunitReport } from "../../../../checker/cli/output/junit.ts";

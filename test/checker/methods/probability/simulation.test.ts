@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import test from "node:test";
 
 import { range, sumBy } from "es-toolkit";
+import { test } from "vitest";
 
 import { buildModel } from "../../../../checker/check/options/setup.ts";
 import type { Estimate, ScenarioFile } from "../../../../traces/format/documents.ts";

@@ -1,7 +1,8 @@
 /** The slow cases of absent-member.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { eraseLogAndFlowControl } from "../../../../checker/methods/proofs/absent-member/timing-automaton.ts";
 import type { ModelOptions } from "../../../../checker/api.ts";

@@ -4,7 +4,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { ModelOptions } from "../../../../checker/api.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";

@@ -4,7 +4,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { buildModel } from "../../../../checker/check/options/setup.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
@@ -109,7 +110,7 @@ test("the proof accepts no edit to which the exact search objects", async (conte
     refuted += 1;
     if (await isProved(setups[0]!, step)) falseProofs.push(`${name} (${objection})`);
   }
-  context.diagnostic(`the exact search objects to ${refuted} edits`);
+  void context.annotate(`the exact search objects to ${refuted} edits`);
   assert.deepEqual(falseProofs, []);
   assert.ok(refuted >= 10, "too few edits break liveness for the comparison to mean much");
 });

@@ -1,7 +1,8 @@
 /** The slow cases of any-state.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";

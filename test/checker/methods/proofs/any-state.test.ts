@@ -1,7 +1,8 @@
 /** Tests the proof from any state against broken rules, the exact search and concrete executions. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { resolveQuestions } from "../../../../checker/check/questions.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";

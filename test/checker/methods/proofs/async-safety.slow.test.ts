@@ -1,10 +1,10 @@
 /** The slow cases of async-safety.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import { mapValues } from "es-toolkit";
 import fc from "fast-check";
+import { test } from "vitest";
 
 import type { BrokenAssumption } from "../../../../checker/methods/proofs/any-network/assumptions.ts";
 import type { AsyncSafetyRequest } from "../../../../checker/methods/proofs/any-network/async-safety.ts";

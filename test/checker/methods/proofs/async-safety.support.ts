@@ -1,7 +1,8 @@
 /** Shared by async-safety.test.ts and async-safety.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import {
   checkAsyncSafety,
@@ -52,7 +53,7 @@ export function testDefaultCheckOnMutants(mutants: typeof mutantVariants): void 
       assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
       for (const trace of Object.values(traces)) {
         assert.ok(replay(trace).ok, trace.claim.property);
-        context.diagnostic(`${trace.claim.property}: ${trace.steps.length} steps`);
+        void context.annotate(`${trace.claim.property}: ${trace.steps.length} steps`);
       }
     });
   }

@@ -5,7 +5,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { currentTermPlaceholder } from "../../../../checker/methods/proofs/any-network/term-model.ts";
 import { check as checkQuestions } from "../../../../checker/check/check.ts";

@@ -1,7 +1,8 @@
 /** The slow cases of coverage.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { ModelSetupOptions } from "../../../support/model.ts";
 import { computeCoverage, isCovered, searchExactly } from "./coverage.support.ts";
@@ -30,7 +31,7 @@ for (const [variant, options] of exactSearches) {
   test(`the abstraction covers every state of ${variant} with ${JSON.stringify(options)}`, async (context) => {
     const coverage = computeCoverage(variant, 2);
     const states = await searchExactly(variant, options);
-    context.diagnostic(`${states.length} combinations of nodes`);
+    void context.annotate(`${states.length} combinations of nodes`);
     assert.equal(
       states.find((nodes) => !isCovered(coverage, nodes)),
       undefined,

@@ -4,7 +4,8 @@
  */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { computeCoverage, isCovered, searchExactly } from "./coverage.support.ts";

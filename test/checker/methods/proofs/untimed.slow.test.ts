@@ -1,7 +1,8 @@
 /** The slow cases of untimed.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";

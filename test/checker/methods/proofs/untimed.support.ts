@@ -1,9 +1,9 @@
 /** Shared by untimed.test.ts and untimed.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
 
 import fc from "fast-check";
+import { test } from "vitest";
 
 import { createUnreducedStateMachine } from "../../../../checker/methods/exhaustive/concretize.ts";
 import { invariantSearch } from "../../../../checker/methods/exhaustive/invariant-search.ts";

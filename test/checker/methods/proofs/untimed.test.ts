@@ -1,7 +1,8 @@
 /** Tests the proof without tick counters against the exact search and against concrete executions. */
 
 import assert from "node:assert/strict";
-import test from "node:test";
+
+import { test } from "vitest";
 
 import { listExercisedInvariants } from "../../../../checker/methods/exhaustive/lasso-search.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/method.ts";

@@ -1,0 +1,5 @@
+/** Runs before each test file. */
+
+import { tuneCompiler } from "../../checker/check/threads/tune-compiler.ts";
+
+tuneCompiler();

@@ -1,0 +1,91 @@
+/** Defines the three suites as projects. test/README.md says how to run them. */
+
+import { readdirSync, readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { join, sep } from "node:path";
+
+import { defineConfig, type Plugin } from "vitest/config";
+
+const slowFiles = "test/**/*.slow.test.ts";
+const integrationFiles = "test/**/*.integration.test.ts";
+
+/** The files of the fast suite that have larger sizes for the slow one. */
+const sizedFiles = readdirSync(join(import.meta.dirname, "test"), {
+  recursive: true,
+  encoding: "utf8",
+})
+  .map((name) => `test/${name.replaceAll(sep, "/")}`)
+  .filter((path) => /(?<!\.slow|\.integration)\.test\.ts$/.test(path))
+  .filter((path) =>
+    readFileSync(join(import.meta.dirname, path), "utf8").includes("selectBySuite"),
+  );
+
+/**
+ * Vite turns each use of an import into a call of a getter, which slows every search. Once a module
+ * has run, this replaces its getters by their values. V8 treats those as constants if their object
+ * is a prototype. A module with `export let` keeps its getters, since its values may change.
+ */
+const constantExports: Plugin = {
+  name: "constant-exports",
+  transform(code, id) {
+    if (!/\.tsx?$/.test(id) || /^export let /m.test(code)) return null;
+    const epilogue = `
+      for (const [name, value] of Object.entries(__vite_ssr_exports__))
+        Object.defineProperty(__vite_ssr_exports__, name, { value });
+      Object.create(__vite_ssr_exports__);`;
+    return { code: code + epilogue, map: null };
+  },
+};
+
+export default defineConfig({
+  plugins: [constantExports],
+  resolve: { tsconfigPaths: true },
+  test: {
+    // Loading the sources takes longer than running most files, so files share a process.
+    isolate: false,
+    maxWorkers: Math.min(availableParallelism(), 8),
+    // The processes occupy every core, so parallel garbage collection would only waste time.
+    execArgv: ["--single-threaded-gc"],
+    setupFiles: "test/support/setup.ts",
+    deps: { interopDefault: false },
+    // No test may depend on the speed of the machine.
+    testTimeout: 0,
+    hookTimeout: 0,
+    allowOnly: false,
+    restoreMocks: true,
+    // On GitHub, the default reporters would turn every seed into a notice.
+    reporters: "dot",
+    coverage: { include: ["{model,checker,traces}/**/*.{ts,tsx}"], reporter: ["text", "lcov"] },
+    projects: [
+      {
+        extends: true,
+        test: {
+          name: "fast",
+          provide: { suite: "fast" },
+          include: ["test/**/*.test.ts"],
+          exclude: [slowFiles, integrationFiles],
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: "slow",
+          provide: { suite: "slow" },
+          include: [slowFiles, ...sizedFiles],
+          isolate: true,
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: "integration",
+          provide: { suite: "integration" },
+          include: [integrationFiles],
+          isolate: true,
+          // Real servers miss heartbeats under CPU contention.
+          fileParallelism: false,
+        },
+      },
+    ],
+  },
+});
