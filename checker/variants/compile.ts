@@ -101,7 +101,7 @@ const importableHelpers = new Proxy<Record<string, unknown>>(
     get(target, name: string) {
       if (name in target) return target[name];
       throw new Error(
-        `a module can import only types and ${Object.keys(target).join(", ")} from "quorate", not ${name}`,
+        `a module can import only types and ${Object.keys(target).sort().join(", ")} from "quorate", not ${name}`,
       );
     },
   },
