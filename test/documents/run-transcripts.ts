@@ -5,7 +5,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
-import { test, type TestContext } from "vitest";
+import type { TestContext } from "vitest";
 
 import { repositoryRoot } from "../support/repository.ts";
 import { createTempDirectory } from "../support/temp-directory.ts";
@@ -53,50 +53,59 @@ function createScratchCheckout(context: TestContext): string {
   return directory;
 }
 
+interface DocumentCommands {
+  readonly path: string;
+  readonly files: ReadonlyMap<string, string>;
+  readonly commands: readonly ShownCommand[];
+}
+
+/** Returns each document that has commands for `suite`, with those commands. */
+export function listDocumentCommands(suite: "slow" | "integration"): DocumentCommands[] {
+  return documentPaths.flatMap((path) => {
+    const { files, blocks } = parseTranscript(readDocument(path));
+    const commands = blocks.filter((block) => selectSuite(block) === suite).flat();
+    return commands.length === 0 ? [] : [{ path, files, commands }];
+  });
+}
+
 /**
- * Declares a test for each document that has commands for `suite`. A command that ends in `&` runs
- * until the end of its document.
+ * Asserts that the commands do what the document shows. A command that ends in `&` runs until the
+ * end of the test.
  *
  * @param variables - Further environment variables for the commands.
  */
-export function testTranscripts(
-  suite: "slow" | "integration",
+export function assertCommandsMatch(
+  context: TestContext,
+  { files, commands }: DocumentCommands,
   variables: Readonly<Record<string, string>> = {},
 ): void {
-  for (const path of documentPaths) {
-    const { files, blocks } = parseTranscript(readDocument(path));
-    const commands = blocks.filter((block) => selectSuite(block) === suite).flat();
-    if (commands.length === 0) continue;
-    test(`the commands in ${path} do what it shows`, (context) => {
-      const cwd = createScratchCheckout(context);
-      for (const [name, text] of files) writeFileSync(join(cwd, name), text);
-      const env = {
-        ...process.env,
-        PATH: [join(cwd, "bin"), process.env["PATH"]].join(delimiter),
-        XDG_CACHE_HOME: cwd,
-        NO_COLOR: "1",
-        QUORATE_QUEUE: undefined,
-        ...variables,
-      };
-      const failures = [];
-      for (const { line, exitCode, excerpt } of commands) {
-        if (line.endsWith("&")) {
-          const child = spawn(`exec ${line.slice(0, -1)}`, { cwd, env, shell: true });
-          context.onTestFinished(() => void child.kill("SIGKILL"));
-          continue;
-        }
-        const options = {
-          cwd,
-          env,
-          shell: true,
-          encoding: "utf8",
-          timeout: hangTimeoutMs,
-        } as const;
-        const { status, stdout, stderr } = spawnSync(line, options);
-        if (status !== exitCode || (excerpt !== null && !matchesExcerpt(stdout, excerpt)))
-          failures.push(`$ ${line}\n${stdout}${stderr}(exit code ${status})`);
-      }
-      assert.ok(failures.length === 0, failures.join("\n\n"));
-    });
+  const cwd = createScratchCheckout(context);
+  for (const [name, text] of files) writeFileSync(join(cwd, name), text);
+  const env = {
+    ...process.env,
+    PATH: [join(cwd, "bin"), process.env["PATH"]].join(delimiter),
+    XDG_CACHE_HOME: cwd,
+    NO_COLOR: "1",
+    QUORATE_QUEUE: undefined,
+    ...variables,
+  };
+  const failures = [];
+  for (const { line, exitCode, excerpt } of commands) {
+    if (line.endsWith("&")) {
+      const child = spawn(`exec ${line.slice(0, -1)}`, { cwd, env, shell: true });
+      context.onTestFinished(() => void child.kill("SIGKILL"));
+      continue;
+    }
+    const options = {
+      cwd,
+      env,
+      shell: true,
+      encoding: "utf8",
+      timeout: hangTimeoutMs,
+    } as const;
+    const { status, stdout, stderr } = spawnSync(line, options);
+    if (status !== exitCode || (excerpt !== null && !matchesExcerpt(stdout, excerpt)))
+      failures.push(`$ ${line}\n${stdout}${stderr}(exit code ${status})`);
   }
+  assert.ok(failures.length === 0, failures.join("\n\n"));
 }

@@ -1,5 +1,11 @@
 /** Runs the documents' commands that need only Node.js. */
 
-import { testTranscripts } from "./run-transcripts.ts";
+import { test } from "vitest";
 
-testTranscripts("slow");
+import { assertCommandsMatch, listDocumentCommands } from "./run-transcripts.ts";
+
+for (const document of listDocumentCommands("slow")) {
+  test(`the commands in ${document.path} do what it shows`, (context) => {
+    assertCommandsMatch(context, document);
+  });
+}

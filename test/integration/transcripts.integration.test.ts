@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { afterAll } from "vitest";
+import { afterAll, test } from "vitest";
 
 import { startRedisServer } from "../checker/cli/sweep/processes.ts";
-import { testTranscripts } from "../documents/run-transcripts.ts";
+import { assertCommandsMatch, listDocumentCommands } from "../documents/run-transcripts.ts";
 import { requireProgram } from "../support/programs.ts";
 
 requireProgram("jq", "jq");
@@ -24,4 +24,8 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-testTranscripts("integration", { QUORATE_QUEUE: redis.url, GOCACHE: goCache });
+for (const document of listDocumentCommands("integration")) {
+  test(`the commands in ${document.path} do what it shows`, (context) => {
+    assertCommandsMatch(context, document, { QUORATE_QUEUE: redis.url, GOCACHE: goCache });
+  });
+}

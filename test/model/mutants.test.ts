@@ -7,12 +7,82 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { safetyProperties } from "../../checker/properties/properties.ts";
-import { etcdVariants } from "../../model/cluster/variants.ts";
-import { testMutantsAndVariants } from "./mutants.support.ts";
-import { mutantVariants } from "../../checker/variants/mutants.ts";
 import { replay } from "../../checker/api.ts";
+import { canonicalizeState } from "../../checker/explore/successors.ts";
+import type { InvariantProperty } from "../../checker/explore/system.ts";
+import { safetyProperties, findInvariant } from "../../checker/properties/properties.ts";
+import { mutantVariants } from "../../checker/variants/mutants.ts";
+import { clusterStateKey } from "../../model/cluster/cluster.ts";
+import type { ObservableEnvironmentState } from "../../model/cluster/environment.ts";
+import type { ObservableMemberState } from "../../model/cluster/member.ts";
+import { scenarioNames } from "../../model/cluster/scenarios.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import { etcdVariants } from "../../model/cluster/variants.ts";
+import { createCluster } from "../../model/reductions/compose.ts";
+import { computeReducedSuccessors } from "../checker/explore/naive-search.ts";
+import { exploreWithTestDefaults } from "../checker/explore/search-helpers.ts";
 import { check } from "../support/api.ts";
+import { buildModelSetup } from "../support/model.ts";
+import { withoutModule } from "../support/mutants.ts";
+import { selectBySuite } from "../support/suite.ts";
+
+type ObservedInvariant = InvariantProperty<ObservableMemberState, ObservableEnvironmentState>;
+type State = ClusterTransitionSystem["initial"][number];
+
+function getInvariant(name: string): ObservedInvariant {
+  const property = findInvariant(name);
+  assert.ok(property !== null, `no property ${name}`);
+  return property;
+}
+
+/** These mutants lower a term or move an entry, which term normalization does not allow. */
+const unnormalized = /term-not-kept|truncates-committed|without-consistency-check/;
+
+/** Resolves a mutant's scenario. The step-down counter is enabled because StepDowns:0 needs it. */
+const resolveMutantSetup = ({ name, scenario }: (typeof mutantVariants)[number]): ModelSetup =>
+  buildModelSetup(name, {
+    scenario,
+    searchConfig: { countedStepDowns: 1, termNormalization: !unnormalized.test(name) },
+  });
+
+const limitStates = (maxStates: number) => ({ maxStates });
+
+/**
+ * Returns the steps of the reference search (naive-search.ts) that lead from one state to another.
+ */
+const stepsBetween = (system: ClusterTransitionSystem, from: State, to: State) =>
+  computeReducedSuccessors(system, from).steps.filter(
+    ({ after }) => clusterStateKey(canonicalizeState(system, after)) === clusterStateKey(to),
+  );
+
+/**
+ * Asserts that the reference search can take every step of a path, and that the last one violates
+ * the property.
+ */
+function assertCounterexample(
+  system: ClusterTransitionSystem,
+  property: ObservedInvariant,
+  path: readonly State[],
+): void {
+  const observeMembers = ({ localStates }: State): readonly ObservableMemberState[] =>
+    localStates.map((localState, processIndex) => system.observe(processIndex, localState));
+  path.slice(1).forEach((to, i) => {
+    assert.ok(stepsBetween(system, path[i] ?? to, to).length > 0, `no step to state ${i + 1}`);
+  });
+  const [from, to] = path.slice(-2);
+  assert.ok(from !== undefined && to !== undefined);
+  const stateViolation = property.checkState?.({
+    localStates: observeMembers(to),
+    shared: system.observeShared(to.shared),
+  });
+  const reasons = stepsBetween(system, from, to).flatMap(({ after }) =>
+    observeMembers(from).map((before, processIndex) =>
+      property.checkTransition?.(before, observeMembers(after)[processIndex] ?? before),
+    ),
+  );
+  assert.ok([stateViolation, ...reasons].some((reason) => typeof reason === "string"));
+}
 
 test("every invariant except NoPanic catches some mutant", () => {
   const caught = new Set(mutantVariants.map(({ caughtBy }) => caughtBy));
@@ -20,13 +90,72 @@ test("every invariant except NoPanic catches some mutant", () => {
   assert.deepEqual(uncaught, ["NoPanic"]);
 });
 
-testMutantsAndVariants({
-  mutants: mutantVariants.filter(({ name }) => name !== "mutant:commits-older-term-by-counting"),
-  checkedVariants: etcdVariants.filter(({ name }) =>
-    ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.6"].includes(name),
-  ),
-  maxStates: 300,
+const { mutants, checkedVariants, maxStates } = selectBySuite({
+  fast: {
+    mutants: mutantVariants.filter(({ name }) => name !== "mutant:commits-older-term-by-counting"),
+    checkedVariants: etcdVariants.filter(({ name }) =>
+      ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.6"].includes(name),
+    ),
+    maxStates: 300,
+  },
+  slow: {
+    mutants: mutantVariants.filter(({ name }) => name === "mutant:commits-older-term-by-counting"),
+    checkedVariants: etcdVariants,
+    maxStates: 500,
+  },
 });
+
+for (const mutant of mutants) {
+  test(`${mutant.name} violates ${mutant.caughtBy}, and its base variant does not`, async (context) => {
+    const setup = resolveMutantSetup(mutant);
+    const property = getInvariant(mutant.caughtBy);
+    const system = createCluster(setup);
+    const limits = limitStates(1_000_000);
+    const explored = await exploreWithTestDefaults(system, {
+      properties: [property],
+      limits,
+      exploresAll: false,
+    });
+    const violation = explored.violations[0] ?? null;
+    assert.ok(violation !== null, "the mutant does not violate the property");
+    assert.ok(violation.depth > 0, "the initial state already violates the property");
+    const path = violation.path();
+    assert.equal(path.length, violation.depth + 1);
+    assertCounterexample(system, property, path);
+    void context.annotate(`${violation.depth} steps, ${explored.states} states`);
+
+    const baseline = await exploreWithTestDefaults(createCluster(withoutModule(setup)), {
+      properties: [property],
+      limits: limitStates(500 + Math.ceil(1.2 * explored.states)),
+    });
+    assert.deepEqual(baseline.violations, [null]);
+    assert.ok(
+      baseline.frontier === 0 || baseline.depth > violation.depth,
+      "the base variant was not searched to the depth of the violation",
+    );
+  });
+}
+
+for (const variant of checkedVariants) {
+  test(`${variant.name} satisfies every invariant, and exercises each in at least one scenario`, async () => {
+    const unexercised = new Set(safetyProperties.map(({ name }) => name));
+    for (const scenario of scenarioNames) {
+      const system = createCluster(
+        buildModelSetup(variant.name, { scenario, budgets: {}, searchConfig: {} }),
+      );
+      const limits = limitStates(maxStates);
+      const explored = await exploreWithTestDefaults(system, {
+        properties: safetyProperties,
+        limits,
+      });
+      safetyProperties.forEach(({ name }, i) => {
+        assert.equal(explored.violations[i], null, `${scenario}: ${name}`);
+        if ((explored.relevant[i] ?? 0) > 0) unexercised.delete(name);
+      });
+    }
+    assert.deepEqual([...unexercised], []);
+  });
+}
 
 test("a mutant's trace replays without its module, and not as a trace of etcd", async () => {
   const { traces } = await check(

@@ -6,7 +6,7 @@ import { test } from "vitest";
 
 import { exportTrace } from "../../checker/api.ts";
 import { validateHistories } from "../support/api.ts";
-import { checkReads, testStaleLeaseReads, verdictOf, withRules } from "./reads.support.ts";
+import { checkReads, verdictOf, withRules } from "./reads.support.ts";
 
 test("retrying a ReadIndex request with the same ID is safe if there is only one read", async () => {
   assert.equal(verdictOf(await checkReads("etcd-3.4.41", { reads: 1 })), "holds");
@@ -53,8 +53,6 @@ test("lease reads go stale in fewer steps than quorum reads on each network", as
     assert.deepEqual(verdicts, expected);
   }
 });
-
-testStaleLeaseReads([4, 5]);
 
 test("reductions do not change the verdict of LinearizableReads", async () => {
   const singleRead = { reads: 1, readRetries: 0 };

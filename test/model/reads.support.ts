@@ -2,11 +2,9 @@
 
 import assert from "node:assert/strict";
 
-import { test } from "vitest";
-
 import { replay, type ModelConfig, type CheckResult } from "../../checker/api.ts";
-import { check } from "../support/api.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
+import { check } from "../support/api.ts";
 
 export const checkReads = (
   variant: ModelConfig["variant"],
@@ -25,28 +23,4 @@ export function verdictOf({ results: [result], traces }: CheckResult): string {
   const trace = traces["LinearizableReads"];
   if (trace !== undefined) assert.ok(replay(trace).ok);
   return `${result?.verdict ?? ""} ${result?.depth ?? ""}`.trim();
-}
-
-export function testStaleLeaseReads(electionTicks: readonly number[]): void {
-  test("lease-based reads can be stale once the clock skew reaches half an election timeout", async () => {
-    const start = { variant: "etcd-3.4.42+lease-reads", reads: 1, readRetries: 0 };
-    for (const electionTick of electionTicks) {
-      const half = Math.ceil(electionTick / 2);
-      for (const [skew, verdict] of [
-        [half - 1, /^vacuous/],
-        [half, /^violated/],
-      ] as const) {
-        const searchConfig = { delay: "sync", skew } as const;
-        assert.match(
-          verdictOf(
-            await check(
-              { ...start, electionTick, ...searchConfig },
-              { properties: ["LinearizableReads"] },
-            ),
-          ),
-          verdict,
-        );
-      }
-    }
-  });
 }

@@ -3,6 +3,49 @@
  * bound prevents the search from reaching its violation.
  */
 
-import { testTightBounds } from "./bounds.support.ts";
+import assert from "node:assert/strict";
 
-testTightBounds(1_000);
+import { test } from "vitest";
+
+import { Budget } from "../../../checker/explore/budget.ts";
+import { searchInvariants } from "../../../checker/methods/exhaustive/invariant-search.ts";
+import { searchWithModuleSafeguards } from "../../../checker/methods/exhaustive/module-safeguards.ts";
+import { deriveVerdict } from "../../../checker/properties/evidence.ts";
+import { findInvariant } from "../../../checker/properties/properties.ts";
+import { mutantVariants } from "../../../checker/variants/mutants.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
+import { buildModelSetup } from "../../support/model.ts";
+import { selectBySuite } from "../../support/suite.ts";
+
+const tightBounds: readonly SearchConfigOverrides[] = [
+  { maxCampaigns: 0 },
+  { maxCampaigns: 1 },
+  { capacity: 1 },
+  { termNormalization: false, maxCampaigns: 1 },
+];
+
+const maxStates = selectBySuite({ fast: 1_000, slow: 20_000 });
+
+for (const mutant of mutantVariants) {
+  test(`the invariant that ${mutant.name} violates is never reported as holding under a tight bound`, async () => {
+    const property = findInvariant(mutant.caughtBy);
+    assert.ok(property !== null);
+    for (const searchConfig of tightBounds) {
+      const setup = buildModelSetup(mutant.name, {
+        scenario: mutant.scenario,
+        searchConfig: { countedStepDowns: 1, ...searchConfig },
+      });
+      const run = new Budget({
+        maxStates,
+      });
+      const { findings, searches } = await searchWithModuleSafeguards(
+        searchInvariants,
+        setup,
+        [property],
+        run,
+      );
+      const label = `${JSON.stringify(searchConfig)}: ${searches[0]!.states} states`;
+      assert.notEqual(deriveVerdict(findings[0]!), "holds", label);
+    }
+  });
+}

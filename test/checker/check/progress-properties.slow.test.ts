@@ -7,15 +7,7 @@ import { test } from "vitest";
 import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { check } from "../../support/api.ts";
-import {
-  defineEventually,
-  healthy,
-  listVerdicts,
-  neverCommits,
-  testEventuallyCommitted,
-} from "./progress-properties.support.ts";
-
-testEventuallyCommitted([["never commits", neverCommits]]);
+import { defineEventually, healthy, listVerdicts } from "./progress-properties.support.ts";
 
 test("a limit does not hold in the deadlock of etcd 3.1's PreVote", async () => {
   const config = { variant: "etcd-3.1.4+prevote", members: 5 };

@@ -15,12 +15,20 @@ import { buildModel, resolveVariant } from "../../../checker/check/options/setup
 import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
 import type { ScenarioFile } from "../../../traces/format/documents.ts";
 import { check } from "../../support/api.ts";
-import {
-  defineEventually,
-  healthy,
-  listVerdicts,
-  testEventuallyCommitted,
-} from "./progress-properties.support.ts";
+import { selectBySuite } from "../../support/suite.ts";
+import { defineEventually, healthy, listVerdicts } from "./progress-properties.support.ts";
+
+const neverCommits: VariantModule = {
+  extends: "etcd-3.5",
+  step(node, input, rules, base) {
+    const result = base(node, input, rules);
+    const sent = result.sent.map((message) => ({
+      ...message,
+      commit: message.commit > node.commit ? node.commit : message.commit,
+    }));
+    return { ...result, node: { ...result.node, commit: node.commit }, sent };
+  },
+};
 
 const neverForwardsWrites: VariantModule = {
   extends: "etcd-3.5",
@@ -46,10 +54,26 @@ const neverRecordsLeader: VariantModule = {
   },
 };
 
-testEventuallyCommitted([
-  ["drops the leader's write", dropsLeadersWrite],
-  ["never records the leader", neverRecordsLeader],
-]);
+const variants = selectBySuite<readonly (readonly [name: string, variant: typeof neverCommits])[]>({
+  fast: [
+    ["drops the leader's write", dropsLeadersWrite],
+    ["never records the leader", neverRecordsLeader],
+  ],
+  slow: [["never commits", neverCommits]],
+});
+
+for (const [name, variant] of variants) {
+  test(`EventuallyCommitted is violated by a variant that ${name}, and the trace shows the write`, async () => {
+    const { traces } = await check(
+      { variant, ...healthy },
+      { properties: ["EventuallyCommitted"] },
+    );
+    const trace = traces["EventuallyCommitted"]!;
+    assert.equal(trace.claim.kind, "lasso");
+    assert.equal(trace.steps.filter(({ action }) => action.kind === "propose").length, 1);
+    assert.ok(replay(trace, null, variant).ok);
+  });
+}
 
 test("EventuallyCommitted holds without forwarding, because the client tries the leader", async () => {
   const config = { variant: neverForwardsWrites, ...healthy };

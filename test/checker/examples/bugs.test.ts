@@ -1,13 +1,50 @@
 /** Runs the commands in checker/examples/bugs/README.md, and checks the verdicts that it states. */
 
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 
 import { test } from "vitest";
 
-import { directory, rows, smallScenarios, testKnownBugs } from "./bugs.support.ts";
+import { selectBySuite } from "../../support/suite.ts";
+import { runQuorate } from "../cli/in-process.ts";
 
-testKnownBugs((row) => smallScenarios.test(row));
+const repositoryRoot = new URL("../../../", import.meta.url);
+const directory = new URL("checker/examples/bugs/", repositoryRoot);
+const readme = readFileSync(new URL("README.md", directory), "utf8");
+
+/** The fast suite checks the rows with these scenarios, and the slow suite checks the others. */
+const smallScenarios =
+  /longest-log-lowest-term|voter-terms-behind|leader-crashed|promoted-learner|deaf-member|torn-vote/;
+
+/** Runs `quorate check` with `args`, and asserts the verdict of the property that they name. */
+async function assertVerdict(args: readonly string[], verdict: string): Promise<void> {
+  const property = args[args.indexOf("--property") + 1]!;
+  const resolved = args.map((arg) =>
+    arg.startsWith("checker/") ? fileURLToPath(new URL(arg, repositoryRoot)) : arg,
+  );
+  const expectation = ["--expect", `${property}=${verdict}`, "--quiet"];
+  const { code, out, err } = await runQuorate("check", ...resolved, ...expectation);
+  assert.equal(code, 0, `quorate check ${args.join(" ")}\n${out}${err}`);
+}
+
+const rows = readme.split("\n").filter((line) => line.includes(" --property "));
+
+const isSelected = selectBySuite<(row: string) => boolean>({
+  fast: (row) => smallScenarios.test(row),
+  slow: (row) => !smallScenarios.test(row),
+});
+
+for (const row of rows.filter(isSelected)) {
+  const cells = row.split("|").map((cell) => cell.trim().replaceAll("`", ""));
+  const [, title, , command, verdict, fixedVariant, fixedVerdict] = cells;
+  test(`known bug: ${title}`, async () => {
+    const [variant, ...options] = command!.split(" ");
+    await assertVerdict([variant!, ...options], verdict!);
+    if (fixedVariant !== "none")
+      await assertVerdict([...fixedVariant!.split(" "), ...options], fixedVerdict!);
+  });
+}
 
 test("every example file is used by a row of the README", () => {
   const unused = readdirSync(directory).filter(

@@ -8,6 +8,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
+import { selectBySuite } from "../../support/suite.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import {
   createCountersSystem,
@@ -18,13 +19,30 @@ import {
   createLockstepClocksSystem,
   createTokenRingSystem,
 } from "./toys/closed-form-systems.ts";
-import type { ElectionBenchmarkName } from "./toys/rejoin-t-counts.ts";
-import { testReferenceCounts } from "./explore.support.ts";
+import {
+  parseElectionBenchmarkBounds,
+  electionBenchmarkReferenceCounts,
+  type ElectionBenchmarkName,
+} from "./toys/rejoin-t-counts.ts";
+import { createElectionBenchmarkSystem } from "./toys/rejoin-t.ts";
 
 // `npm run bench` checks the counts of a larger instance.
 const smallInstances: readonly ElectionBenchmarkName[] = ["2 3 1 1"];
 
-testReferenceCounts(smallInstances);
+const largeInstances: readonly ElectionBenchmarkName[] = ["2 4 1 1", "2 3 1 3"];
+
+const instances = selectBySuite({ fast: smallInstances, slow: largeInstances });
+
+for (const instance of instances) {
+  test(`REJOIN-T ${instance} has the same counts as in TLC, Rumur and Spin`, async () => {
+    const explored = await exploreWithTestDefaults(
+      createElectionBenchmarkSystem(parseElectionBenchmarkBounds(instance)),
+    );
+    assert.deepEqual(pickSearchCounts(explored), electionBenchmarkReferenceCounts[instance]);
+    assert.equal(explored.frontier, 0);
+    assert.equal(explored.stopReason, null);
+  });
+}
 
 test("finds (m+1)^n states and depth n*m for n counters that count up to m", async () => {
   for (const [processCount, max] of [

@@ -6,15 +6,158 @@
 
 import assert from "node:assert/strict";
 
+import fc from "fast-check";
 import { test } from "vitest";
 
-import { buildModelSetup } from "../../support/model.ts";
 import { computeSuccessors } from "../../../checker/explore/successors.ts";
+import { describeStepViolation } from "../../../checker/methods/exhaustive/concretize.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
+import { mutantVariants } from "../../../checker/variants/mutants.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { Member } from "../../../model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { RaftLog } from "../../../model/raft/node.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
-import { testOnRandomWalks, type State } from "./reference-invariants.support.ts";
+import { buildModelSetup } from "../../support/model.ts";
+import { createMutantStep } from "../../support/mutants.ts";
+import { arbitraryModelSetup } from "../../support/random-config.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+import { selectBySuite } from "../../support/suite.ts";
 
-testOnRandomWalks(8);
+type State = ClusterTransitionSystem["initial"][number];
+
+/** Tests whether a state, or the step that led to it, violates a property. */
+type ViolationCheck = (before: State, after: State) => boolean;
+
+/** Returns the term of an entry, or undefined if it does not exist or has been compacted. */
+function termAt({ base, runs }: RaftLog, index: number): number | undefined {
+  if (index < base.last) return undefined;
+  return [base, ...runs].find(({ last }) => index <= last)?.term;
+}
+
+/**
+ * Returns the indexes on both sides of every term boundary. Between two such indexes, all entries
+ * of a log have the same term, so it suffices to compare the logs at these indexes.
+ */
+const listTermBoundaries = (...logs: readonly RaftLog[]): readonly number[] => [
+  ...new Set(
+    logs.flatMap(({ base, runs }) => [base, ...runs]).flatMap(({ last }) => [last, last + 1]),
+  ),
+];
+
+/** Tests whether two logs have different entries at some index up to `to`. */
+const conflictUpTo = (a: RaftLog, b: RaftLog, to: number): boolean =>
+  listTermBoundaries(a, b).some((index) => {
+    const [termA, termB] = [termAt(a, index), termAt(b, index)];
+    return index <= to && termA !== undefined && termB !== undefined && termA !== termB;
+  });
+
+const lastIndexOf = ({ base, runs }: RaftLog): number => runs.at(-1)?.last ?? base.last;
+
+const isLeader = ({ up, node }: Member): boolean => up && node.role === "leader";
+
+const somePair = ({ localStates }: State, predicate: (a: Member, b: Member) => boolean): boolean =>
+  localStates.some((a) => localStates.some((b) => b !== a && predicate(a, b)));
+
+const someStep =
+  (predicate: (previous: Member, current: Member) => boolean): ViolationCheck =>
+  (before, after) =>
+    before.localStates.some((previous, processIndex) => {
+      const current = after.localStates[processIndex];
+      return current !== undefined && current !== previous && predicate(previous, current);
+    });
+
+const referenceInvariants: Readonly<Record<string, ViolationCheck>> = {
+  ElectionSafety: (_, state) => {
+    const terms = state.localStates.filter(isLeader).map(({ node }) => node.term);
+    return new Set(terms).size < terms.length;
+  },
+  LeaderAppendOnly: someStep(
+    (previous, current) =>
+      isLeader(previous) &&
+      isLeader(current) &&
+      previous.node.term === current.node.term &&
+      lacksEntryUpTo(current.node.log, previous.node.log, lastIndexOf(previous.node.log)),
+  ),
+  LogMatching: (_, state) =>
+    somePair(state, ({ node: { log: a } }, { node: { log: b } }) =>
+      listTermBoundaries(a, b).some((index) => {
+        const [termA, termB] = [termAt(a, index), termAt(b, index)];
+        return termA !== undefined && termA === termB && conflictUpTo(a, b, index);
+      }),
+    ),
+  LeaderCompleteness: (_, state) =>
+    somePair(state, (leader, { node }) => {
+      const { log, term } = leader.node;
+      return isLeader(leader) && node.term <= term && lacksEntryUpTo(log, node.log, node.commit);
+    }),
+  StateMachineSafety: (_, state) =>
+    somePair(state, ({ node: a }, { node: b }) =>
+      conflictUpTo(a.log, b.log, Math.min(a.commit, b.commit)),
+    ),
+  VoteOncePerTerm: someStep(
+    ({ node: previous }, { node: current }) =>
+      previous.term === current.term && previous.vote !== 0 && previous.vote !== current.vote,
+  ),
+  TermMonotonic: someStep((previous, current) => current.node.term < previous.node.term),
+  CommitMonotonic: someStep(
+    (previous, current) => previous.up && current.node.commit < previous.node.commit,
+  ),
+  CommittedEntriesSurvive: someStep((previous, current) =>
+    lacksEntryUpTo(current.node.log, previous.node.log, previous.node.commit),
+  ),
+  NoPanic: (_, { localStates }) => localStates.some(({ panic }) => panic !== null),
+};
+
+/** Tests whether `log` lacks an entry of `source` at some index up to `to`. */
+const lacksEntryUpTo = (log: RaftLog, source: RaftLog, to: number): boolean =>
+  conflictUpTo(log, source, to) || lastIndexOf(log) < Math.min(to, lastIndexOf(source));
+
+const runs = selectBySuite({ fast: 8, slow: 80 });
+
+test("each invariant agrees with its reference implementation on random walks", (context) => {
+  const assertAgreement = (system: ClusterTransitionSystem, before: State, after: State): void => {
+    for (const property of safetyProperties) {
+      const isViolated = describeStepViolation(system, property, before, after) !== null;
+      assert.equal(referenceInvariants[property.name]?.(before, after), isViolated, property.name);
+    }
+  };
+  const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
+  fc.assert(
+    fc.property(
+      arbitraryModelSetup,
+      fc.constantFrom(...mutantVariants.map(({ name }) => name)),
+      choices,
+      (setup, mutant, walkChoices) => {
+        const { variant, searchConfig, scenario } = setup;
+        const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
+        const system = createCluster(
+          {
+            variant,
+            scenario: { ...scenario, budgets },
+            searchConfig: overrideSearchConfig(searchConfig, {
+              maxCampaigns: null,
+              termNormalization: false,
+            }),
+          },
+          createMutantStep(mutant),
+        );
+        let state: State | undefined = system.initial[0];
+        for (const choice of walkChoices) {
+          if (state === undefined) return;
+          const steps: readonly { readonly after: State }[] = computeSuccessors(
+            system,
+            state,
+          ).steps;
+          const after = steps[choice % Math.max(1, steps.length)]?.after;
+          if (after !== undefined) assertAgreement(system, state, after);
+          state = after;
+        }
+      },
+    ),
+    createSeededFastCheckOptions(context, runs),
+  );
+});
 
 /** Returns the state after taking the first enabled step of each given kind, in order. */
 function runSteps(system: ClusterTransitionSystem, ...kinds: readonly string[]): State {

@@ -4,39 +4,26 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
+import { verifyTrace } from "../../../checker/check/replay.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import {
   propagateFlagsToPredecessors,
   flagStatesWithEdge,
   findSccsCached,
 } from "../../../checker/methods/exhaustive/scc.ts";
-import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
-import { verifyTrace } from "../../../checker/check/replay.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
-import { buildModelSetup, checkSetup } from "../../support/model.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
+import { mutantVariants } from "../../../checker/variants/mutants.ts";
+import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
+import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
-import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { recordsAction } from "../../../traces/format/record.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
+import { recordsAction } from "../../../traces/format/record.ts";
 import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";
-import {
-  buildSetup,
-  createStabilityDetector,
-  testProgressAbstraction,
-} from "./progress-reductions.support.ts";
-import { mutantVariants } from "../../../checker/variants/mutants.ts";
+import { buildModelSetup, checkSetup } from "../../support/model.ts";
 import { createMutantStep } from "../../support/mutants.ts";
-
-testProgressAbstraction([
-  // etcd 3.5 enables PreVote by default, so there is no separate case for 3.4 with PreVote.
-  ["etcd-3.5", 3, { delay: "sync" }],
-  ["etcd-3.4", 3, { delay: "sync", order: "any" }],
-  ["etcd-3.6", 3, { delay: "sync" }],
-  ["etcd-3.4", 3, { delay: "sync", loss: 1, maxCampaigns: 1 }],
-  ["etcd-3.4", 3, { delay: 0, maxCampaigns: 1 }],
-]);
+import { buildSetup, createStabilityDetector } from "./progress-reductions.support.ts";
 
 test("no campaign or step-down is reachable from a state detected as stable, even on networks with delay", async () => {
   for (const [variant, electionTick, searchConfig] of [

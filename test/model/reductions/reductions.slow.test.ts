@@ -5,14 +5,9 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { measureReductionSavings, reductionBenchmarks } from "./reduction-savings.ts";
 import { assertMatchesGolden } from "../../traces/golden.ts";
-import { analyze, buildOptions, testReductionsOnVariants } from "./reductions.support.ts";
-
-testReductionsOnVariants({
-  variants: ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.4", "etcd-3.1.4+no-check-quorum"],
-  maxCampaigns: 2,
-});
+import { measureReductionSavings, reductionBenchmarks } from "./reduction-savings.ts";
+import { analyze, buildOptions } from "./reductions.support.ts";
 
 test("the reductions preserve verdicts when deliveries interleave with ticks", async () => {
   const searchConfig = { maxCampaigns: 1, delay: 0 } as const;

@@ -9,7 +9,7 @@ import { test } from "vitest";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { spawnQuorate, pollUntil } from "../../checker/cli/sweep/processes.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
-import { testAtomicWrites, type ProcessResult } from "./faults.support.ts";
+import type { ProcessResult } from "./faults.support.ts";
 
 /**
  * The arguments of a check of two variants. The first variant fails quickly and writes a trace, and
@@ -69,5 +69,3 @@ test("SIGKILL leaves only valid files", async (context) => {
   assert.equal((await runAndSignal("SIGKILL", out)).status, null);
   assertValidTraces(out);
 });
-
-testAtomicWrites([0, 1, 2, 3, 4]);

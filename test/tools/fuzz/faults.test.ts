@@ -4,17 +4,20 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { test } from "vitest";
 
 import { ensureDirectory, writeFileAtomic } from "../../../traces/format/write.ts";
-import { repositoryRoot } from "../../support/repository.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
-import { bundledCliCommand } from "../../checker/cli/sweep/processes.ts";
+import { bundledCliCommand, spawnTypeScriptSnippet } from "../../checker/cli/sweep/processes.ts";
+import { repositoryRoot } from "../../support/repository.ts";
+import { selectBySuite } from "../../support/suite.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
-import { testAtomicWrites, type ProcessResult } from "./faults.support.ts";
+import { toyLassoTrace } from "../../traces/format/toy-traces.ts";
+import type { ProcessResult } from "./faults.support.ts";
 
 const shellQuote = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
 
@@ -120,4 +123,22 @@ test("reports an unwritable output path once", async (context) => {
   assert.equal(readFileSync(path, "utf8"), "kept");
 });
 
-testAtomicWrites([1, 4]);
+const killDelayRounds = selectBySuite({ fast: [1, 4], slow: [0, 1, 2, 3, 4] });
+
+test("an atomic write is never torn by SIGKILL", async (context) => {
+  const out = createTempDirectory(context);
+  const text = JSON.stringify(toyLassoTrace);
+  const script = `import { writeFileAtomic } from "./traces/format/write.ts"; import { readFileSync } from "node:fs";
+    const text = readFileSync(0, "utf8"); console.log("on");
+    for (;;) writeFileAtomic(${JSON.stringify(out)}, "a.json", text);`;
+  for (const delayRounds of killDelayRounds) {
+    const child = await spawnTypeScriptSnippet(script);
+    child.stdin.end(text);
+    await once(child.stdout, "data");
+    for (let turn = 0; turn < 20 * delayRounds; turn += 1) await new Promise(setImmediate);
+    child.kill("SIGKILL");
+    await once(child, "close");
+    const targets = readdirSync(out).filter((name) => name === "a.json");
+    for (const name of targets) assert.equal(readFileSync(join(out, name), "utf8"), text);
+  }
+});

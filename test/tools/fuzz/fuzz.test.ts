@@ -4,24 +4,37 @@
  */
 
 import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
 
 import { test } from "vitest";
 
 import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
 import { escapeControlCharacters } from "../../../checker/cli/output/terminal.ts";
+import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
+import { collectLogFindings } from "../../../checker/histories/incident/findings.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import { findJsonDepthOrProtoKeyError } from "../../../traces/format/parse-json.ts";
-import { collectLogFindings } from "../../../checker/histories/incident/findings.ts";
-import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
+import { selectBySuite } from "../../support/suite.ts";
 import {
   becameFollowerLine,
   readHistoryFromTexts,
   sampleMemberId,
   formatZapLine,
 } from "../../traces/logs/fixtures.ts";
-import { testFuzzedInputs } from "./fuzz.support.ts";
+import { createFuzzRootDirectory, runFuzzCase } from "./run.ts";
 
-testFuzzedInputs(30);
+const seed = 4711;
+
+const cases = selectBySuite({ fast: 30, slow: 80 });
+
+test("fuzzed inputs cause no crashes and cannot inject content into the output", async () => {
+  const root = createFuzzRootDirectory();
+  for (let number = 0; number < cases; number += 1) {
+    const failure = await runFuzzCase(seed, number, root);
+    assert.equal(failure, null, `seed ${seed}, case ${number}: ${failure?.violation ?? ""}`);
+  }
+  rmSync(root, { recursive: true });
+});
 
 test("ignores a Raft line whose term is not a safe integer", async () => {
   const { members } = await readHistoryFromTexts({

@@ -1,5 +1,37 @@
 /** Evaluates random configurations in two independent ways and requires the results to agree. */
 
-import { testOracles } from "./false-verdicts.support.ts";
+import { test } from "vitest";
 
-testOracles({ numRuns: 2, maxStates: 200, simulationRuns: 60 });
+import {
+  arbitraryModelConfig,
+  runComparisonOnGeneratedInputs,
+} from "../../../support/random-config.ts";
+import { selectBySuite } from "../../../support/suite.ts";
+import {
+  oraclePropertyGroups,
+  createOddsOracle,
+  createReducedVsUnreducedOracle,
+} from "./oracles.ts";
+
+const { numRuns, maxStates, simulationRuns } = selectBySuite({
+  fast: { numRuns: 2, maxStates: 200, simulationRuns: 60 },
+  slow: { numRuns: 6, maxStates: 600, simulationRuns: 400 },
+});
+
+for (const [name, group] of Object.entries(oraclePropertyGroups)) {
+  test(`disabling all reductions does not change any ${name} verdict`, (context) =>
+    runComparisonOnGeneratedInputs(
+      context,
+      arbitraryModelConfig,
+      numRuns,
+      createReducedVsUnreducedOracle(group, maxStates),
+    ));
+}
+
+test("the simulated recovery times agree with those of a separate sampler", (context) =>
+  runComparisonOnGeneratedInputs(
+    context,
+    arbitraryModelConfig,
+    numRuns,
+    createOddsOracle(simulationRuns),
+  ));

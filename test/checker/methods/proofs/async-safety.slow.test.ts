@@ -9,26 +9,16 @@ import { test } from "vitest";
 import type { BrokenAssumption } from "../../../../checker/methods/proofs/any-network/assumptions.ts";
 import type { AsyncSafetyRequest } from "../../../../checker/methods/proofs/any-network/async-safety.ts";
 import { termMonotonicInvariant } from "../../../../checker/properties/invariants.ts";
-import { mutantVariants } from "../../../../checker/variants/mutants.ts";
+import { noNode, noTerm, decrementIndex } from "../../../../model/raft/ids.ts";
 import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
 import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
-import { noNode, noTerm, decrementIndex } from "../../../../model/raft/ids.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../../model/raft/rules.ts";
 import { stepNode, stepNodeUnfrozen } from "../../../../model/raft/step.ts";
-import {
-  createAsyncNetworkSetup,
-  isVerified,
-  search,
-  testDefaultCheckOnMutants,
-} from "./async-safety.support.ts";
 import { createMutantStep } from "../../../support/mutants.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
+import { createAsyncNetworkSetup, isVerified, search } from "./async-safety.support.ts";
 
 type StepFunction = AsyncSafetyRequest["step"];
-
-testDefaultCheckOnMutants(
-  mutantVariants.filter(({ name }) => name !== "mutant:term-not-kept-over-restart"),
-);
 
 /** None of the bugs below violates this invariant, so the search builds no counterexample. */
 const unviolated = [termMonotonicInvariant];

@@ -12,10 +12,7 @@ import {
   exampleModule,
   limitStates,
   listFindings,
-  lostTerm,
   provesNoPanic,
-  testAgainstExecutions,
-  testAgainstUnreducedModel,
 } from "./untimed.support.ts";
 
 test("proves the safety of the module that hides no fault", async () => {
@@ -49,31 +46,4 @@ test("proves the safety of a new cluster whose timeout is too short for a lease 
     assert.equal((await listFindings(ask(setup, ["safety"]), limitStates(30_000))).length, 10);
     await compareWithExactSearch(setup);
   }
-});
-
-testAgainstUnreducedModel([
-  ["etcd-3.6", { members: 5 }],
-  ["etcd-3.4+prevote", { members: 4, loss: 1 }],
-  ["etcd-3.1.4+prevote", { members: 4 }],
-  ["etcd-3.5", { crashes: 1, restarts: 1, electionTick: 3 }],
-  ["etcd-3.6", { partitions: 1, heals: 1, electionTick: 3 }],
-  ["etcd-3.6", { proposals: 1, electionTick: 3 }],
-  ["etcd-3.6", { members: 4, crashes: 1, restarts: 1, electionTick: 3 }],
-  ["etcd-3.5", { scenario: lostTerm, crashes: 1, restarts: 1 }],
-]);
-
-testAgainstExecutions({
-  setups: 8,
-  maxStates: 30_000,
-  simulatedModels: [
-    ["etcd-3.4+prevote", { members: 5, loss: 1 }],
-    ["etcd-3.5", { partitions: 1, heals: 1 }],
-    ["etcd-3.6", { crashes: 1, restarts: 1 }],
-    ["etcd-3.1.4+prevote", { scenario: "leader-crash", electionTick: 6, skew: 2 }],
-    ["etcd-3.6", { scenario: "rejoin-far-behind", loss: 1 }],
-    ["etcd-3.4", { scenario: "partition" }],
-    ["etcd-3.4", { scenario: "leader-crash" }],
-    ["etcd-3.6", { crashes: 1, restarts: 1, electionTick: 2 }],
-  ],
-  walks: 40,
 });

@@ -1,5 +1,0 @@
-/** The slow cases of ample-commutativity.test.ts. */
-
-import { testCommutativity } from "./ample-commutativity.support.ts";
-
-testCommutativity(250);

@@ -1,5 +1,0 @@
-/** The slow cases of fuzz.test.ts. */
-
-import { testFuzzedInputs } from "./fuzz.support.ts";
-
-testFuzzedInputs(80);
