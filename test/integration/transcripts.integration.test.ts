@@ -4,10 +4,11 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after } from "node:test";
+
+import { afterAll, test } from "vitest";
 
 import { startRedisServer } from "../checker/cli/sweep/processes.ts";
-import { testTranscripts } from "../documents/run-transcripts.ts";
+import { assertCommandsMatch, listDocumentCommands } from "../documents/run-transcripts.ts";
 import { requireProgram } from "../support/programs.ts";
 
 requireProgram("jq", "jq");
@@ -18,9 +19,13 @@ const goCache = execFileSync("go", ["env", "GOCACHE"], { encoding: "utf8" }).tri
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
 const redis = await startRedisServer(directory);
-after(async () => {
+afterAll(async () => {
   await redis.kill();
   rmSync(directory, { recursive: true });
 });
 
-testTranscripts("integration", { QUORATE_QUEUE: redis.url, GOCACHE: goCache });
+for (const document of listDocumentCommands("integration")) {
+  test(`the commands in ${document.path} do what it shows`, (context) => {
+    assertCommandsMatch(context, document, { QUORATE_QUEUE: redis.url, GOCACHE: goCache });
+  });
+}
