@@ -15,6 +15,7 @@ import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import { selectProperties, type Finding, type Method, type MethodSearch } from "../method.ts";
 import { computeLatencyRange, copyRun, Simulator, type Run } from "./simulator.ts";
 import { isRarelyReached, minBatches, summarizeBatches, type Sample } from "./statistics.ts";
+import { Dice } from "../dice.ts";
 
 /** The larger number serves to tighten the upper bound of a chance that is too small to measure. */
 const [usualBatches, maxBatches] = [20, 40];
@@ -40,7 +41,11 @@ export const recoverySimulation: Method<RecoveryTimeProperty, "latency"> = {
   plan: (question) => [selectProperties(question, "recovery")],
 
   async run({ setup, scope: { latencyMs, seed, effort }, properties }, budget) {
-    const simulator = new Simulator(setup, computeLatencyRange(latencyMs), createRandom(seed));
+    const simulator = new Simulator(
+      setup,
+      computeLatencyRange(latencyMs),
+      new Dice(seed).drawFraction,
+    );
     const durationsMs = properties.flatMap(({ atLeastMs }) => atLeastMs ?? []);
     const { batches, size, stopReason } = await sampleBatches(
       simulator,
@@ -157,16 +162,4 @@ export async function simulateBatch(
   }
   for (const run of runs) finish(run, Infinity);
   return samples;
-}
-
-/** Returns a generator of uniform numbers in [0, 1): a Weyl sequence with MurmurHash3's finalizer. */
-export function createRandom(seed: number): () => number {
-  const state = Int32Array.of(seed);
-  return () => {
-    state[0]! += 0x9e3779b9;
-    let bits = state[0]!;
-    bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);
-    bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);
-    return ((bits ^ (bits >>> 16)) >>> 0) / 2 ** 32;
-  };
 }

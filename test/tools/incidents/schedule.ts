@@ -3,8 +3,6 @@
  * and consists of a server version, its settings, and up to three faults.
  */
 
-import { createSeededRandom } from "../../support/random-walks.ts";
-
 /** The target of a fault. It is resolved to specific members when the fault is injected. */
 export type FaultTargetRole = "leader" | "follower" | "majority" | "all";
 
@@ -63,12 +61,17 @@ const versionsWithoutTransfer = ["3.1.12", "3.2.21"];
 
 /**
  * Returns a function that picks a random item from a non-empty list. The seed determines the
- * sequence of choices.
+ * sequence of choices. The generator is mulberry32, and must stay so: recordings name their
+ * schedules by seed.
  */
 export function createSeededPicker(seed: number): <Item>(items: readonly Item[]) => Item {
-  const random = createSeededRandom(seed);
+  let state = seed >>> 0;
   return (items) => {
-    const item = items[random.below(items.length)];
+    state = (state + 0x6d2b79f5) >>> 0;
+    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
+    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
+    const fraction = ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
+    const item = items[Math.floor(fraction * items.length)];
     if (item === undefined) throw new Error("nothing to pick from");
     return item;
   };

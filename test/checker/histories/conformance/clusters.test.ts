@@ -18,7 +18,8 @@ import type {
 import { readRecordedClusterRuns } from "../../../support/recorded-clusters.ts";
 import { selectBySuite } from "../../../support/suite.ts";
 import { validateAgainstVariant, readLogHistoryOrThrow } from "../helpers.ts";
-import { generateRandomClusterLogs, createXorshiftRandom } from "./random-history.ts";
+import { generateRandomClusterLogs } from "./random-history.ts";
+import { Dice } from "../../../../checker/methods/dice.ts";
 
 type Transform = (raft: readonly RaftLogLine[], random: () => number) => readonly RaftLogLine[];
 
@@ -32,7 +33,7 @@ const transforms: Readonly<Record<string, Transform>> = {
 };
 
 const transformLogs = (history: LogHistory, transform: Transform, seed: number): LogHistory => {
-  const random = createXorshiftRandom(seed);
+  const random = new Dice(seed).drawFraction;
   const members = history.members.map((member): MemberHistory => ({
     ...member,
     raft: transform(member.raft, random),
@@ -43,7 +44,7 @@ const transformLogs = (history: LogHistory, transform: Transform, seed: number):
 const mutants = ["two-votes-in-one-term", "minority-quorum", "no-log-comparison-in-votes"];
 
 const { clusterStride, usesEveryTransform, seedCount } = selectBySuite({
-  fast: { clusterStride: 5, usesEveryTransform: false, seedCount: 5 },
+  fast: { clusterStride: 5, usesEveryTransform: false, seedCount: 8 },
   slow: { clusterStride: 1, usesEveryTransform: true, seedCount: 20 },
 });
 

@@ -12,6 +12,7 @@ import { formatRaftEventAsLogLine, parseRaftLine } from "../../../../traces/form
 import type { LogHistory, RaftLogLine } from "../../../../traces/logs/history/history.ts";
 import { getVariantByName } from "../helpers.ts";
 import { createMutantStep } from "../../../support/mutants.ts";
+import { Dice } from "../../../../checker/methods/dice.ts";
 
 const ids = ["a1", "b2", "c3", "d4", "e5"];
 const electionTick = 5;
@@ -39,7 +40,7 @@ export function generateRandomClusterLogs(
   seed: number,
   steps: number,
 ): LogHistory {
-  const random = createXorshiftRandom(seed);
+  const random = new Dice(seed).drawFraction;
   const cluster = createCluster(variant, 3);
   for (const [processIndex, id] of ids.slice(0, 3).entries()) {
     const emptyState = "peers: [], term: 0, commit: 0, applied: 0, lastindex: 0, lastterm: 0";
@@ -59,7 +60,7 @@ export function generateMembershipChangeLogs(
   seed: number,
   steps: number,
 ): LogHistory {
-  const random = createXorshiftRandom(seed);
+  const random = new Dice(seed).drawFraction;
   const cluster = createCluster(variant, 5);
   const restart: NodeInput = { kind: "restart", advance: 0, draws: "open" };
   for (const processIndex of cluster.nodes.keys())
@@ -114,18 +115,6 @@ const toMemberHistory = (
   raft,
   server: [],
 });
-
-/** Creates a deterministic generator (xorshift32) of numbers in [0, 1). */
-export function createXorshiftRandom(seed: number): () => number {
-  let state = (seed * 2654435761) >>> 0 || 1;
-  return () => {
-    state ^= state << 13;
-    state ^= state >>> 17;
-    state ^= state << 5;
-    state >>>= 0;
-    return state / 2 ** 32;
-  };
-}
 
 /**
  * Creates a cluster in which the first three members are voters. Any others have not joined yet.
