@@ -72,7 +72,6 @@ export default defineConfig({
           name: "slow",
           provide: { suite: "slow" },
           include: [slowFiles, ...sizedFiles],
-          isolate: true,
         },
       },
       {

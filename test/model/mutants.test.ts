@@ -90,16 +90,18 @@ test("every invariant except NoPanic catches some mutant", () => {
   assert.deepEqual(uncaught, ["NoPanic"]);
 });
 
+const costlyMutants = ["mutant:commits-older-term-by-counting", "mutant:two-votes-in-one-term"];
+
 const { mutants, checkedVariants, maxStates } = selectBySuite({
   fast: {
-    mutants: mutantVariants.filter(({ name }) => name !== "mutant:commits-older-term-by-counting"),
+    mutants: mutantVariants.filter(({ name }) => !costlyMutants.includes(name)),
     checkedVariants: etcdVariants.filter(({ name }) =>
       ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.6"].includes(name),
     ),
     maxStates: 300,
   },
   slow: {
-    mutants: mutantVariants.filter(({ name }) => name === "mutant:commits-older-term-by-counting"),
+    mutants: mutantVariants.filter(({ name }) => costlyMutants.includes(name)),
     checkedVariants: etcdVariants,
     maxStates: 500,
   },

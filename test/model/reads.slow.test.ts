@@ -76,3 +76,9 @@ test("reductions do not change the verdict of LinearizableReads", async () => {
     assert.ok((fewer ?? 0) < (more ?? 0));
   }
 });
+
+test("a new leader serves a stale read in 3.1.1 but not in 3.1.2 (etcd#7331)", async () => {
+  const singleRead = { reads: 1, readRetries: 0 };
+  assert.equal(verdictOf(await checkReads("etcd-3.1.1", singleRead)), "violated 8");
+  assert.equal(verdictOf(await checkReads("etcd-3.1.2", singleRead)), "holds");
+});

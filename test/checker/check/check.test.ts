@@ -1,18 +1,16 @@
 /** Tests how a check distributes its questions, which methods it runs, and what its rows say. */
 
 import assert from "node:assert/strict";
-import { setImmediate } from "node:timers/promises";
 
 import { test } from "vitest";
 
 import { answerQuestion } from "../../../checker/check/answer.ts";
-import { check, type QuestionRunner } from "../../../checker/check/check.ts";
+import { check } from "../../../checker/check/check.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { scaleSamples } from "../../support/api.ts";
-import { runQuorate } from "../cli/in-process.ts";
 
 const small = { members: 2, maxEntries: 1, electionTick: 3 };
 
@@ -23,18 +21,6 @@ test("the result is the same for any number of runners", async () => {
     await check(questions, new Budget(), runners),
     await check(questions, new Budget()),
   );
-});
-
-test("a violation of safety stops the later questions, and discards even their errors", async () => {
-  const questions = resolveQuestions("mutant:minority-quorum", { maxEntries: 1, delay: 0 });
-  const run: QuestionRunner = async (question, budget) => {
-    if (question === questions[0]) return await answerQuestion(question, budget);
-    while (!budget.isSpent()) await setImmediate();
-    throw new Error("discarded");
-  };
-  const { results } = await check(questions, new Budget(), [run, run]);
-  assert.equal(results[0]!.verdict, "violated");
-  assert.match(results.at(-1)!.reason!, /not checked, because safety is violated/);
 });
 
 test("only the proof that a default check of seven members adds is bounded to one entry", () => {
@@ -57,27 +43,6 @@ test("no search for lassos runs once a stable leader is proved", async () => {
     runs.filter(({ kind }) => kind === "sample"),
     [],
   );
-});
-
-test("a proof that declines keeps its row, says why, and does not affect the exit code", async () => {
-  const args = [
-    "etcd-3.6+no-prevote",
-    "--members",
-    "2",
-    "--max-entries",
-    "1",
-    "--election-tick",
-    "3",
-  ];
-  const expected = ["EventuallyStableLeader", "ElectionRounds", "EventuallyCommitted"].flatMap(
-    (name) => ["--expect", `${name}=violated`],
-  );
-  const { code, out } = await runQuorate("check", ...args, ...expected, "--quiet");
-  assert.match(out, /^EventuallyStableLeader +any state, delay 0, 2 members +not proved/m);
-  assert.match(out.replaceAll(/\s+/g, " "), /gave up, because it needs PreVote/);
-  assert.match(out, /^Safety .* holds +proof$/m);
-  assert.match(out, /^Safety .* holds +exhaustive search, [\d,]+ states$/m);
-  assert.equal(code, 0);
 });
 
 test("an unknown verdict says why each proof gave up", async () => {

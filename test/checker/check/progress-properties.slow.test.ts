@@ -4,10 +4,18 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
+import { replay, type UserProperty } from "../../../checker/api.ts";
 import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { check } from "../../support/api.ts";
-import { defineEventually, healthy, listVerdicts } from "./progress-properties.support.ts";
+import {
+  defineEventually,
+  healthy,
+  listVerdicts,
+  loneCandidate,
+  afterLeaderCrash,
+  fixTimeoutOf,
+} from "./progress-properties.support.ts";
 
 test("a limit does not hold in the deadlock of etcd 3.1's PreVote", async () => {
   const config = { variant: "etcd-3.1.4+prevote", members: 5 };
@@ -47,4 +55,79 @@ test("with a delay, a default check bounds the election rounds unless the model 
   const large = await findRounds({ ...config, members: 5 });
   assert.deepEqual([large.verdict, large.optional], ["unknown", true]);
   assert.match(large.reason!, /unless --property asks for it/);
+});
+
+test("a user's invariant holds only within a bound on campaigns that the user chose", async () => {
+  const checkTermsBelow = async (limit: number, options = {}) => {
+    const property: UserProperty = {
+      name: "LowTerm",
+      description: "",
+      checkState: ({ members }) => (members[0]!.term < limit ? null : "the term is high"),
+    };
+    const config = { ...loneCandidate, ...options };
+    return (await check(config, { properties: [property], maxStates: 500 })).results[0]!;
+  };
+  assert.equal((await checkTermsBelow(20)).verdict, "violated");
+  assert.equal((await checkTermsBelow(20, { maxCampaigns: 4 })).verdict, "holds");
+  assert.equal((await checkTermsBelow(20, { preVote: true })).verdict, "holds");
+  const { verdict, notes } = await checkTermsBelow(1e6, { noReduction: ["term-normalization"] });
+  assert.equal(verdict, "unknown");
+  assert.match(notes!.join(), /no violation was found within \d\d+ campaigns/);
+});
+
+test("the search without collisions finds the worst cases of the full search", async () => {
+  const config = { variant: "etcd-3.5", scenario: afterLeaderCrash, delay: 1 };
+  const properties = ["ElectionRounds", "PreVoteRounds", "StepDowns", "TimeToStableLeader"];
+  const pruned = await check(config, { properties });
+  const full = await check({ ...config, collisions: 2 }, { properties });
+  for (const [i, { property, worst, withCollisions, basis }] of pruned.results.entries()) {
+    assert.deepEqual([worst, withCollisions], [full.results[i]!.worst, []]);
+    assert.equal(full.results[i]!.withCollisions!.length, 2);
+    assert.ok(basis!.states < full.results[i]!.basis!.states);
+    assert.ok(replay(pruned.traces[property]!).ok);
+  }
+});
+
+test("a module without random timeouts can split the vote forever", async () => {
+  const variant = fixTimeoutOf("follower", "preCandidate", "candidate");
+  const { results, traces, checks } = await check(
+    { variant, scenario: afterLeaderCrash, delay: 1 },
+    { properties: ["EventuallyStableLeader"] },
+  );
+  assert.equal(results[0]!.verdict, "violated");
+  assert.match(checks[0]!.assumptions.summary, /collide forever, because they are not random/);
+  assert.ok(replay(traces["EventuallyStableLeader"]!, null, variant).ok);
+});
+
+test("a user's eventually must become true again from every state", async () => {
+  const config = { variant: "etcd-3.5", ...healthy, proposals: 1 };
+  const agrees = defineEventually(({ members }) =>
+    members.every(({ commit }) => commit === members[0]!.index),
+  );
+  assert.deepEqual(await listVerdicts(config, agrees), ["holds"]);
+  const mayWrite = defineEventually(({ environment }) => environment.remainingBudget.proposals > 0);
+  const trace = (await check(config, { properties: [mayWrite] })).traces["Custom"]!;
+  assert.ok(replay(trace, mayWrite).ok);
+  assert.ok(!replay(trace, agrees).ok);
+});
+
+test("with delayed messages, split votes are a counterexample only without fair timeouts", async () => {
+  const config = { variant: "etcd-3.4", scenario: afterLeaderCrash, delay: 1 };
+  const properties = ["EventuallyStableLeader", "ElectionRounds"];
+  const fair = await check({ ...config, collisions: 1 }, { properties });
+  assert.deepEqual(
+    fair.results.map(({ verdict }) => verdict),
+    ["holds", "holds"],
+  );
+  const { worst, withCollisions } = fair.results[1]!;
+  assert.deepEqual([worst, withCollisions], [1, [3]]);
+  assert.match(fair.checks[0]!.assumptions.fairness!, /--no-fair-timeouts/);
+
+  await assert.rejects(check({ ...config, delay: "sync", collisions: 1 }), /no effect/);
+
+  const unfair = await check({ ...config, fairTimeouts: false }, { properties });
+  const lasso = unfair.traces["EventuallyStableLeader"]!;
+  assert.ok(replay(lasso).ok);
+  const { fairTimeouts, ...network } = lasso.network;
+  assert.match(JSON.stringify(replay({ ...lasso, network })), /collision/);
 });

@@ -16,7 +16,13 @@ import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
 import type { ScenarioFile } from "../../../traces/format/documents.ts";
 import { check } from "../../support/api.ts";
 import { selectBySuite } from "../../support/suite.ts";
-import { defineEventually, healthy, listVerdicts } from "./progress-properties.support.ts";
+import {
+  defineEventually,
+  healthy,
+  listVerdicts,
+  loneCandidate,
+  fixTimeoutOf,
+} from "./progress-properties.support.ts";
 
 const neverCommits: VariantModule = {
   extends: "etcd-3.5",
@@ -55,11 +61,11 @@ const neverRecordsLeader: VariantModule = {
 };
 
 const variants = selectBySuite<readonly (readonly [name: string, variant: typeof neverCommits])[]>({
-  fast: [
-    ["drops the leader's write", dropsLeadersWrite],
+  fast: [["drops the leader's write", dropsLeadersWrite]],
+  slow: [
     ["never records the leader", neverRecordsLeader],
+    ["never commits", neverCommits],
   ],
-  slow: [["never commits", neverCommits]],
 });
 
 for (const [name, variant] of variants) {
@@ -162,18 +168,6 @@ test("a search that has not started reports neither its size nor an empty trace"
   assert.deepEqual(traces, {});
 });
 
-test("a user's eventually must become true again from every state", async () => {
-  const config = { variant: "etcd-3.5", ...healthy, proposals: 1 };
-  const agrees = defineEventually(({ members }) =>
-    members.every(({ commit }) => commit === members[0]!.index),
-  );
-  assert.deepEqual(await listVerdicts(config, agrees), ["holds"]);
-  const mayWrite = defineEventually(({ environment }) => environment.remainingBudget.proposals > 0);
-  const trace = (await check(config, { properties: [mayWrite] })).traces["Custom"]!;
-  assert.ok(replay(trace, mayWrite).ok);
-  assert.ok(!replay(trace, agrees).ok);
-});
-
 test("no member has to restart, even if all are down", async () => {
   const scenario = defineCluster({}, down);
   const config = { variant: "etcd-3.5", scenario, crashes: 1, restarts: 2, targets: ["a", "b"] };
@@ -205,22 +199,6 @@ test("time passes although the leader ignores the report of a failed snapshot", 
   assert.equal(traces["EventuallyCaughtUp"]?.claim.kind, "lasso");
 });
 
-/** One member campaigns forever, because its only peer is down. */
-const loneCandidate = {
-  variant: "etcd-3.4",
-  scenario: {
-    format: "quorate-scenario",
-    version: 2,
-    name: "lone",
-    extends: "rejoin",
-    electionTick: 2,
-    cluster: [
-      { name: "a", term: 1, log: [] },
-      { name: "b", condition: "down", term: 1, log: [] },
-    ],
-  },
-} as const;
-
 test("a cycle with growing terms violates only a condition that stays false", async () => {
   const conditions: NonNullable<UserProperty["eventually"]>[] = [
     ({ members }) => members[0]!.term % 1000 === 0,
@@ -232,82 +210,6 @@ test("a cycle with growing terms violates only a condition that stays false", as
   for (const condition of conditions)
     verdicts.push(...(await listVerdicts(loneCandidate, defineEventually(condition))));
   assert.deepEqual(verdicts, ["unknown", "unknown", "violated", "violated"]);
-});
-
-test("a user's invariant holds only within a bound on campaigns that the user chose", async () => {
-  const checkTermsBelow = async (limit: number, options = {}) => {
-    const property: UserProperty = {
-      name: "LowTerm",
-      description: "",
-      checkState: ({ members }) => (members[0]!.term < limit ? null : "the term is high"),
-    };
-    const config = { ...loneCandidate, ...options };
-    return (await check(config, { properties: [property], maxStates: 500 })).results[0]!;
-  };
-  assert.equal((await checkTermsBelow(20)).verdict, "violated");
-  assert.equal((await checkTermsBelow(20, { maxCampaigns: 4 })).verdict, "holds");
-  assert.equal((await checkTermsBelow(20, { preVote: true })).verdict, "holds");
-  const { verdict, notes } = await checkTermsBelow(1e6, { noReduction: ["term-normalization"] });
-  assert.equal(verdict, "unknown");
-  assert.match(notes!.join(), /no violation was found within \d\d+ campaigns/);
-});
-
-const afterLeaderCrash = {
-  format: "quorate-scenario",
-  version: 2,
-  name: "leader-down",
-  extends: "rejoin",
-  electionTick: 5,
-  cluster: (["up", "up", "down"] as const).map((condition, i) => ({
-    name: ["mn-0", "mn-1", "sn-2"][i]!,
-    condition,
-    term: 4,
-    commit: 9,
-    log: [{ term: 4, last: 9 }],
-  })),
-} as const;
-
-test("with delayed messages, split votes are a counterexample only without fair timeouts", async () => {
-  const config = { variant: "etcd-3.4", scenario: afterLeaderCrash, delay: 1 };
-  const properties = ["EventuallyStableLeader", "ElectionRounds"];
-  const fair = await check({ ...config, collisions: 1 }, { properties });
-  assert.deepEqual(
-    fair.results.map(({ verdict }) => verdict),
-    ["holds", "holds"],
-  );
-  const { worst, withCollisions } = fair.results[1]!;
-  assert.deepEqual([worst, withCollisions], [1, [3]]);
-  assert.match(fair.checks[0]!.assumptions.fairness!, /--no-fair-timeouts/);
-
-  await assert.rejects(check({ ...config, delay: "sync", collisions: 1 }), /no effect/);
-
-  const unfair = await check({ ...config, fairTimeouts: false }, { properties });
-  const lasso = unfair.traces["EventuallyStableLeader"]!;
-  assert.ok(replay(lasso).ok);
-  const { fairTimeouts, ...network } = lasso.network;
-  assert.match(JSON.stringify(replay({ ...lasso, network })), /collision/);
-});
-
-test("the search without collisions finds the worst cases of the full search", async () => {
-  const config = { variant: "etcd-3.5", scenario: afterLeaderCrash, delay: 1 };
-  const properties = ["ElectionRounds", "PreVoteRounds", "StepDowns", "TimeToStableLeader"];
-  const pruned = await check(config, { properties });
-  const full = await check({ ...config, collisions: 2 }, { properties });
-  for (const [i, { property, worst, withCollisions, basis }] of pruned.results.entries()) {
-    assert.deepEqual([worst, withCollisions], [full.results[i]!.worst, []]);
-    assert.equal(full.results[i]!.withCollisions!.length, 2);
-    assert.ok(basis!.states < full.results[i]!.basis!.states);
-    assert.ok(replay(pruned.traces[property]!).ok);
-  }
-});
-
-const fixTimeoutOf = (...roles: string[]): VariantModule => ({
-  extends: "etcd-3.5",
-  step(before, input, rules, base) {
-    const { node, ...result } = base(before, input, rules);
-    const timeout = roles.includes(node.role) ? rules.electionTick : node.timeout;
-    return { ...result, node: { ...node, timeout } };
-  },
 });
 
 test("timeouts are fair only if they are random and can outlast a round trip", () => {
@@ -322,17 +224,6 @@ test("timeouts are fair only if they are random and can outlast a round trip", (
   assert.match(explain("etcd-3.6", { delay: 4 })!, /round trip of 10 ticks/);
   for (const role of ["follower", "candidate"])
     assert.match(explain(fixTimeoutOf(role), { delay: 0 })!, /not random/);
-});
-
-test("a module without random timeouts can split the vote forever", async () => {
-  const variant = fixTimeoutOf("follower", "preCandidate", "candidate");
-  const { results, traces, checks } = await check(
-    { variant, scenario: afterLeaderCrash, delay: 1 },
-    { properties: ["EventuallyStableLeader"] },
-  );
-  assert.equal(results[0]!.verdict, "violated");
-  assert.match(checks[0]!.assumptions.summary, /collide forever, because they are not random/);
-  assert.ok(replay(traces["EventuallyStableLeader"]!, null, variant).ok);
 });
 
 test("--no-fair-timeouts is an error if it has no effect", async () => {

@@ -10,26 +10,14 @@ import { test } from "vitest";
 import { replay } from "../../../checker/api.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { silentProgressReporter } from "../../../checker/explore/progress-reporter.ts";
-import { check } from "../../support/api.ts";
-import { buildModelSetup } from "../../support/model.ts";
 import { exploreStateGraph } from "../../../checker/methods/exhaustive/finished-search.ts";
 import { continueWithFixedTimeouts } from "../../../checker/methods/exhaustive/progress-continuation.ts";
 import { searchProgress } from "../../../checker/methods/exhaustive/progress-search.ts";
-import { findProgressProperty } from "../../../checker/properties/properties.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
+import { findProgressProperty } from "../../../checker/properties/properties.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
-
-test("a restart that the budget still allows need not happen", async () => {
-  const { results, traces } = await check(
-    { variant: "etcd-3.5", scenario: "leader-crash", electionTick: 3, proposals: 0 },
-    { properties: ["EventuallyStableLeader", "TimeToStableLeader"] },
-  );
-  assert.deepEqual(
-    results.map(({ verdict }) => verdict),
-    ["holds", "holds"],
-  );
-  assert.ok(replay(traces["TimeToStableLeader"]!).ok);
-});
+import { check } from "../../support/api.ts";
+import { buildModelSetup } from "../../support/model.ts";
 
 test("the cycle of a counterexample shows the leader being lost", async () => {
   const { traces } = await check(

@@ -5,35 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { formatFields } from "../../../checker/cli/output/bounds.ts";
-import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { runQuorate } from "./in-process.ts";
-
-const runCheck = (args: string) =>
-  runQuorate("check", ...`${args} --election-tick 3 --quiet`.split(" "));
-
-async function readReport(args: string) {
-  const { code, out } = await runCheck(`${args} --json`);
-  return { code, ...unwrapOrThrowUsageError(parseQuorateDocument("quorate-report", out)) };
-}
-
-test("several variants get the same verdicts and exit code as checking each", async () => {
-  const variants = ["etcd-3.5", "etcd-3.4", "mutant:minority-quorum"];
-  const options = "--scenario rejoin --members 2 --property safety,EventuallyStableLeader";
-  const separate = [];
-  for (const variant of variants) separate.push(await readReport(`${variant} ${options}`));
-  assert.deepEqual(
-    separate.map(({ code }) => code),
-    [0, 1, 1],
-  );
-  const together = await readReport(`${variants.join(" ")} ${options}`);
-  assert.equal(together.code, 1);
-  for (const field of ["results", "checks", "explorations"] as const)
-    assert.deepEqual(
-      together[field],
-      separate.flatMap((report): readonly object[] => report[field]),
-    );
-});
+import { runCheck, readReport } from "./columns.support.ts";
 
 test("prints one row per property and scope, and one column per variant", async () => {
   const { out } = await runCheck(

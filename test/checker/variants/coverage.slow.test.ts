@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { runQuorate } from "../cli/in-process.ts";
-import { resolveExampleVariantPath, runCheckAndParseReport } from "./support.ts";
 import { checkSmall, writeModule } from "./coverage.support.ts";
+import { resolveExampleVariantPath, runCheckAndParseReport } from "./support.ts";
 
 const harmlessChange = `if (node.role === "follower" && r.node.role === "preCandidate") return { ...r, sent: r.sent.toReversed() };`;
 const dropSnapshot = `if (input.message?.type === "MsgSnap") return { ...r, events: [] };`;
@@ -54,4 +54,21 @@ test("the proof covers a change to pre-votes, which its abstraction omits", asyn
   const file = resolveExampleVariantPath("tie-break.variant.ts");
   const { code } = await runCheckAndParseReport(file, "--network async --max-entries 1");
   assert.equal(code, 0);
+});
+
+test("neither a probe nor a concurrent check adds to the coverage of a check", async () => {
+  // Only the probes of the normalization audit have such terms.
+  const file = writeModule(
+    "if (node.term > 2 ** 32) return r;",
+    "if (rules.members.length === 2) return r;",
+  );
+  const checks = [{ members: 2 }, {}, { members: 2 }].map((options) => checkSmall(file, options));
+  const lines = (await Promise.all(checks)).map((result) =>
+    result.checks[0]!.unreached!.map(({ line }) => line),
+  );
+  assert.deepEqual(lines, [
+    [2, 4],
+    [2, 3],
+    [2, 4],
+  ]);
 });

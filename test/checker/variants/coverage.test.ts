@@ -36,23 +36,6 @@ test("an operand that was always skipped counts as a statement that never ran", 
   );
 });
 
-test("neither a probe nor a concurrent check adds to the coverage of a check", async () => {
-  // Only the probes of the normalization audit have such terms.
-  const file = writeModule(
-    "if (node.term > 2 ** 32) return r;",
-    "if (rules.members.length === 2) return r;",
-  );
-  const checks = [{ members: 2 }, {}, { members: 2 }].map((options) => checkSmall(file, options));
-  const lines = (await Promise.all(checks)).map((result) =>
-    result.checks[0]!.unreached!.map(({ line }) => line),
-  );
-  assert.deepEqual(lines, [
-    [2, 4],
-    [2, 3],
-    [2, 4],
-  ]);
-});
-
 test("a default check needs no proof, unless an expectation or a property asks for one", async () => {
   const variant = writeModule();
   const proveWith = async (properties: readonly Property[]) => {

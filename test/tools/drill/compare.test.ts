@@ -1,13 +1,13 @@
 /** Tests the comparison of measured rejoins with the model, without starting etcd servers. */
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 
 import fc from "fast-check";
 import { test } from "vitest";
 
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { compareRuns, predictRecoveryTicks } from "./compare.ts";
+import { expandHistogram } from "./compare.support.ts";
+import { compareRuns } from "./compare.ts";
 import { runKsTest, type TickDistribution } from "./ks-test.ts";
 import type { RejoinRun } from "./rejoin.ts";
 
@@ -30,10 +30,6 @@ const run: RejoinRun = {
 
 const listDifferences = (...runs: readonly RejoinRun[]): readonly string[] =>
   compareRuns(runs, distribution, tickMs).differences;
-
-/** Expands a histogram of recovery times in ticks into a sample. */
-const expandHistogram = (counts: Readonly<Record<number, number>>): readonly number[] =>
-  Object.entries(counts).flatMap(([ticks, count]) => Array<number>(count).fill(Number(ticks)));
 
 const createRuns = (counts: Readonly<Record<number, number>>): readonly RejoinRun[] =>
   expandHistogram(counts).map((ticks) => ({ ...run, timeToStableMs: (ticks - 0.4) * tickMs }));
@@ -72,17 +68,6 @@ test("does not compare distributions if the sample is small or many runs were ov
   assert.deepEqual(listDifferences(...createRuns({ 10: 20 })), []);
   const overloaded = createRuns({ 8: 60 }).map((sample) => ({ ...sample, wasOverloaded: true }));
   assert.deepEqual(listDifferences(...createRuns({ 10: 400 }), ...overloaded), []);
-});
-
-test("the recovery times recorded on real servers follow the model's distribution", async () => {
-  const text = readFileSync(new URL("../../golden/rejoins.json", import.meta.url), "utf8");
-  const { rejoins, ticks } = JSON.parse(text) as { rejoins: number; ticks: Record<number, number> };
-  const sample = expandHistogram(ticks);
-  assert.equal(sample.length, rejoins);
-  const predicted = await predictRecoveryTicks("etcd-3.1.4", 5, 6000);
-  assert.ok(runKsTest(sample, predicted).passes);
-  const slower = sample.map((count) => count + 1);
-  assert.ok(!runKsTest(slower, predicted).passes, "a shift of one tick should be detected");
 });
 
 test("the Kolmogorov-Smirnov test rarely rejects samples from the model's own distribution", (context) => {

@@ -9,7 +9,7 @@ import { test } from "vitest";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { spawnQuorate, pollUntil } from "../../checker/cli/sweep/processes.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
-import type { ProcessResult } from "./faults.support.ts";
+import { bash, type ProcessResult } from "./faults.support.ts";
 
 /**
  * The arguments of a check of two variants. The first variant fails quickly and writes a trace, and
@@ -68,4 +68,28 @@ test("SIGKILL leaves only valid files", async (context) => {
   const out = createTempDirectory(context);
   assert.equal((await runAndSignal("SIGKILL", out)).status, null);
   assertValidTraces(out);
+});
+
+const incompleteCheck =
+  "check etcd-3.4 --scenario rejoin --property NoPanic --max-states 50 --quiet";
+
+test("reports a partial write to standard output", (context) => {
+  const page = join(createTempDirectory(context), "trace.json");
+  const trace = "traces/examples/prevote.trace.json";
+  const truncated = bash(`trap '' XFSZ; ulimit -f 8; $quorate export ${trace} --to json > ${page}`);
+  assert.match(truncated.stderr, /^quorate: cannot write to standard output \(EFBIG[^\n]+\n$/);
+  assert.equal(truncated.status, 2);
+});
+
+test("keeps the exit code when the output pipe is closed", () => {
+  const list = bash("$quorate list | head -0; echo ${PIPESTATUS[0]}");
+  assert.deepEqual([list.stdout, list.stderr], ["0\n", ""]);
+  const incomplete = bash(`$quorate ${incompleteCheck} | head -0; echo \${PIPESTATUS[0]}`);
+  assert.deepEqual([incomplete.stdout, incomplete.stderr], ["3\n", ""]);
+});
+
+test("writes no colors to a pipe, even if CI is set", () => {
+  const { status, stdout } = bash(`$quorate ${incompleteCheck}`);
+  assert.equal(status, 3);
+  assert.ok(!stdout.includes("\u001B"), stdout);
 });

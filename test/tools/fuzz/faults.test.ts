@@ -3,7 +3,6 @@
  */
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,29 +11,11 @@ import { test } from "vitest";
 
 import { ensureDirectory, writeFileAtomic } from "../../../traces/format/write.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
-import { bundledCliCommand, spawnTypeScriptSnippet } from "../../checker/cli/sweep/processes.ts";
-import { repositoryRoot } from "../../support/repository.ts";
+import { spawnTypeScriptSnippet } from "../../checker/cli/sweep/processes.ts";
 import { selectBySuite } from "../../support/suite.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { toyLassoTrace } from "../../traces/format/toy-traces.ts";
-import type { ProcessResult } from "./faults.support.ts";
-
-const shellQuote = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
-
-/** Runs a bash script in which `$quorate` is the CLI. The timeout only guards against hangs. */
-function bash(script: string): ProcessResult {
-  const options = {
-    cwd: repositoryRoot,
-    encoding: "utf8",
-    timeout: 120_000,
-    env: { ...process.env, CI: "true" },
-  } as const;
-  return spawnSync(
-    "bash",
-    ["-c", script.replaceAll("$quorate", shellQuote(bundledCliCommand))],
-    options,
-  );
-}
+import { bash } from "./faults.support.ts";
 
 /**
  * The arguments of a check that fails and writes a trace. The caller appends the output directory.
@@ -47,9 +28,6 @@ const failingCheck = [
   "--quiet",
   "--out",
 ] as const;
-
-const incompleteCheck =
-  "check etcd-3.4 --scenario rejoin --property NoPanic --max-states 50 --quiet";
 
 const writeErrorPattern = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Choose [^\n]+\.\n$/;
 
@@ -70,27 +48,6 @@ if (process.platform === "linux") {
     assert.equal(status, 2);
   });
 }
-
-test("reports a partial write to standard output", (context) => {
-  const page = join(createTempDirectory(context), "trace.json");
-  const trace = "traces/examples/prevote.trace.json";
-  const truncated = bash(`trap '' XFSZ; ulimit -f 8; $quorate export ${trace} --to json > ${page}`);
-  assert.match(truncated.stderr, /^quorate: cannot write to standard output \(EFBIG[^\n]+\n$/);
-  assert.equal(truncated.status, 2);
-});
-
-test("keeps the exit code when the output pipe is closed", () => {
-  const list = bash("$quorate list | head -0; echo ${PIPESTATUS[0]}");
-  assert.deepEqual([list.stdout, list.stderr], ["0\n", ""]);
-  const incomplete = bash(`$quorate ${incompleteCheck} | head -0; echo \${PIPESTATUS[0]}`);
-  assert.deepEqual([incomplete.stdout, incomplete.stderr], ["3\n", ""]);
-});
-
-test("writes no colors to a pipe, even if CI is set", () => {
-  const { status, stdout } = bash(`$quorate ${incompleteCheck}`);
-  assert.equal(status, 3);
-  assert.ok(!stdout.includes("\u001B"), stdout);
-});
 
 test("writeFileAtomic returns an error if the directory cannot be created", () => {
   for (const path of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {

@@ -13,13 +13,13 @@ import {
   type ModelConfig,
   type ScenarioFile,
 } from "../../../../checker/api.ts";
+import { computeCheckExitCode } from "../../../../checker/check/expectations.ts";
 import { resolveModelOptions, resolveVariant } from "../../../../checker/check/options/setup.ts";
 import { resolveProperties } from "../../../../checker/check/options/user-files.ts";
-import { computeCheckExitCode } from "../../../../checker/check/expectations.ts";
+import { resolveQuestions } from "../../../../checker/check/questions.ts";
 import { reductionRegistry } from "../../../../model/reductions/registry.ts";
 import { check } from "../../../support/api.ts";
 import { runQuorate } from "../../cli/in-process.ts";
-import { resolveQuestions } from "../../../../checker/check/questions.ts";
 import { scenarioFile, verdicts } from "./configuration.support.ts";
 
 const downMembers = ["mn-0", "mn-1", "sn-2"].map(
@@ -175,26 +175,6 @@ test("fault budgets apply to every member unless targets are given", async () =>
     await verdicts({ ...faults, variant: "mutant:vote-not-kept-over-restart" }, "VoteOncePerTerm"),
     "violated",
   );
-});
-
-test("enabling client reads does not implicitly limit the number of election timeouts", async () => {
-  const config = { variant: "mutant:two-votes-in-one-term", scenario: "bootstrap", reads: 1 };
-  const { scenario, searchConfig } = resolveModelOptions(config.variant, {
-    reads: 1,
-    network: "async",
-  });
-  assert.deepEqual(
-    [scenario.budgets.expiries, searchConfig.network.timers],
-    [undefined, undefined],
-  );
-  const budgeted = { ...config, network: "async", crashes: 0, reads: 0 } as const;
-  assert.equal(await verdicts({ ...budgeted, expiries: 2 }, "ElectionSafety"), "violated");
-  const { checks, results } = await check(
-    { ...budgeted, members: 2, expiries: 1 },
-    { properties: ["ElectionSafety"] },
-  );
-  assert.equal(results[0]?.verdict, "unknown");
-  assert.ok(checks[0]?.assumptions.bounds.includes("1 election timeout"));
 });
 
 test("a property uses its default scenario regardless of the other requested properties", () => {

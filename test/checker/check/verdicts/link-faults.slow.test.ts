@@ -25,3 +25,25 @@ test("a flapping link deposes the leader only without PreVote", async () => {
     StepDowns: 0,
   });
 });
+
+test("applies per-member rules and timeouts", async () => {
+  const flapping = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
+  const properties = ["StepDowns:0"];
+  const onFlappingMember = { ...flapping, memberOverrides: { "mn-0": { preVote: false } } };
+  const onOtherMember = { ...flapping, memberOverrides: { "mn-1": { preVote: false } } };
+  assert.deepEqual(await checkWithOverrides("etcd-3.4+prevote", onFlappingMember, properties), {
+    "StepDowns:0": "violated",
+  });
+  assert.deepEqual(await checkWithOverrides("etcd-3.4+prevote", onOtherMember, properties), {
+    "StepDowns:0": "holds",
+  });
+  const slow = {
+    broken: ["sn-2--mn-0", "sn-2--mn-1"],
+    memberOverrides: { "mn-0": { electionTick: 8 } },
+  };
+  const found = await checkWithOverrides("etcd-3.4+prevote", slow, [
+    "ElectionRounds",
+    "TimeToStableLeader",
+  ]);
+  assert.deepEqual(found["ElectionRounds"], 1);
+});

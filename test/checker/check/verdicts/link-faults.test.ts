@@ -55,28 +55,6 @@ test("with an election timeout of 5 ticks, a pause of 3 ticks can depose the lea
   assert.deepEqual(await checkPause(3), { StepDowns: 1 });
 });
 
-test("applies per-member rules and timeouts", async () => {
-  const flapping = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
-  const properties = ["StepDowns:0"];
-  const onFlappingMember = { ...flapping, memberOverrides: { "mn-0": { preVote: false } } };
-  const onOtherMember = { ...flapping, memberOverrides: { "mn-1": { preVote: false } } };
-  assert.deepEqual(await checkWithOverrides("etcd-3.4+prevote", onFlappingMember, properties), {
-    "StepDowns:0": "violated",
-  });
-  assert.deepEqual(await checkWithOverrides("etcd-3.4+prevote", onOtherMember, properties), {
-    "StepDowns:0": "holds",
-  });
-  const slow = {
-    broken: ["sn-2--mn-0", "sn-2--mn-1"],
-    memberOverrides: { "mn-0": { electionTick: 8 } },
-  };
-  const found = await checkWithOverrides("etcd-3.4+prevote", slow, [
-    "ElectionRounds",
-    "TimeToStableLeader",
-  ]);
-  assert.deepEqual(found["ElectionRounds"], 1);
-});
-
 test("rejects a malformed link and shows an example", async () => {
   const checkLink = async (broken: string) =>
     await checkWithOverrides("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);

@@ -1,17 +1,18 @@
 /** The slow cases of sweep.test.ts. */
 
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { writeFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
 import { test } from "vitest";
 
-import type { SweepReport } from "../../../../traces/format/sweep.ts";
-import { parseQuorateDocument } from "../../../../traces/format/read.ts";
-import { runQuorate } from "../in-process.ts";
-import { createTempDirectory } from "../../../support/temp-directory.ts";
 import { WorkerPool } from "../../../../checker/check/threads/worker-pool.ts";
 import { runSweepJob } from "../../../../checker/cli/sweep/executor.ts";
+import { openResultCache } from "../../../../checker/cli/sweep/store.ts";
+import { parseQuorateDocument } from "../../../../traces/format/read.ts";
+import type { SweepReport } from "../../../../traces/format/sweep.ts";
+import { createTempDirectory } from "../../../support/temp-directory.ts";
+import { runQuorate } from "../in-process.ts";
 import { createFinishedJob, createPlan } from "./sweep.support.ts";
 
 test("a sweep returns the same results as the equivalent commands, and runs only uncached jobs", async (context) => {
@@ -91,4 +92,31 @@ test("the table of a sweep shows that a bound is violated", async (context) => {
   const { code, out } = await runQuorate("sweep", path, "--store", directory, "--format", "csv");
   assert.equal(code, 1);
   assert.match(out, /^TimeToStableLeader:2,ElectionRounds,states\n"violated, up to 6",1,\d+\n$/);
+});
+
+test("the result cache does not reuse a corrupt or timed-out result", async (context) => {
+  const directory = createTempDirectory(context);
+  const store = openResultCache(directory, "rules");
+  const { cell, result } = await createFinishedJob();
+  store.put(cell.id, result);
+  assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(result)));
+  assert.equal(
+    openResultCache(directory, "others").get(cell.id),
+    null,
+    "a cache for another version of the source code should not return the result",
+  );
+  const [file = ""] = readdirSync(join(directory, "rules"));
+  writeFileSync(join(directory, "rules", file), JSON.stringify(result).slice(0, 300));
+  assert.equal(store.get(cell.id), null);
+  const explorations = [{ ...result.explorations[0]!, stopReason: "time" as const }];
+  store.put("other", { ...result, explorations });
+  assert.deepEqual(
+    readdirSync(join(directory, "rules")),
+    [file],
+    "the result should not be stored",
+  );
+  assert.throws(
+    () => openResultCache("/dev/null/x", "rules").put(cell.id, result),
+    /cannot be written .* Choose a writable directory/,
+  );
 });

@@ -1,46 +1,18 @@
 /** Tests sweep plans, the result cache, and failures of worker threads. */
 
 import assert from "node:assert/strict";
-import { readdirSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { test } from "vitest";
 
 import { expandSweepPlan, readSweepPlan } from "../../../../checker/cli/sweep/plan.ts";
 import { validateJobOutcome } from "../../../../checker/cli/sweep/queue.ts";
-import { openResultCache } from "../../../../checker/cli/sweep/store.ts";
-import type { SweepPlan } from "../../../../traces/format/sweep.ts";
 import { parseQuorateDocument } from "../../../../traces/format/read.ts";
+import type { SweepPlan } from "../../../../traces/format/sweep.ts";
 import { repositoryRoot } from "../../../support/repository.ts";
 import { createTempDirectory } from "../../../support/temp-directory.ts";
 import { createFinishedJob, createPlan } from "./sweep.support.ts";
-
-test("the result cache does not reuse a corrupt or timed-out result", async (context) => {
-  const directory = createTempDirectory(context);
-  const store = openResultCache(directory, "rules");
-  const { cell, result } = await createFinishedJob();
-  store.put(cell.id, result);
-  assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(result)));
-  assert.equal(
-    openResultCache(directory, "others").get(cell.id),
-    null,
-    "a cache for another version of the source code should not return the result",
-  );
-  const [file = ""] = readdirSync(join(directory, "rules"));
-  writeFileSync(join(directory, "rules", file), JSON.stringify(result).slice(0, 300));
-  assert.equal(store.get(cell.id), null);
-  const explorations = [{ ...result.explorations[0]!, stopReason: "time" as const }];
-  store.put("other", { ...result, explorations });
-  assert.deepEqual(
-    readdirSync(join(directory, "rules")),
-    [file],
-    "the result should not be stored",
-  );
-  assert.throws(
-    () => openResultCache("/dev/null/x", "rules").put(cell.id, result),
-    /cannot be written .* Choose a writable directory/,
-  );
-});
 
 test("rejects a result from Redis that is invalid or belongs to another variant", async () => {
   const { cell, result } = await createFinishedJob();

@@ -43,7 +43,7 @@ const transformLogs = (history: LogHistory, transform: Transform, seed: number):
 const mutants = ["two-votes-in-one-term", "minority-quorum", "no-log-comparison-in-votes"];
 
 const { clusterStride, usesEveryTransform, seedCount } = selectBySuite({
-  fast: { clusterStride: 5, usesEveryTransform: false, seedCount: 5 },
+  fast: { clusterStride: 11, usesEveryTransform: false, seedCount: 5 },
   slow: { clusterStride: 1, usesEveryTransform: true, seedCount: 20 },
 });
 

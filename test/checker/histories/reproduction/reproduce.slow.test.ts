@@ -52,3 +52,21 @@ for (const [seed, episode, description, faults] of [
     assert.ok(assumed.join(" ").startsWith(faults), assumed.join(" "));
   });
 }
+
+test("finds no match if the heartbeat interval contradicts the timestamps", async () => {
+  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+  const maxStates = 1000;
+  assert.equal((await reproduce(history, { maxStates })).match.stopReason, null);
+  assert.notEqual((await reproduce(history, { maxStates, tickMs: 100 })).match.stopReason, null);
+  assert.notEqual((await reproduce(history, { maxStates, tickMs: 600 })).match.stopReason, null);
+});
+
+test("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
+  const history = await readLogHistoryOrThrow(recording("prevote-leader-partitioned"));
+  const { match } = await reproduce(history, {
+    variant: "etcd-3.4+prevote",
+    tickMs: 100,
+    electionTick: 10,
+  });
+  assert.deepEqual([match.matchedLines, match.stopReason], [43, null]);
+});

@@ -48,14 +48,6 @@ test("infers a constant clock offset", async () => {
   assert.ok(Math.abs(clocks["mn-0"]! - clocks["sn-2"]! - 7000) < 50);
 });
 
-test("finds no match if the heartbeat interval contradicts the timestamps", async () => {
-  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
-  const maxStates = 1000;
-  assert.equal((await reproduce(history, { maxStates })).match.stopReason, null);
-  assert.notEqual((await reproduce(history, { maxStates, tickMs: 100 })).match.stopReason, null);
-  assert.notEqual((await reproduce(history, { maxStates, tickMs: 600 })).match.stopReason, null);
-});
-
 test("reproduces an election when one member's log is missing", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const absent = history.members
@@ -103,14 +95,4 @@ test("validate leaves the search for a trace to incident", async () => {
   const { code, err } = await runQuorate("validate", recording("leader-partitioned"), "--out", "x");
   assert.equal(code, 2);
   assert.match(err, /--out applies to a client history.*quorate incident/);
-});
-
-test("reproduces a pre-vote campaign when timestamps have one-second resolution", async () => {
-  const history = await readLogHistoryOrThrow(recording("prevote-leader-partitioned"));
-  const { match } = await reproduce(history, {
-    variant: "etcd-3.4+prevote",
-    tickMs: 100,
-    electionTick: 10,
-  });
-  assert.deepEqual([match.matchedLines, match.stopReason], [43, null]);
 });

@@ -8,19 +8,7 @@ import { formatCheckReport } from "../../../../checker/cli/output/check-report.t
 import { formatJunitReport } from "../../../../checker/cli/output/junit.ts";
 import { parseQuorateDocument } from "../../../../traces/format/read.ts";
 import { formatChance, formatEstimate } from "../../../../traces/render/estimate.ts";
-import { runQuorate } from "../../cli/in-process.ts";
-
-const checkRecovery = (options: string) =>
-  runQuorate(
-    "check",
-    "etcd-3.5",
-    "--quiet",
-    "--jobs",
-    "1",
-    "--max-seconds",
-    "1h",
-    ...options.split(" "),
-  );
+import { checkRecovery } from "./report.support.ts";
 
 test("rejects faults and networks that have no probabilities, and a latency without effect", async () => {
   for (const [options, problem] of [
@@ -64,14 +52,6 @@ test("an estimate exits with 0, bounds what it did not see, and never says that 
   const junit = formatJunitReport(parsed.value);
   assert.match(junit, /<skipped message="estimated: mean 0\.9/);
   for (const text of [out, lines.join("\n"), junit]) assert.doesNotMatch(text, /holds|never/);
-});
-
-test("counts the runs that do not recover, and exits with 3", async () => {
-  const { code, out } = await checkRecovery(
-    "--property RecoveryTime --election-tick 2 --broken 1--2,1--3,2--3",
-  );
-  assert.equal(code, 3);
-  assert.match(out, /unknown[^]* ([\d,]+) of \1 runs had no stable leader after 2 min/);
 });
 
 test("reports no estimate if a limit stops the first batches", async () => {

@@ -8,23 +8,16 @@ import { range, sumBy } from "es-toolkit";
 import { test } from "vitest";
 
 import { buildModel } from "../../../../checker/check/options/setup.ts";
-import type { Estimate, ScenarioFile } from "../../../../traces/format/documents.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { repositoryRoot } from "../../../support/repository.ts";
 import { computeMaxSamplingError } from "../../check/verdicts/sample-recovery.ts";
 import { simulateRecovery } from "./simulate.support.ts";
+import { assertCovers, createLeaderless } from "./simulation.support.ts";
 
 type Distribution = readonly (readonly [ticks: number, probability: number])[];
 
 const computeTail = (distribution: Distribution, minTicks: number): number =>
   sumBy(distribution, ([ticks, probability]) => (ticks >= minTicks ? probability : 0));
-
-/** Allows twice the 95 % interval, which a correct estimate exceeds for one seed in a thousand. */
-function assertCovers(estimate: Estimate | null | undefined, expected: number, slack = 1e-9): void {
-  const { value, low, high } = estimate ?? assert.fail("there is no estimate");
-  const isCovered = 2 * low - value - slack <= expected && expected <= 2 * high - value + slack;
-  assert.ok(isCovered, `${JSON.stringify(estimate)} does not cover ${expected}`);
-}
 
 const { cases } = JSON.parse(
   readFileSync(join(repositoryRoot, "test/golden/recovery-times.json"), "utf8"),
@@ -58,42 +51,6 @@ for (const [i, { config, campaigns, stepDowns, distribution }] of cases.entries(
   });
 }
 
-/** Returns a cluster whose last member is down, and whose others have just lost it as leader. */
-const createLeaderless = (members: number, tickMs: number): ScenarioFile => ({
-  format: "quorate-scenario",
-  version: 2,
-  name: "leaderless",
-  extends: "rejoin",
-  tickMs,
-  electionTick: 10,
-  cluster: range(members).map((i) => ({
-    name: `m${i}`,
-    term: 7,
-    log: [{ term: 7, last: 20 }],
-    commit: 20,
-    ...(i === members - 1 && { condition: "down" }),
-  })),
-});
-
-test("votes split as often as in chapter 9 of Ongaro's dissertation", async () => {
-  // Four of five members are up, and timeouts range over 1 s. The latency is fixed. A recovery takes
-  // longer than the longest timeout and a round trip exactly if its first term elects nobody.
-  const setup = buildModel("raft-basic", { scenario: createLeaderless(5, 100) });
-  for (const [latencyMs, rate, runs] of [
-    [10, 0.0006, 10_000],
-    [100, 0.052, 3000],
-    [200, 0.181, 3000],
-  ] as const) {
-    const atLeastMs = 1900 + 2 * latencyMs;
-    const found = await simulateRecovery(setup, {
-      runs,
-      latency: [latencyMs, latencyMs],
-      atLeastMs,
-    });
-    assertCovers(found.atLeast[0]?.chance, rate);
-  }
-});
-
 test("the interval allows for split votes that are too rare for the sample", async () => {
   const setup = buildModel("raft-basic", { scenario: createLeaderless(5, 100) });
   for (const seed of range(5)) {
@@ -123,18 +80,6 @@ test("after a leader's crash, PreVote costs a round trip", async () => {
   const [without, withPreVote] = [await simulate(false), await simulate(true)];
   const costMs = withPreVote.medianMs!.value - without.medianMs!.value;
   assert.ok(costMs > 40 && costMs < 120, `${costMs} ms`);
-});
-
-test("a run that ends once the leader is followed has the result of a longer one", async () => {
-  // This is the highest latency at which runs end early. An unused field disables that.
-  const setup = buildModel("etcd-3.4", { electionTick: 4 });
-  const patient = { ...setup, scenario: { ...setup.scenario, broken: [] } };
-  for (const seed of range(1, 4)) {
-    const options = { runs: 300, latency: [100, 300], seed } as const;
-    const { meanMs } = await simulateRecovery(patient, options);
-    const { value, high } = meanMs!;
-    assertCovers((await simulateRecovery(setup, options)).meanMs, value, high - value);
-  }
 });
 
 test("the confidence intervals cover the exact values for most seeds", async () => {

@@ -6,14 +6,18 @@ import { mapValues } from "es-toolkit";
 import fc from "fast-check";
 import { test } from "vitest";
 
+import { replay } from "../../../../checker/api.ts";
 import type { BrokenAssumption } from "../../../../checker/methods/proofs/any-network/assumptions.ts";
 import type { AsyncSafetyRequest } from "../../../../checker/methods/proofs/any-network/async-safety.ts";
 import { termMonotonicInvariant } from "../../../../checker/properties/invariants.ts";
+import { safetyProperties } from "../../../../checker/properties/properties.ts";
+import { mutantVariants } from "../../../../checker/variants/mutants.ts";
 import { noNode, noTerm, decrementIndex } from "../../../../model/raft/ids.ts";
 import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
 import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../../model/raft/rules.ts";
 import { stepNode, stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { check } from "../../../support/api.ts";
 import { createMutantStep } from "../../../support/mutants.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
 import { createAsyncNetworkSetup, isVerified, search } from "./async-safety.support.ts";
@@ -176,3 +180,19 @@ test("stepNodeUnfrozen agrees with stepNode, and leaves its argument unchanged",
   });
   assert.ok(isVerified(outcome));
 });
+
+for (const { name, caughtBy } of mutantVariants) {
+  if (!safetyProperties.some((property) => property.name === caughtBy)) continue;
+  test(`the default check catches ${name}, and its traces replay`, async (context) => {
+    const { traces } = await check({ variant: name });
+    // When the search starts from empty logs, a leader that overwrites its log
+    // overwrites its entries in the same step in which it becomes leader. LeaderAppendOnly does not
+    // apply to that step, so LeaderCompleteness catches the bug instead.
+    const expected = name === "mutant:leader-overwrites-its-log" ? "LeaderCompleteness" : caughtBy;
+    assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
+    for (const trace of Object.values(traces)) {
+      assert.ok(replay(trace).ok, trace.claim.property);
+      void context.annotate(`${trace.claim.property}: ${trace.steps.length} steps`);
+    }
+  });
+}

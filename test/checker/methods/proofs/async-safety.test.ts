@@ -8,7 +8,6 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { replay } from "../../../../checker/api.ts";
 import { check as checkQuestions } from "../../../../checker/check/check.ts";
 import { resolveQuestions } from "../../../../checker/check/questions.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
@@ -18,11 +17,9 @@ import {
   type ClusterInvariant,
 } from "../../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
-import { mutantVariants } from "../../../../checker/variants/mutants.ts";
 import { noTerm } from "../../../../model/raft/ids.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { check, scaleSamples } from "../../../support/api.ts";
-import { selectBySuite } from "../../../support/suite.ts";
 import { isVerified, search } from "./async-safety.support.ts";
 
 test("a check on the async network runs only the random search and the proof, and reports maxEntries and the seed", async () => {
@@ -95,27 +92,6 @@ test("rejects maxEntries and seed together with a scenario, where they have no e
   await assert.rejects(check({ ...options, maxEntries: 3 }), /--max-entries has no effect/);
   await assert.rejects(check({ ...options, seed: 3 }), /--seed has no effect/);
 });
-
-const mutants = selectBySuite({
-  fast: mutantVariants.filter(({ name }) => name === "mutant:term-not-kept-over-restart"),
-  slow: mutantVariants.filter(({ name }) => name !== "mutant:term-not-kept-over-restart"),
-});
-
-for (const { name, caughtBy } of mutants) {
-  if (!safetyProperties.some((property) => property.name === caughtBy)) continue;
-  test(`the default check catches ${name}, and its traces replay`, async (context) => {
-    const { traces } = await check({ variant: name });
-    // When the search starts from empty logs, a leader that overwrites its log
-    // overwrites its entries in the same step in which it becomes leader. LeaderAppendOnly does not
-    // apply to that step, so LeaderCompleteness catches the bug instead.
-    const expected = name === "mutant:leader-overwrites-its-log" ? "LeaderCompleteness" : caughtBy;
-    assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
-    for (const trace of Object.values(traces)) {
-      assert.ok(replay(trace).ok, trace.claim.property);
-      void context.annotate(`${trace.claim.property}: ${trace.steps.length} steps`);
-    }
-  });
-}
 
 test("a violation that exists only in the abstraction gives neither a proof nor a counterexample", async () => {
   const outcome = await search({

@@ -18,7 +18,7 @@ import { tryProof } from "../../../support/proofs.ts";
 
 export const limitStates = (maxStates: number) => new Budget({ maxStates });
 
-export const provable = [
+const provable = [
   "safety",
   "EventuallyStableLeader",
   "EventuallyFollowed",
@@ -97,4 +97,13 @@ export async function compareWithExactSearch(
     assert.ok(Number(largest ?? 0) <= upperBound, `${property.name}: ${largest} > ${upperBound}`);
   }
   return exact.filter(({ gaps }) => gaps.length === 0).length;
+}
+
+export async function listProved(
+  variant: string | RaftVariant,
+  options: ModelOptions,
+): Promise<string[]> {
+  const question = ask(resolveModelOptions(variant, options), provable.slice(1));
+  const findings = await listFindings(question, limitStates(Infinity));
+  return findings.map(({ property }) => property.name);
 }

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 
-import fc from "fast-check";
 import { test } from "vitest";
 
 import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
@@ -20,7 +19,6 @@ import {
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/method.ts";
 import {
   UntimedModel,
-  untimedFeatures,
   toModelMembers,
   untimedBudgetKinds,
   type UntimedState,
@@ -38,7 +36,6 @@ import { electionSafetyInvariant } from "../../../../checker/properties/invarian
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
-import { listUncoveredFeatures } from "../../../../model/cluster/features.ts";
 import { toObservableMemberState, type Member } from "../../../../model/cluster/member.ts";
 import type { Scenario } from "../../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
@@ -50,22 +47,15 @@ import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { checkSetup } from "../../../support/model.ts";
-import {
-  arbitraryModelConfig,
-  runComparisonOnGeneratedInputs,
-  tryResolveModel,
-} from "../../../support/random-config.ts";
 import { generateRandomWalk } from "../../../support/random-walks.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
 import { selectBySuite } from "../../../support/suite.ts";
 import {
   ask,
   listFindings,
-  exampleModule,
   limitStates,
-  provable,
   provesNoPanic,
-  compareWithExactSearch,
+  listProved,
   type Condition,
 } from "./untimed.support.ts";
 
@@ -84,26 +74,6 @@ const lostTerm = {
     { name: "c", term: 2, vote: "a", ...withLog(1) },
   ],
 } as const;
-
-/** Generates setups within the proof's reach. Most have PreVote, with which it proves more. */
-const arbitrarySetup = fc
-  .tuple(arbitraryModelConfig, fc.integer({ min: 2, max: 5 }), fc.nat(3))
-  .map(([{ variant, scenario, loss, skew }, electionTick, choice]) => {
-    const { broken, flappingLinks, pauseTicks, unlimitedFaults, ...covered } = scenario;
-    const setup = tryResolveModel({
-      variant,
-      scenario: { ...covered, electionTick },
-      ...(loss !== undefined && { loss }),
-      ...(skew !== undefined && { skew }),
-    });
-    if (setup === null || choice === 0) return setup;
-    const rules = { ...setup.variant.rules, preVote: true };
-    return { ...setup, variant: { ...setup.variant, rules } };
-  })
-  .filter(
-    (setup): setup is ModelSetup =>
-      setup !== null && listUncoveredFeatures(setup, untimedFeatures).length === 0,
-  );
 
 /**
  * Serializes a state without messages, up to member IDs and timers. Of its elections, only the
@@ -133,25 +103,6 @@ const replaceRules = (setup: ModelSetup, stepNode: typeof stepNodeUnfrozen): Unt
   new UntimedSteps(createCluster(setup).memberRules, () => undefined, {
     step: (node, input, rules) => stepNode(node, withTimeoutDraws(input, "open"), rules),
   });
-
-async function listProved(variant: string | RaftVariant, options: ModelOptions): Promise<string[]> {
-  const question = ask(resolveModelOptions(variant, options), provable.slice(1));
-  const findings = await listFindings(question, limitStates(Infinity));
-  return findings.map(({ property }) => property.name);
-}
-
-test("proves that PreVote fixes five members, and labels the upper bound", async () => {
-  const setup = resolveModelOptions("etcd-3.4+prevote", { members: 5, electionTick: 10 });
-  const { results, checks } = await checkSetup(setup, ["LogMatching", "ElectionRounds"]);
-  assert.deepEqual(
-    results.map(({ verdict, method, worst, upperBound }) => [verdict, method, worst, upperBound]),
-    [
-      ["holds", "untimed", undefined, undefined],
-      ["holds", "untimed", undefined, 1],
-    ],
-  );
-  assert.equal(checks[0]!.complete, true);
-});
 
 test("proves no stable leader for a livelock, and no liveness for a deadlock", async () => {
   assert.deepEqual(await listProved("etcd-3.4", {}), ["EventuallyCommitted", "StepDowns"]);
@@ -264,11 +215,6 @@ for (const [name, condition] of Object.entries(hiddenFaults)) {
   });
 }
 
-test("proves nothing about a module with its own timeouts", async () => {
-  for (const name of ["backoff", "loser-waits", "witness"])
-    assert.deepEqual(await listProved(exampleModule(name), { electionTick: 3 }), [], name);
-});
-
 for (const variant of ["etcd-3.4", "etcd-3.5"]) {
   test(`does not prove an invariant that a lost disk violates: ${variant}`, async () => {
     const setup = resolveModelOptions(variant, { scenario: lostTerm });
@@ -349,15 +295,11 @@ for (const [variant, options] of models) {
   });
 }
 
-const { setups, maxStates, simulatedModels, walks } = selectBySuite<{
-  setups: number;
-  maxStates: number;
+const { simulatedModels, walks } = selectBySuite<{
   simulatedModels: readonly (readonly [string, ModelOptions])[];
   walks: number;
 }>({
   fast: {
-    setups: 1,
-    maxStates: 2000,
     simulatedModels: [
       ["etcd-3.5", { loss: 1 }],
       ["etcd-3.4", {}],
@@ -365,8 +307,6 @@ const { setups, maxStates, simulatedModels, walks } = selectBySuite<{
     walks: 5,
   },
   slow: {
-    setups: 8,
-    maxStates: 30_000,
     simulatedModels: [
       ["etcd-3.4+prevote", { members: 5, loss: 1 }],
       ["etcd-3.5", { partitions: 1, heals: 1 }],
@@ -380,11 +320,6 @@ const { setups, maxStates, simulatedModels, walks } = selectBySuite<{
     walks: 40,
   },
 });
-
-test("the exact search never contradicts the proof on generated variants and scenarios", (context) =>
-  runComparisonOnGeneratedInputs(context, arbitrarySetup, setups, (setup) =>
-    compareWithExactSearch(setup, maxStates),
-  ));
 
 for (const [variant, options] of simulatedModels) {
   test(`has a counterpart of each state without messages in random executions: ${variant} ${JSON.stringify(options)}`, async (context) => {

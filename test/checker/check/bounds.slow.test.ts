@@ -15,7 +15,6 @@ import { findInvariant } from "../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../checker/variants/mutants.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { buildModelSetup } from "../../support/model.ts";
-import { selectBySuite } from "../../support/suite.ts";
 
 const tightBounds: readonly SearchConfigOverrides[] = [
   { maxCampaigns: 0 },
@@ -24,7 +23,7 @@ const tightBounds: readonly SearchConfigOverrides[] = [
   { termNormalization: false, maxCampaigns: 1 },
 ];
 
-const maxStates = selectBySuite({ fast: 1_000, slow: 20_000 });
+const maxStates = 20_000;
 
 for (const mutant of mutantVariants) {
   test(`the invariant that ${mutant.name} violates is never reported as holding under a tight bound`, async () => {

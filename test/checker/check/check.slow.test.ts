@@ -1,0 +1,45 @@
+/** The slow cases of check.test.ts. */
+
+import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
+
+import { test } from "vitest";
+
+import { answerQuestion } from "../../../checker/check/answer.ts";
+import { check, type QuestionRunner } from "../../../checker/check/check.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { runQuorate } from "../cli/in-process.ts";
+
+test("a violation of safety stops the later questions, and discards even their errors", async () => {
+  const questions = resolveQuestions("mutant:minority-quorum", { maxEntries: 1, delay: 0 });
+  const run: QuestionRunner = async (question, budget) => {
+    if (question === questions[0]) return await answerQuestion(question, budget);
+    while (!budget.isSpent()) await setImmediate();
+    throw new Error("discarded");
+  };
+  const { results } = await check(questions, new Budget(), [run, run]);
+  assert.equal(results[0]!.verdict, "violated");
+  assert.match(results.at(-1)!.reason!, /not checked, because safety is violated/);
+});
+
+test("a proof that declines keeps its row, says why, and does not affect the exit code", async () => {
+  const args = [
+    "etcd-3.6+no-prevote",
+    "--members",
+    "2",
+    "--max-entries",
+    "1",
+    "--election-tick",
+    "3",
+  ];
+  const expected = ["EventuallyStableLeader", "ElectionRounds", "EventuallyCommitted"].flatMap(
+    (name) => ["--expect", `${name}=violated`],
+  );
+  const { code, out } = await runQuorate("check", ...args, ...expected, "--quiet");
+  assert.match(out, /^EventuallyStableLeader +any state, delay 0, 2 members +not proved/m);
+  assert.match(out.replaceAll(/\s+/g, " "), /gave up, because it needs PreVote/);
+  assert.match(out, /^Safety .* holds +proof$/m);
+  assert.match(out, /^Safety .* holds +exhaustive search, [\d,]+ states$/m);
+  assert.equal(code, 0);
+});

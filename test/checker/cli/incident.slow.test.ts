@@ -1,0 +1,57 @@
+/** Compares the output of `quorate incident` with the README and with the example traces. */
+
+import assert from "node:assert/strict";
+import { writeFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+import { test } from "vitest";
+
+import { parseTrace } from "../../../checker/api.ts";
+import { serializeQuorateDocument } from "../../../traces/format/write.ts";
+import { repositoryRoot } from "../../support/repository.ts";
+import { runQuorate } from "./in-process.ts";
+import { examples, exampleFiles } from "./incident.support.ts";
+
+test("quorate incident prints the results shown in the README and regenerates the example traces", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.onTestFinished(() => rmSync(directory, { recursive: true }));
+  const { code, out } = await runQuorate("incident", "--out", directory, "--quiet");
+  assert.equal(code, 0);
+  const lines = out.trimEnd().split("\n");
+  assert.ok(lines.length <= 42, `${lines.length} lines`);
+  assert.deepEqual(
+    lines.filter((line) => line.length > 80 && !line.includes(directory)),
+    [],
+  );
+  assert.match(
+    out.replaceAll(/\s+/g, " "),
+    /made 3 leaders step down.*lost 3 elections.*all 125 .*causes no election/,
+  );
+
+  const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8").replaceAll(/ +/g, " ");
+  const rows = lines.filter((line) =>
+    /^ +(Safety|Liveness|with five|with one|with delayed|Election|Recovery|99th|Chance)/.test(line),
+  );
+  assert.equal(rows.length, 9);
+  for (const row of rows)
+    assert.ok(readme.includes(`| ${row.trim().replaceAll(/ {2,}/g, " | ")} |`), row);
+
+  const index = readFileSync(join(directory, "index.html"), "utf8");
+  const links = [...index.matchAll(/href="([^"]+\.(?:html|json))"/g)].map(
+    ([, target = ""]) => target,
+  );
+  assert.equal(new Set(links).size, 7);
+  assert.deepEqual(
+    links.filter((target) => !existsSync(join(directory, target))),
+    [],
+  );
+
+  for (const file of exampleFiles) {
+    const saved = parseTrace(readFileSync(join(directory, file), "utf8"));
+    const text = serializeQuorateDocument(saved, examples);
+    if (process.env["UPDATE"] === "1") writeFileSync(join(examples, file), text);
+    const isCurrent = readFileSync(join(examples, file), "utf8") === text;
+    assert.ok(isCurrent, `${file} has changed: run this test with UPDATE=1 and review the diff`);
+  }
+});

@@ -1,0 +1,8 @@
+/** Shared by incident.test.ts and incident.slow.test.ts. */
+
+import { join } from "node:path";
+
+import { repositoryRoot } from "../../support/repository.ts";
+
+export const examples = join(repositoryRoot, "traces/examples");
+export const exampleFiles = ["incident.trace.json", "livelock.trace.json", "prevote.trace.json"];

@@ -1,0 +1,14 @@
+/** Shared by any-state.test.ts and any-state.slow.test.ts. */
+
+import { buildModel } from "../../../../checker/check/options/setup.ts";
+import { Budget } from "../../../../checker/explore/budget.ts";
+import { proveFromAnyState } from "../../../../checker/methods/proofs/any-state/prove.ts";
+import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
+import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { findProofFailure } from "../../../support/proofs.ts";
+
+export async function findFailure(variant: string, members = 3, step = stepNodeUnfrozen) {
+  const setup = buildModel(variant, { members });
+  const rules = resolveSetupRules(setup);
+  return await findProofFailure(proveFromAnyState({ rules, step }, new Budget()));
+}
