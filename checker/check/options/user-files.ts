@@ -330,8 +330,9 @@ function parseInitialMembers(
       other == null ? 0 : findMemberNumber(other, names, `${where}: cluster (${name}).${field}`);
     const ownName = role === "leader" ? name : undefined;
     const mayKnowLeader = condition === "up" || condition === "isolated";
-    const leader = given.find((other) => other.role === "leader" && other.term === term);
-    const defaultLead = ownName ?? (mayKnowLeader ? leader?.name : null);
+    const leaders = given.filter((other) => other.role === "leader" && other.term === term);
+    const defaultLead =
+      ownName ?? (mayKnowLeader && leaders.length === 1 ? leaders[0]!.name : null);
     const runs = log.map(({ change, ...run }, i) => {
       if (change === undefined) return run;
       const { kind, member: changed } = change;

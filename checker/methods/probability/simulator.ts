@@ -102,8 +102,8 @@ export class Simulator {
   start(): Run {
     const run: Run = {
       states: [...this.#initial],
-      clocks: this.#members
-        .map((_, member) => ({ member, phaseMs: (1 - this.random()) * this.tickMs }))
+      clocks: this.graph.drawOrder
+        .map((member) => ({ member, phaseMs: (1 - this.random()) * this.tickMs }))
         .sort((a, b) => a.phaseMs - b.phaseMs),
       inFlight: [],
       lastArrivalMs: new Array<number>(this.#members.length ** 2).fill(0),
@@ -113,8 +113,10 @@ export class Simulator {
       campaignsUntilElection: 0,
       stepDowns: 0,
     };
-    for (const [member, { isolated, pendingAdvanceTicks }] of this.#members.entries())
+    for (const member of this.graph.drawOrder) {
+      const { isolated, pendingAdvanceTicks } = this.#members[member]!;
       for (let i = 0; !isolated && i < pendingAdvanceTicks; i += 1) this.#tick(run, member, 0);
+    }
     return run;
   }
 
@@ -144,7 +146,9 @@ export class Simulator {
    */
   #isNewLeaderFollowed({ states, inFlight, electedMs }: Run): boolean {
     if (electedMs === null) return false;
-    const leader = states.find((state) => state?.node.role === "leader")?.node;
+    const leader = states.find(
+      (state) => state?.node.role === "leader" && !state.member.isolated,
+    )?.node;
     if (leader === undefined) return false;
     const isInReach = this.#isLinked[leader.id - 1]!;
     return (

@@ -3,7 +3,7 @@
  * millions of these links, but meets few distinct states.
  */
 
-import { memoize } from "es-toolkit";
+import { memoize, sortBy } from "es-toolkit";
 
 import { messageKey, nodeStateKey, type Member } from "../../../model/cluster/member.ts";
 import type { RaftStepEffects } from "../../../model/cluster/member-transition.ts";
@@ -30,6 +30,11 @@ export interface Outcome extends Omit<RaftStepEffects, "node" | "isRemoved"> {
 }
 
 export class StepGraph {
+  /**
+   * The members' indexes by name. They draw their phases and latencies in this order, so that a
+   * seed gives the same estimate however a scenario lists them.
+   */
+  readonly drawOrder: readonly number[];
   readonly #states = new Map<string, LinkedState>();
   /** Makes equal messages the same object, by which a state finds its delivery. */
   readonly #internMessage = memoize((message: Message) => message, { getCacheKey: messageKey });
@@ -38,7 +43,9 @@ export class StepGraph {
   constructor(
     readonly cluster: ClusterTransitionSystem,
     readonly stopsIfRemoved = true,
-  ) {}
+  ) {
+    this.drawOrder = sortBy(cluster.members, ["name"]).map(({ node }) => node - 1);
+  }
 
   get size(): number {
     return this.#states.size;
@@ -89,10 +96,11 @@ export class StepGraph {
     if (chance === 0) return [];
     return this.cluster.steps.outcomes(before, input).map(({ result, step, probability }) => {
       const { node, messages, campaigns, isElected, isDeposed, isRemoved } = result;
+      const sent = sortBy(messages, [({ to }) => this.drawOrder.indexOf(to)]);
       return {
         probability: chance * probability,
         next: node === null || (isRemoved && this.stopsIfRemoved) ? null : this.intern(node),
-        messages: (node === null ? [] : messages).map(({ to, message }) => ({
+        messages: (node === null ? [] : sent).map(({ to, message }) => ({
           to,
           message: this.#internMessage(message),
         })),
