@@ -10,6 +10,7 @@ import { omitBy, pickBy } from "es-toolkit";
 
 import { budgetDefinitions, type BudgetName } from "./budgets.ts";
 import type { NetworkModel } from "./config.ts";
+import { mayBeDamaged } from "./damage.ts";
 import { scenarioHasMembershipChanges, type Scenario } from "./scenarios.ts";
 import type { ModelSetup } from "./setup.ts";
 
@@ -23,6 +24,7 @@ const derivedFeatures = {
   unfairTimeouts: "timeouts that collide forever",
   membership: "learners or membership changes",
   staleProgress: "a leader's outdated record of its followers",
+  damage: "an initial state that may lack Raft's invariants",
 };
 
 /** The fields of a scenario that only describe a cluster, or that a derived feature accounts for. */
@@ -77,6 +79,7 @@ export function listUncoveredFeatures(
     unfairTimeouts: typeof delay === "number" && fairTimeouts === false,
     membership: scenarioHasMembershipChanges(scenario) || scenario.voters !== undefined,
     staleProgress: scenario.cluster?.some(({ progress }) => progress !== undefined) === true,
+    damage: mayBeDamaged(scenario),
   };
   const known: readonly string[] = [...neutralFields, ...covered];
   const present = {

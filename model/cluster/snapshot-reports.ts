@@ -11,6 +11,8 @@
  */
 
 import type { NodeId } from "../raft/ids.ts";
+import type { Message } from "../raft/message.ts";
+import type { NodeState } from "../raft/node.ts";
 import { createSnapshotStatusMessage } from "../raft/step.ts";
 import type { NetworkModel } from "./config.ts";
 import type { ModelMemberTransition } from "./member-transition.ts";
@@ -28,6 +30,14 @@ export function findOverdueSnapshotPeer(
   const isOverdue = delay === "sync" || (member.snapshotTicks ?? 0) > 2 * (skew + delay);
   return isOverdue ? peer.id : null;
 }
+
+/** Lists the messages with which a node's server may report on its pending snapshots. */
+export const listSnapshotStatusMessages = (node: NodeState): Message[] =>
+  node.progress
+    .filter(({ state }) => state === "snapshot")
+    .flatMap(({ id }) =>
+      [true, false].map((hasFailed) => createSnapshotStatusMessage(node, id, hasFailed)),
+    );
 
 /** Updates `snapshotTicks` in the member's state after a transition. */
 export function countSnapshotTicks(

@@ -215,7 +215,7 @@ function planThreads(
 function isBriefQuestion({ scope, setup }: Question): boolean {
   const { members, electionTick } = setup.scenario;
   if (members > 3 || scope.kind !== "scenario") return members <= 3;
-  const harmless = ["module", "membership", "memberOverrides", "staleProgress"] as const;
+  const harmless = ["module", "membership", "memberOverrides", "staleProgress", "damage"] as const;
   const isFaultless = listUncoveredFeatures(setup, harmless).length === 0;
   return isFaultless && electionTick <= 5 && setup.searchConfig.network.skew === 1;
 }

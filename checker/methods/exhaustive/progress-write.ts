@@ -6,6 +6,7 @@
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { isReductionApplicable } from "../../../model/reductions/applicability.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
@@ -51,7 +52,7 @@ export async function searchClientWrite(
   const setup = { ...search.setup, scenario: { ...scenario, budgets } };
   const { abstraction, timeouts } = setup.searchConfig.reductions;
   const ordersDeliveries =
-    abstraction !== "none" && timeouts === "lazy" && setup.variant.rules.module === undefined;
+    abstraction !== "none" && timeouts === "lazy" && isReductionApplicable("settledWrite", setup);
   const cluster = withClientWrite(createCluster(setup), ordersDeliveries);
   const initial = [first, ...others] as const;
   const explored = await exploreStateGraph({ ...cluster, initial }, budget);

@@ -7,12 +7,13 @@
  *
  * 1. **Without time** (`timing-automaton.ts`), we compute every possible state of each member. Any
  *    member may tick or accept a client's write, the absent member may restart, and a message that
- *    has been sent may arrive any number of times. States are collected separately for each
- *    combination of logs, so the absent member may have missed any number of the writes. We call a
- *    transition *suspicious* if it could start a disruption: a member panics, campaigns or changes
- *    its term, or one of the other members changes its role or grants a pre-vote. Suspicious
- *    transitions are not followed, so the computed states cover every real execution up to its
- *    first suspicious transition. The proof fails if the absent member has such a transition.
+ *    has been sent may arrive any number of times. So may either report about a snapshot that is
+ *    pending. States are collected separately for each combination of logs, so the absent member
+ *    may have missed any number of the writes. We call a transition *suspicious* if it could start
+ *    a disruption: a member panics, campaigns or changes its term, or one of the other members
+ *    changes its role or grants a pre-vote. Suspicious transitions are not followed, so the
+ *    computed states cover every real execution up to its first suspicious transition. The proof
+ *    fails if the absent member has such a transition.
  * 2. Erasing logs, commit indexes and flow control from the other members' transitions gives a
  *    small nondeterministic *timing automaton*.
  * 3. **With time**, the explorer runs that automaton with the clocks and channels of the exact
@@ -27,7 +28,7 @@
  * model.
  *
  * Every edge comes from running the step function on a complete node, and nothing is assumed about
- * that function. The argument therefore covers per-member rules and variant modules.
+ * that function. The argument therefore covers per-member rules, variant modules and damaged logs.
  */
 
 import { createUnreducedCluster } from "../../../../model/cluster/cluster.ts";
@@ -73,6 +74,7 @@ const coveredFeatures: readonly Feature[] = [
   "module",
   "memberOverrides",
   "staleProgress",
+  "damage",
   "readRetries",
   "expiries",
 ];

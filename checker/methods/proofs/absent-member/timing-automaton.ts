@@ -7,6 +7,7 @@
 
 import { sumBy } from "es-toolkit";
 
+import { listSnapshotStatusMessages } from "../../../../model/cluster/snapshot-reports.ts";
 import { messageKey, nodeStateKey } from "../../../../model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import type { StepOutcomeWithProbability } from "../../../../model/cluster/step-cache.ts";
@@ -214,7 +215,8 @@ export class MemberTimingAutomaton {
       if (node.id === this.absent) this.mayDisrupt ||= target === null;
       else this.#addEdge(source, input, target, outcome.step.sent);
       if (target === null) continue;
-      const sent = outcome.step.sent.map((message) => ({
+      const reports = listSnapshotStatusMessages(outcome.step.node);
+      const sent = [...outcome.step.sent, ...reports].map((message) => ({
         receiver: message.to - 1,
         input: this.#inputs.idOf({ kind: "deliver", message }),
       }));

@@ -120,9 +120,17 @@ export const untimedFeatures: readonly Feature[] = [
   "module",
   "memberOverrides",
   "staleProgress",
+  "damage",
   "readRetries",
   "expiries",
 ];
+
+/**
+ * An exchange need not end: a follower that has committed more than its leader has may answer every
+ * append with an index that causes another. Edges of bounded length turn that into a cycle of
+ * stored states, on which graph.ts finds that time stops. Any bound is sound.
+ */
+const maxStepsPerEdge = 100;
 
 /** The transition relation. Its methods may throw {@link ProofFailure}. */
 export class UntimedModel {
@@ -173,13 +181,14 @@ export class UntimedModel {
     const edges =
       this.#listEagerEdges(state) ?? this.#listStepsOf(this.#selectActors(state), state);
     return edges.map((edge) => {
-      for (;;) {
+      for (let steps = 1; steps < maxStepsPerEdge; steps += 1) {
         const eager = this.#listEagerEdges(edge.target, true);
         // An edge can count only one campaign.
         if (eager?.length !== 1 || (eager[0]!.edgeLabels & edge.edgeLabels) !== 0) return edge;
         const { target, edgeLabels, resets } = eager[0]!;
         edge = { target, edgeLabels: edge.edgeLabels | edgeLabels, resets: edge.resets | resets };
       }
+      return edge;
     });
   }
 

@@ -6,8 +6,8 @@
  * that range. Then, by induction, a real member has no other timeout, and takes no other step.
  * steps.ts runs each step at every value of the timer, and this file with every timeout.
  *
- * Along the way, the members are renamed, so that each takes the step at every timer value, and
- * with each other member as the sender. If that changes a result, the proof is repeated without
+ * Along the way, the members are renamed in every way that gives another node or another input,
+ * at every value of the timer. If that changes a result, the proof is repeated without
  * symmetry. Each distinct result is also audited as in the exact search: with every value of the
  * draws that it reads, for determinism and, if terms are normalized, with other terms and indexes.
  *
@@ -15,7 +15,7 @@
  * once, such as a particular term and a particular timer value.
  */
 
-import { range } from "es-toolkit";
+import { memoize, range } from "es-toolkit";
 
 import { maxDraws } from "../../../../model/cluster/step-cache.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
@@ -29,11 +29,18 @@ import type { NodeState } from "../../../../model/raft/node.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import { copyNode, copyWith } from "../../../../model/raft/update.ts";
 import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
+import { listOrderings } from "../../../../model/reductions/symmetry.ts";
 import { reconcileEvents } from "../../../variants/audited-transitions.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
 import { isSameStepResult } from "../../../variants/step-call.ts";
 import { ProofFailure } from "../../method.ts";
-import { assertTimerInRange, stepRenamed, SymmetryBroken, type UntimedRules } from "./steps.ts";
+import {
+  assertTimerInRange,
+  describeRelation,
+  stepRenamed,
+  SymmetryBroken,
+  type UntimedRules,
+} from "./steps.ts";
 
 /**
  * Adapts a loaded module. Its functions throw {@link ProofFailure} or a `VariantModuleContractError`.
@@ -62,10 +69,12 @@ export function adaptModule(
 
   return {
     step(node, input, rules) {
-      const results = listTimeouts(node, input, rules).flatMap((timeout, i) => {
+      const timeouts = listTimeouts(node, input, rules);
+      const shares = isSymmetric ? divideRenamings(node, input, rules, timeouts.length) : null;
+      const results = timeouts.flatMap((timeout, i) => {
         const before = copyNode(node, { timeout, timeoutOpen: false });
-        if (!isSymmetric) return [stepWithTimeout(before, input, rules)];
-        return listRenamings(node, input, rules, i).map((renaming) =>
+        if (shares === null) return [stepWithTimeout(before, input, rules)];
+        return shares[i]!.map((renaming) =>
           stepRenamed(stepWithTimeout, renaming, before, input, rules),
         );
       });
@@ -98,26 +107,50 @@ function listTimeouts(
 }
 
 /**
- * Lists the renamings for the `i`th timeout. Each rotates the node's peers, and then all members.
- * The rotations of the peers are divided among the timer values, and the others among the timeouts.
- * A non-leader's tick gets all of the latter, because a member may have its own rule for timing out.
+ * Divides the renamings of a step among its timeouts. Every member also takes a non-leader's tick
+ * with every timeout, because it may have its own rule for timing out.
  */
-function listRenamings(
-  { id, role, electionElapsed }: NodeState,
-  { kind }: InputWithoutTimeoutDraws,
-  { members: { length: size }, electionTick }: RaftRules,
-  i: number,
-): MemberPermutation[] {
-  const selectShare = (count: number, part: number): number[] =>
-    range(part % Math.min(count, electionTick), count, electionTick);
-  const isElectionTick = kind === "tick" && role !== "leader";
-  const rotations = isElectionTick ? range(size) : selectShare(size, i + electionElapsed);
-  const peers = range(size).filter((peer) => peer !== id - 1);
-  return selectShare(peers.length, electionElapsed).flatMap((shift) => {
-    const moved = [...peers.slice(shift), ...peers.slice(0, shift)].toSpliced(id - 1, 0, id - 1);
-    return rotations.map((by) => moved.map((member) => (member + by) % size));
-  });
+function divideRenamings(
+  node: NodeState,
+  input: InputWithoutTimeoutDraws,
+  { members }: RaftRules,
+  timeouts: number,
+): MemberPermutation[][] {
+  const sender = input.kind === "deliver" ? input.message.from : null;
+  const relations = members.map((id) => `${id === sender} ${describeRelation(node, id)}`);
+  const renamings = listRenamings(relations.map((relation) => relations.indexOf(relation)));
+  const isElectionTick = input.kind === "tick" && node.role !== "leader";
+  const rotations = isElectionTick
+    ? members.map((by) => members.map((id) => (id + by) % members.length))
+    : [];
+  const parts = Math.min(timeouts, renamings.length);
+  return range(timeouts).map((i) => [
+    ...rotations,
+    ...renamings.filter((_, j) => j % parts === (i + node.electionElapsed) % parts),
+  ]);
 }
+
+/**
+ * Lists enough renamings to show that a step commutes with all of them. Every renaming consists of
+ * swaps within classes, which leave the step's arguments as they are, followed by a renaming that
+ * keeps each class in order.
+ *
+ * @param classes - For each member, the first one that the node and the input do not tell from it.
+ */
+const listRenamings = memoize(
+  (classes: readonly number[]): MemberPermutation[] => {
+    const identity = range(classes.length);
+    const swaps = classes.flatMap((first, i) =>
+      first === i ? [] : [identity.with(i, first).with(first, i)],
+    );
+    const keepsOrder = (renaming: MemberPermutation): boolean =>
+      identity.every((j) =>
+        range(j).every((i) => classes[i] !== classes[j] || renaming[i]! < renaming[j]!),
+      );
+    return [...listOrderings(identity).filter(keepsOrder), ...swaps];
+  },
+  { getCacheKey: String },
+);
 
 /** Returns the common result with the timeout of `node`, or null if the results differ in more than their timeouts. */
 function mergeResults(

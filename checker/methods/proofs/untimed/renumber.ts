@@ -22,14 +22,13 @@
 import { memoize } from "es-toolkit";
 
 import { overrideSearchConfig } from "../../../../model/cluster/config.ts";
-import { createInitialState } from "../../../../model/cluster/initial-state.ts";
+import { mayBeDamaged } from "../../../../model/cluster/damage.ts";
 import { createMember, type Member } from "../../../../model/cluster/member.ts";
-import { resolveSetupRules, type ModelSetup } from "../../../../model/cluster/setup.ts";
+import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { CanonicalStateRelabeling } from "../../../../model/cluster/system.ts";
 import { createNumbering } from "../../../../model/memoize.ts";
 import { createCanonicalizer } from "../../../../model/reductions/canonical.ts";
 import { ProofFailure } from "../../method.ts";
-import { staysSafe } from "../any-state/applicability.ts";
 import { IntegerSetInterner, memoizeByIds } from "../id-sets.ts";
 import { changeMember, type UntimedMember, type UntimedState } from "./model.ts";
 import type { UntimedMessage, UntimedNode, UntimedSteps } from "./steps.ts";
@@ -56,8 +55,7 @@ export function createRenumberer(
   steps: UntimedSteps,
 ): (state: UntimedState) => readonly UntimedState[] {
   const { scenario, searchConfig } = setup;
-  const { localStates } = createInitialState(resolveSetupRules(setup), scenario, searchConfig);
-  const mergesTerms = !steps.isModule && staysSafe(localStates.map(({ node }) => node));
+  const mergesTerms = !steps.isModule && !mayBeDamaged(scenario);
   const canonical = createCanonicalizer(scenario.members, {
     normalizesTerms: true,
     classes: [],

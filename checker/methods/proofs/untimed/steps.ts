@@ -5,6 +5,7 @@
 
 import { range, uniq } from "es-toolkit";
 
+import { listSnapshotStatusMessages } from "../../../../model/cluster/snapshot-reports.ts";
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import {
@@ -28,7 +29,7 @@ import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { countImmediateRestartTicks } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
-import { createSnapshotStatusMessage, stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { copyNode, copyProgress, copyWith } from "../../../../model/raft/update.ts";
 import {
   invertPermutation,
@@ -105,7 +106,14 @@ export interface UntimedStep {
   readonly isMonotonic: boolean;
 }
 
-const withoutMemberIds = { id: noNode, vote: noNode, lead: noNode, votes: [], progress: [] };
+const withoutMemberIds = {
+  id: noNode,
+  vote: noNode,
+  lead: noNode,
+  leadTransferee: noNode,
+  votes: [],
+  progress: [],
+};
 
 /** The ranges of `electionElapsed` in which a step is run. */
 type TimerRange = "any" | "beforeQuorumCheck" | "atQuorumCheck" | "atTimeout";
@@ -150,14 +158,7 @@ export class UntimedSteps {
     const state = copyNode(timed, timer);
     const kind = this.#isSymmetric ? this.#memberRules.indexOf(rules) : state.id;
     const anonymous = copyNode(state, withoutMemberIds);
-    const relations = rules.members.map((id) => {
-      const vote = state.votes.find(({ from }) => from === id);
-      const progress = state.progress.find((peer) => peer.id === id);
-      const peer = progress && progressKey(copyProgress(progress, { id: noNode }));
-      return this.#identify(
-        `${state.id === id} ${state.vote === id} ${state.lead === id} ${vote?.granted} ${peer}`,
-      );
-    });
+    const relations = rules.members.map((id) => this.#identify(describeRelation(state, id)));
     return this.#find(this.#identify(`${kind} ${nodeStateKey(anonymous)}`), relations, () => state);
   }
 
@@ -210,10 +211,7 @@ export class UntimedSteps {
 
   /** The server's reports about unanswered snapshots, which precede the leader's next tick. */
   reportSnapshots(node: UntimedNode): readonly UntimedStep[] {
-    const waiting = node.state.progress.filter(({ state }) => state === "snapshot");
-    const reports = waiting.flatMap(({ id }) =>
-      [true, false].map((hasFailed) => createSnapshotStatusMessage(node.state, id, hasFailed)),
-    );
+    const reports = listSnapshotStatusMessages(node.state);
     return reports.flatMap((report) => this.deliver(node, this.internMessage(report)));
   }
 
@@ -413,6 +411,14 @@ export class UntimedSteps {
   #rulesOf({ id }: NodeState): RaftRules {
     return this.#memberRules[id - 1]!;
   }
+}
+
+/** Serializes what a node records about a member, without that member's ID. */
+export function describeRelation(node: NodeState, id: NodeId): string {
+  const vote = node.votes.find(({ from }) => from === id);
+  const progress = node.progress.find((peer) => peer.id === id);
+  const peer = progress && progressKey(copyProgress(progress, { id: noNode }));
+  return `${node.id === id} ${node.vote === id} ${node.lead === id} ${node.leadTransferee === id} ${vote?.granted} ${peer}`;
 }
 
 /** Checks that a running node's timer and timeout are in the ranges in which steps are run. */

@@ -1,0 +1,82 @@
+/**
+ * Recognizes the initial states in which Raft's safety argument (Raft §5.4.3) does not apply, as
+ * after a restore from a backup, a wiped disk or a lost vote. Such a state may violate no safety
+ * property yet, so this file tests the stronger invariants on which those properties rest.
+ */
+
+import { noNode } from "../raft/ids.ts";
+import { quorumSize } from "../raft/node.ts";
+import type { MemberSpec, Scenario } from "./scenarios.ts";
+
+type Cluster = readonly MemberSpec[];
+
+/**
+ * Tests whether a scenario's own cluster may lack an invariant of Raft. If in doubt, as during a
+ * membership change, the answer may be true for a state that Raft can reach.
+ */
+export function mayBeDamaged({ cluster, voters: ids }: Scenario): boolean {
+  if (cluster === undefined) return false;
+  const voters = ids?.map((id) => cluster[id - 1]!) ?? cluster;
+  const isIntact = (member: MemberSpec): boolean =>
+    cluster.every((other) => agreeOnLeaders(member, other)) &&
+    (member.role !== "leader" || isSourceOfTerm(member, cluster)) &&
+    isCommitDurable(member, cluster, voters);
+  return mayElectAgain(cluster, voters) || !cluster.every(isIntact);
+}
+
+/** Tests whether a campaign may succeed in the latest term that has had a leader, or before it. */
+function mayElectAgain(cluster: Cluster, voters: Cluster): boolean {
+  const latest = Math.max(
+    ...cluster.map((member) => (member.lead === noNode ? endOf(member).term : member.term)),
+  );
+  const isBehind = ({ term }: MemberSpec): boolean => term < latest;
+  const mayGrant = (voter: MemberSpec): boolean =>
+    isBehind(voter) ||
+    (voter.term === latest &&
+      endOf(voter).term < latest &&
+      (voter.vote === noNode || isBehind(cluster[voter.vote - 1]!)));
+  return cluster.some(isBehind) && voters.filter(mayGrant).length >= quorumSize(voters.length);
+}
+
+/**
+ * Tests whether two members are consistent with one leader per term: in the same term they know the
+ * same leader, and a term's entries follow the same entry in both logs. That implies LogMatching.
+ */
+function agreeOnLeaders(a: MemberSpec, b: MemberSpec): boolean {
+  if (a.term === b.term && a.lead !== b.lead && a.lead !== noNode && b.lead !== noNode)
+    return false;
+  return a.log.every(({ term }) => {
+    const [inA, inB] = [endOf(a, term - 1), endOf(b, term - 1)];
+    return endOf(b, term).term !== term || (inA.term === inB.term && inA.last === inB.last);
+  });
+}
+
+/** Tests whether a leader has every entry of its term, at least one, and committed them first. */
+function isSourceOfTerm(leader: MemberSpec, cluster: Cluster): boolean {
+  const { term, last } = endOf(leader);
+  const isAhead = (other: MemberSpec): boolean =>
+    (endOf(other, term).term === term && endOf(other, term).last > last) ||
+    (other.term === term && other.commit > leader.commit && termAt(other, other.commit) === term);
+  return term === leader.term && !cluster.some(isAhead);
+}
+
+/** Tests whether a quorum has a member's committed entries, and so does everyone it could elect. */
+function isCommitDurable(member: MemberSpec, cluster: Cluster, voters: Cluster): boolean {
+  const { commit } = member;
+  if (commit === 0) return true;
+  const term = termAt(member, commit)!;
+  const hasEntry = (other: MemberSpec): boolean => termAt(other, commit) === term;
+  const isOutdated = (other: MemberSpec): boolean =>
+    (endOf(other).term - term || endOf(other).last - commit) < 0;
+  return (
+    voters.filter(hasEntry).length >= quorumSize(voters.length) &&
+    cluster.every((other) => hasEntry(other) || isOutdated(other))
+  );
+}
+
+/** Returns the term and the index of a member's last entry whose term is at most `maxTerm`. */
+const endOf = ({ log }: MemberSpec, maxTerm = Infinity): MemberSpec["log"][number] =>
+  log.findLast(({ term }) => term <= maxTerm) ?? { term: 0, last: 0 };
+
+const termAt = ({ log }: MemberSpec, index: number): number | undefined =>
+  log.find(({ last }) => last >= index)?.term;
