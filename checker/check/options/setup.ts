@@ -13,6 +13,7 @@ import {
   type SearchConfig,
 } from "../../../model/cluster/config.ts";
 import {
+  hasOwnNames,
   listScenarioMembers,
   scenarioNames,
   builtInScenarios,
@@ -237,6 +238,12 @@ function validateScenarioOptions(
   if (given.changes !== undefined && !replacesMember) {
     reject(
       `--changes: scenario ${scenario.name} has no membership changes. Add --scenario replace-member.`,
+    );
+  }
+  const steps = given.changes ?? scenario.steps ?? [];
+  if (hasOwnNames(scenario.cluster) && steps.some((step) => typeof step === "string")) {
+    reject(
+      `scenario ${scenario.name} does not say which of its members is replaced; expected "changes" with a "kind" and a "member".`,
     );
   }
   if (electionTick < 2) {

@@ -11,6 +11,7 @@ import {
   type RaftVariant,
 } from "../../../model/cluster/variants.ts";
 import {
+  hasOwnNames,
   defaultMemberIdentities,
   builtInScenarios,
   listScenarioMembers,
@@ -239,15 +240,22 @@ function listMemberNames(
   return names.every((name) => defaults.includes(name)) ? defaults : names;
 }
 
-/** Returns the members that may fail if a file does not say. In leader-crash, that is the leader. */
+/**
+ * Returns the members that may fail if a file does not say. In leader-crash, that is the leader. In
+ * partition, it is mn-1, or any follower if the file has its own names.
+ */
 function selectDefaultTargets(
   { start, targets }: Scenario,
   cluster: readonly InitialMemberSpec[] | null,
 ): readonly number[] {
-  if (cluster === null || start !== "leader-crash") return targets;
-  const numbers = cluster.map((_, i) => i + 1);
-  const leaders = numbers.filter((number) => cluster[number - 1]!.role === "leader");
-  return leaders.length > 0 ? leaders : numbers;
+  if (cluster === null) return targets;
+  const selectRole = (role: InitialMemberSpec["role"]): number[] => {
+    const numbers = cluster.map((_, i) => i + 1);
+    const selected = numbers.filter((number) => cluster[number - 1]!.role === role);
+    return selected.length > 0 ? selected : numbers;
+  };
+  if (start === "leader-crash") return selectRole("leader");
+  return start === "partition" && hasOwnNames(cluster) ? selectRole("follower") : targets;
 }
 
 function parseFaultFields(
