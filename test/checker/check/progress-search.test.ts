@@ -84,3 +84,21 @@ test("the continuation finds nothing if there is no state to continue from", asy
   const search = { setup, cluster, explored };
   assert.deepEqual(await continueWithFixedTimeouts(search, 0, properties, new Budget()), []);
 });
+
+test("the continuation finds a lasso beyond the frontier, but not with PreVote", async () => {
+  const properties = [findProgressProperty("EventuallyFollowed")!];
+  for (const [variant, expected] of [
+    ["etcd-3.4", ["violated"]],
+    ["etcd-3.4+prevote", []],
+  ] as const) {
+    const setup = buildModelSetup(variant, { electionTick: 3, searchConfig: { delay: "sync" } });
+    const budget = new Budget({ maxStates: 100 });
+    const { findings: alone } = await searchProgress(setup, properties, budget);
+    assert.deepEqual(alone.map(deriveVerdict), ["unknown"]);
+    const cluster = createCluster(setup);
+    const search = { setup, cluster, explored: await exploreStateGraph(cluster, budget) };
+    const findings = await continueWithFixedTimeouts(search, 0, properties, new Budget());
+    assert.deepEqual(findings.map(deriveVerdict), expected);
+    for (const { trace } of findings) assert.ok(trace?.claim.kind === "lasso" && replay(trace).ok);
+  }
+});

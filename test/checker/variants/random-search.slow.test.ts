@@ -33,7 +33,7 @@ function resolveSample(path: string, effort = 1): Question<Property, "sample"> {
 
 const unsafe = readdirSync(findCase("default-check")).map((name) => `default-check/${name}`);
 
-for (const path of [...unsafe, "safe/duplicate-vote.variant.mjs"]) {
+for (const path of unsafe) {
   test(`${path} has a short counterexample that replays, and marks where it differs`, async () => {
     const { results, traces } = await check([resolveSample(path)], new Budget());
     assert.equal(computeCheckExitCode(results), 1);

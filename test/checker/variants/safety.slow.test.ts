@@ -90,7 +90,7 @@ test("the random search finds a short trace for every unsafe module, and it repl
 });
 
 test("a duplicated vote that is counted twice is unsafe with five members", async () => {
-  const variant = resolveModule("safe/duplicate-vote");
+  const variant = resolveModule("default-check/duplicate-vote");
   const { findings } = await runMethod(randomSearch, variant, "ElectionSafety", { members: 5 });
   assert.equal(replay(findings[0]!.trace!).ok, true);
 });
@@ -119,13 +119,15 @@ const safeModules = {
   "which member campaigns": resolveExampleVariantPath("witness.variant.ts"),
   "its own state": resolveModule("safe/second-request"),
   "its timers": resolveModule("safe/staggered"),
-  "rejected votes": resolveModule("safe/duplicate-vote"),
+  "rejected votes, and is unsafe only with five members": resolveModule(
+    "default-check/duplicate-vote",
+  ),
 };
 
 const proveBaseVariant = once(() => runMethod(termByTermProof, "etcd-3.4", "safety", {}, 0.1));
 
 for (const [dependency, variant] of Object.entries(safeModules)) {
-  test(`safety holds after a full search for a module that depends on ${dependency}`, async () => {
+  test(`safety holds after a full search of three members for a module that depends on ${dependency}`, async () => {
     const [actual, plain] = [
       await runMethod(termByTermProof, variant, "safety", {}, 0.2),
       await proveBaseVariant(),
