@@ -19,6 +19,7 @@ import {
   type RaftRuleDefinition,
 } from "../../model/raft/rules.ts";
 import { zeroFaultBudgets } from "../../model/cluster/budgets.ts";
+import { arbitraryCluster } from "./random-cluster.ts";
 import { createSeededFastCheckOptions } from "./seeded.ts";
 import { mutantVariants } from "../../checker/variants/mutants.ts";
 import { withoutModule } from "./mutants.ts";
@@ -134,6 +135,7 @@ const initialState = fc.oneof(
     cluster: fc.tuple(follower("mn-0"), follower("mn-1"), leader),
     voters: rarely(fc.constant(["mn-0", "sn-2"])),
   }),
+  fc.record({ cluster: arbitraryCluster(memberNames) }),
 );
 
 const memberOverrides = fc

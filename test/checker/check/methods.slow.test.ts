@@ -15,6 +15,9 @@ import { runQuorate } from "../cli/in-process.ts";
 const readme = readFileSync(join(repositoryRoot, "checker/README.md"), "utf8");
 const rows = [...readme.matchAll(/^\| `(\S+)` \|.*\| `(.+)` \| (holds|violated|estimated) \|$/gm)];
 
+/** A user's limit is a time. This one is the same on every machine, and for every row. */
+const rivalStates = 500_000;
+
 async function decide(question: string) {
   const args = question
     .split(" ")
@@ -34,10 +37,14 @@ test("the table lists every method, in order", () => {
 
 for (const [, name, question, verdict] of rows) {
   test(`only ${name} decides ${question}`, async () => {
+    assert.doesNotMatch(question!, /--max-(states|seconds)/);
     const result = await decide(question!);
     assert.deepEqual([result?.method, result?.verdict], [name, verdict]);
-    for (const method of methodOrder.filter((method) => method.name === name))
+    // The proof without tick counters never reports a violation, and is slow to give up.
+    const disabled = verdict === "violated" ? [name, "untimed"] : [name];
+    for (const method of methodOrder.filter((method) => disabled.includes(method.name)))
       vi.spyOn(method, "run").mockImplementation(async () => ({ findings: [], searches: [] }));
-    assert.notEqual((await decide(question!))?.verdict, verdict);
+    const rival = await decide(`${question} --max-states ${rivalStates}`);
+    assert.ok(!["holds", "violated", "estimated"].includes(String(rival?.verdict)), rival?.method);
   });
 }

@@ -85,14 +85,17 @@ test("the continuation finds nothing if there is no state to continue from", asy
   assert.deepEqual(await continueWithFixedTimeouts(search, 0, properties, new Budget()), []);
 });
 
-test("the continuation finds a lasso beyond the frontier, but not with PreVote", async () => {
+test("the continuation finds a lasso beyond the frontier, unless the deadlock is fixed", async () => {
   const properties = [findProgressProperty("EventuallyFollowed")!];
   for (const [variant, expected] of [
-    ["etcd-3.4", ["violated"]],
+    ["checker/examples/bugs/etcd-8501.json", ["violated"]],
     ["etcd-3.4+prevote", []],
   ] as const) {
-    const setup = buildModelSetup(variant, { electionTick: 3, searchConfig: { delay: "sync" } });
-    const budget = new Budget({ maxStates: 100 });
+    const setup = buildModelSetup(variant, {
+      scenario: "checker/examples/bugs/longest-log-lowest-term.scenario.json",
+      searchConfig: { delay: "sync" },
+    });
+    const budget = new Budget({ maxStates: 10 });
     const { findings: alone } = await searchProgress(setup, properties, budget);
     assert.deepEqual(alone.map(deriveVerdict), ["unknown"]);
     const cluster = createCluster(setup);

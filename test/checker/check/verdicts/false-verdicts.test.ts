@@ -19,7 +19,7 @@ const { numRuns, maxStates, simulationRuns } = selectBySuite({
 });
 
 for (const [name, group] of Object.entries(oraclePropertyGroups)) {
-  test(`disabling all reductions does not change any ${name} verdict`, (context) =>
+  test(`disabling all reductions changes no ${name} result that a small search decides, on any kind of network`, (context) =>
     runComparisonOnGeneratedInputs(
       context,
       arbitraryModelConfig,

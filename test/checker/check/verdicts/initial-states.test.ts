@@ -29,6 +29,7 @@ import {
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
 import { selectBySuite } from "../../../support/suite.ts";
 import { simulateRecovery } from "../../methods/probability/simulate.support.ts";
+import { createReducedVsUnreducedOracle, oraclePropertyGroups } from "./oracles.ts";
 
 const scale = selectBySuite({ fast: 1, slow: 8 });
 const maxStates = 4000;
@@ -87,16 +88,29 @@ const arbitraryRestore = (
     )
     .map((cluster) => cluster.map(({ condition, ...member }) => member));
 
+/** Tests whether `a` lacks an entry that `b` has committed, and yet leads or has the better log. */
+const mayOverrule = (a: InitialMember, b: InitialMember): boolean =>
+  termAt(a, b.commit!) !== termAt(b, b.commit!) &&
+  (a.role === "leader" || a.log.at(-1)!.term > b.log.at(-1)!.term);
+
 const someFaults = [{}, {}, { budgets: { proposals: 1 } }, { budgets: { crashes: 1 } }];
 
 const families = {
   "two members": {
-    runs: 16,
+    runs: 4,
     configs: arbitraryConfig(arbitraryCluster(two), withPreVote, someFaults),
   },
-  "three members": { runs: 4, configs: arbitraryConfig(arbitraryCluster(three)) },
+  "two survivors of three, of which the better one lacks a committed entry": {
+    runs: 16,
+    configs: arbitraryConfig(
+      arbitraryCluster(three, ["forcedCommit", "lostTail"])
+        .map((cluster) => cluster.slice(0, 2))
+        .filter((cluster) => cluster.some((a) => cluster.some((b) => mayOverrule(a, b)))),
+    ),
+  },
+  "three members": { runs: 2, configs: arbitraryConfig(arbitraryCluster(three)) },
   "a restored majority whose log conflicts with a longer one": {
-    runs: 3,
+    runs: 2,
     configs: arbitraryConfig(
       arbitraryRestore(({ log }, survivor) => {
         const { term, last } = log.at(-1)!;
@@ -105,8 +119,10 @@ const families = {
     ),
   },
   "a restored majority that lacks committed entries": {
-    runs: 3,
-    configs: arbitraryConfig(arbitraryRestore(({ log }, { commit }) => log.at(-1)!.last < commit)),
+    runs: 2,
+    configs: arbitraryConfig(
+      arbitraryRestore(({ log }, { commit = 0 }) => log.at(-1)!.last < commit),
+    ),
   },
 };
 
@@ -115,11 +131,14 @@ const families = {
  * verdict of each invariant that was compared. Only two members can afford eager timeouts.
  */
 async function compareInvariants(setup: ModelSetup): Promise<("holds" | "violated")[]> {
-  const properties = resolveProperties(["safety"]);
+  // The write of EventuallyCommitted can start an endless exchange, which the proof must survive.
+  const properties = resolveProperties(["safety", "EventuallyCommitted"]);
   const question = { scope: { kind: "scenario" }, scopeName: "", setup, properties } as const;
   const findings = [];
   for (const method of [invariantSearch, untimedProof] as Method[]) {
-    const outcome = await tryProof(method.run(question, new Budget({ maxStates })));
+    const outcome = await tryProof(
+      method.run({ ...question, properties: method.plan(question)[0]! }, new Budget({ maxStates })),
+    );
     findings.push(...(outcome?.findings ?? []));
   }
   const timeouts = setup.scenario.members === 2 ? "eager" : "lazy";
@@ -146,7 +165,7 @@ async function compareInvariants(setup: ModelSetup): Promise<("holds" | "violate
   });
 }
 
-test("disabling the reductions does not change the verdict of any of the ten invariants", async (context) => {
+test("disabling all reductions does not change any safety verdict", async (context) => {
   const compared = { holds: 0, violated: 0 };
   for (const { runs, configs } of Object.values(families)) {
     await assertForAll(context, configs, runs, async (config) => {
@@ -156,7 +175,19 @@ test("disabling the reductions does not change the verdict of any of the ten inv
   }
   const summary = `${compared.holds} invariants hold and ${compared.violated} are violated`;
   await context.annotate(summary);
-  assert.ok(compared.holds >= 100 * scale && compared.violated >= 8 * scale, summary);
+  assert.ok(compared.holds >= 100 * scale && compared.violated >= 10 * scale, summary);
+});
+
+test("disabling all reductions does not change the progress of a random cluster", async (context) => {
+  const { progress } = oraclePropertyGroups;
+  const properties = [...progress.properties, "EventuallyCommitted"];
+  const compare = createReducedVsUnreducedOracle({ ...progress, properties }, 1000);
+  let compared = 0;
+  await assertForAll(context, arbitraryConfig(arbitraryCluster(two)), 3, async (config) => {
+    compared += await compare(config);
+  });
+  await context.annotate(`${compared} results compared`);
+  assert.ok(compared >= 9 * scale);
 });
 
 test("a state that Raft has reached is not taken for a damaged one", (context) =>

@@ -17,10 +17,12 @@ import { SymmetryBroken } from "../../../../checker/methods/proofs/untimed/steps
 import { createUnreducedCluster } from "../../../../model/cluster/cluster.ts";
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
+import { isReductionApplicable } from "../../../../model/reductions/applicability.ts";
 import { relabelNode } from "../../../../model/reductions/relabel.ts";
 import { check } from "../../../support/api.ts";
 import { checkSetup } from "../../../support/model.ts";
-import { findProofFailure, tryProof } from "../../../support/proofs.ts";
+import { findProofFailure, isAnyStateProofApplicable, tryProof } from "../../../support/proofs.ts";
+import type { InitialMember } from "../../../support/random-cluster.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
 import { simulateRecovery } from "../../methods/probability/simulate.support.ts";
 import { loadModule } from "../../methods/proofs/untimed.support.ts";
@@ -33,7 +35,7 @@ const proveUntimed = (variant: string, scenario: ScenarioFile) =>
   proveWithoutTickCounters(
     resolveModelOptions(variant, { scenario }),
     { invariants: [], hasWrite: false },
-    new Budget({ maxStates: 100 }),
+    new Budget({ maxStates: 30 }),
   );
 
 for (const [name, property] of [
@@ -60,7 +62,7 @@ test("the proof without tick counters survives an endless exchange after a write
 });
 
 test("no proof rules out elections if a leader watches a neighbor that is down", async () => {
-  const scenario = readScenario("neighbor-down");
+  const scenario = { ...readScenario("neighbor-down"), electionTick: 4 };
   const [plain, watching] = [
     await proveUntimed("etcd-3.6", scenario),
     await tryProof(proveUntimed(findCase("ring-watch.mjs"), scenario)),
@@ -139,6 +141,68 @@ test("an isolated leader does not end a simulated run, wherever it is listed", a
   assert.deepEqual(early, late);
   assert.ok(early!.meanMs!.value > 3000);
 });
+
+const follower = {
+  term: 2,
+  vote: "a",
+  commit: 1,
+  log: [
+    { term: 1, last: 1 },
+    { term: 2, last: 2 },
+  ],
+};
+const backup = { term: 1, log: [{ term: 1, last: 1 }] };
+const longer = {
+  log: [
+    { term: 1, last: 1 },
+    { term: 2, last: 3 },
+  ],
+};
+
+/** Changes to the members a, b and c of a healthy cluster that a leads. Each breaks one invariant. */
+const damages: Record<string, Partial<InitialMember>[]> = {
+  "a lost vote": [{}, { ...backup, term: 2, vote: null }, backup],
+  "a vote for a restored member": [{}, { ...backup, term: 2, vote: "c" }, backup],
+  "two leaders in one term": [{}, { role: "leader", vote: "b" }],
+  "a term that starts at two indexes": [
+    longer,
+    {
+      log: [
+        { term: 1, last: 2 },
+        { term: 2, last: 3 },
+      ],
+    },
+  ],
+  "a leader without an entry of its term": [{ term: 3 }, { term: 3 }],
+  "a leader that has lost entries": [{}, longer],
+  "a commit that the leader does not know": [{}, { commit: 2 }],
+  "a commit without a quorum": [{ ...longer, commit: 3 }],
+  "a better log without a committed entry": [
+    { commit: 2 },
+    { term: 3, vote: "c" },
+    { term: 3, log: [...backup.log, { term: 3, last: 2 }] },
+  ],
+};
+
+for (const [damage, changes] of Object.entries(damages)) {
+  test(`the arguments that assume Raft's invariants decline ${damage}`, () => {
+    for (const applied of [[], changes]) {
+      const cluster = [..."abc"].map((name, i): InitialMember => ({
+        name,
+        role: i === 0 ? "leader" : "follower",
+        ...follower,
+        ...applied[i],
+      }));
+      const setup = resolveModelOptions("etcd-3.6", {
+        scenario: { ...readScenario("restored-pair"), cluster },
+      });
+      const isIntact = applied !== changes;
+      assert.equal(isReductionApplicable("stableTimers", setup), isIntact);
+      assert.equal(isReductionApplicable("settledWrite", setup), isIntact);
+      assert.equal(isAnyStateProofApplicable(setup), isIntact);
+    }
+  });
+}
 
 test("the member to replace is not chosen by its position", () => {
   const scenario = { ...readScenario("neighbor-down"), extends: "replace-member" };

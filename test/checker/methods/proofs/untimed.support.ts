@@ -44,7 +44,7 @@ export const listFindings = async (
 
 type ModuleStep = VariantModule["step"];
 
-const loadModule = (base: string, step: ModuleStep): RaftVariant =>
+export const loadModule = (base: string, step: ModuleStep): RaftVariant =>
   loadVariantModuleObject(
     { extends: base, step },
     (name) => resolveModelOptions(name, {}).variant.rules,
