@@ -5,13 +5,13 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test, type TestContext } from "vitest";
 
-import { resolveProperties } from "../../../../checker/check/options/user-files.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { exploreStateSpace } from "../../../../checker/explore/explore.ts";
 import { invariantSearch } from "../../../../checker/methods/exhaustive/invariant-search.ts";
 import { listSearchGaps } from "../../../../checker/methods/exhaustive/search-gaps.ts";
 import type { Method } from "../../../../checker/methods/method.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/method.ts";
+import { proveWithoutTickCounters } from "../../../../checker/methods/proofs/untimed/prove.ts";
 import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
 import { progressProperties } from "../../../../checker/properties/progress-properties.ts";
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
@@ -131,14 +131,11 @@ const families = {
  * verdict of each invariant that was compared. Only two members can afford eager timeouts.
  */
 async function compareInvariants(setup: ModelSetup): Promise<("holds" | "violated")[]> {
-  // The write of EventuallyCommitted can start an endless exchange, which the proof must survive.
-  const properties = resolveProperties(["safety", "EventuallyCommitted"]);
+  const properties = safetyProperties;
   const question = { scope: { kind: "scenario" }, scopeName: "", setup, properties } as const;
   const findings = [];
   for (const method of [invariantSearch, untimedProof] as Method[]) {
-    const outcome = await tryProof(
-      method.run({ ...question, properties: method.plan(question)[0]! }, new Budget({ maxStates })),
-    );
+    const outcome = await tryProof(method.run(question, new Budget({ maxStates })));
     findings.push(...(outcome?.findings ?? []));
   }
   const timeouts = setup.scenario.members === 2 ? "eager" : "lazy";
@@ -188,6 +185,22 @@ test("disabling all reductions does not change the progress of a random cluster"
   });
   await context.annotate(`${compared} results compared`);
   assert.ok(compared >= 9 * scale);
+});
+
+test("the proof without tick counters ends even if a leader and a follower exchange appends forever", (context) => {
+  // The survivor rejects every append, and a leader may answer each rejection with another.
+  const clusters = arbitraryRestore(({ log }, { commit }) => log.at(-1)!.last + 1 === commit);
+  return assertForAll(context, arbitraryConfig(clusters), 8, async (config) => {
+    const goals = { invariants: [], hasWrite: true };
+    const setup = tryResolveModel(config)!;
+    const proof = await tryProof(
+      proveWithoutTickCounters(setup, goals, new Budget({ maxStates: 1000 })),
+    );
+    if (proof?.commitsWrite !== true) return;
+    const exact = withSearchOverrides(setup, { abstraction: "none" });
+    const { results } = await checkSetup(exact, ["EventuallyCommitted"], new Budget({ maxStates }));
+    assert.ok(results.every(({ verdict }) => verdict !== "violated"));
+  });
 });
 
 test("a state that Raft has reached is not taken for a damaged one", (context) =>

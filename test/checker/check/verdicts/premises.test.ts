@@ -62,7 +62,7 @@ test("the proof without tick counters survives an endless exchange after a write
 });
 
 test("no proof rules out elections if a leader watches a neighbor that is down", async () => {
-  const scenario = { ...readScenario("neighbor-down"), electionTick: 4 };
+  const scenario = readScenario("neighbor-down");
   const [plain, watching] = [
     await proveUntimed("etcd-3.6", scenario),
     await tryProof(proveUntimed(findCase("ring-watch.mjs"), scenario)),
