@@ -11,6 +11,7 @@ import {
   type RaftVariant,
 } from "../../../model/cluster/variants.ts";
 import {
+  hasOwnNames,
   defaultMemberIdentities,
   builtInScenarios,
   listScenarioMembers,
@@ -239,15 +240,22 @@ function listMemberNames(
   return names.every((name) => defaults.includes(name)) ? defaults : names;
 }
 
-/** Returns the members that may fail if a file does not say. In leader-crash, that is the leader. */
+/**
+ * Returns the members that may fail if a file does not say. In leader-crash, that is the leader. In
+ * partition, it is mn-1, or any follower if the file has its own names.
+ */
 function selectDefaultTargets(
   { start, targets }: Scenario,
   cluster: readonly InitialMemberSpec[] | null,
 ): readonly number[] {
-  if (cluster === null || start !== "leader-crash") return targets;
-  const numbers = cluster.map((_, i) => i + 1);
-  const leaders = numbers.filter((number) => cluster[number - 1]!.role === "leader");
-  return leaders.length > 0 ? leaders : numbers;
+  if (cluster === null) return targets;
+  const selectRole = (role: InitialMemberSpec["role"]): number[] => {
+    const numbers = cluster.map((_, i) => i + 1);
+    const selected = numbers.filter((number) => cluster[number - 1]!.role === role);
+    return selected.length > 0 ? selected : numbers;
+  };
+  if (start === "leader-crash") return selectRole("leader");
+  return start === "partition" && hasOwnNames(cluster) ? selectRole("follower") : targets;
 }
 
 function parseFaultFields(
@@ -330,8 +338,9 @@ function parseInitialMembers(
       other == null ? 0 : findMemberNumber(other, names, `${where}: cluster (${name}).${field}`);
     const ownName = role === "leader" ? name : undefined;
     const mayKnowLeader = condition === "up" || condition === "isolated";
-    const leader = given.find((other) => other.role === "leader" && other.term === term);
-    const defaultLead = ownName ?? (mayKnowLeader ? leader?.name : null);
+    const leaders = given.filter((other) => other.role === "leader" && other.term === term);
+    const defaultLead =
+      ownName ?? (mayKnowLeader && leaders.length === 1 ? leaders[0]!.name : null);
     const runs = log.map(({ change, ...run }, i) => {
       if (change === undefined) return run;
       const { kind, member: changed } = change;

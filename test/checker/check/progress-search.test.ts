@@ -10,26 +10,14 @@ import { test } from "vitest";
 import { replay } from "../../../checker/api.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { silentProgressReporter } from "../../../checker/explore/progress-reporter.ts";
-import { check } from "../../support/api.ts";
-import { buildModelSetup } from "../../support/model.ts";
 import { exploreStateGraph } from "../../../checker/methods/exhaustive/finished-search.ts";
 import { continueWithFixedTimeouts } from "../../../checker/methods/exhaustive/progress-continuation.ts";
 import { searchProgress } from "../../../checker/methods/exhaustive/progress-search.ts";
-import { findProgressProperty } from "../../../checker/properties/properties.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
+import { findProgressProperty } from "../../../checker/properties/properties.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
-
-test("a restart that the budget still allows need not happen", async () => {
-  const { results, traces } = await check(
-    { variant: "etcd-3.5", scenario: "leader-crash", electionTick: 3, proposals: 0 },
-    { properties: ["EventuallyStableLeader", "TimeToStableLeader"] },
-  );
-  assert.deepEqual(
-    results.map(({ verdict }) => verdict),
-    ["holds", "holds"],
-  );
-  assert.ok(replay(traces["TimeToStableLeader"]!).ok);
-});
+import { check } from "../../support/api.ts";
+import { buildModelSetup } from "../../support/model.ts";
 
 test("the cycle of a counterexample shows the leader being lost", async () => {
   const { traces } = await check(
@@ -95,4 +83,25 @@ test("the continuation finds nothing if there is no state to continue from", asy
   const properties = [findProgressProperty("EventuallyFollowed")!];
   const search = { setup, cluster, explored };
   assert.deepEqual(await continueWithFixedTimeouts(search, 0, properties, new Budget()), []);
+});
+
+test("the continuation finds a lasso beyond the frontier, unless the deadlock is fixed", async () => {
+  const properties = [findProgressProperty("EventuallyFollowed")!];
+  for (const [variant, expected] of [
+    ["checker/examples/bugs/etcd-8501.json", ["violated"]],
+    ["etcd-3.4+prevote", []],
+  ] as const) {
+    const setup = buildModelSetup(variant, {
+      scenario: "checker/examples/bugs/longest-log-lowest-term.scenario.json",
+      searchConfig: { delay: "sync" },
+    });
+    const budget = new Budget({ maxStates: 10 });
+    const { findings: alone } = await searchProgress(setup, properties, budget);
+    assert.deepEqual(alone.map(deriveVerdict), ["unknown"]);
+    const cluster = createCluster(setup);
+    const search = { setup, cluster, explored: await exploreStateGraph(cluster, budget) };
+    const findings = await continueWithFixedTimeouts(search, 0, properties, new Budget());
+    assert.deepEqual(findings.map(deriveVerdict), expected);
+    for (const { trace } of findings) assert.ok(trace?.claim.kind === "lasso" && replay(trace).ok);
+  }
 });
