@@ -59,7 +59,8 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     const { status, stdout, stderr } = await runAndSignal(signal, out);
     // A violation takes precedence over an unknown verdict.
     assert.deepEqual([status, stderr], [1, ""]);
-    assert.match(stdout, /the search was\s+interrupted/);
+    // The signal may arrive during any method, or between two questions.
+    assert.match(stdout, /in etcd-3\.1\.4\+prevote:[^.]*was\s+(interrupted|stopped)/);
     assertValidTraces(out);
   });
 }

@@ -42,10 +42,12 @@ async function listStatements(logs: readonly string[]): Promise<string> {
 }
 
 if (process.env["UPDATE"] === "1") {
-  const texts = [];
-  for (const { given, logs } of cases)
-    texts.push(`# ${given}----\n${await listStatements(logs)}\n`);
-  writeFileSync(file, texts.join("\n"));
+  test("rewrites the expected statements", async () => {
+    const texts = [];
+    for (const { given, logs } of cases)
+      texts.push(`# ${given}----\n${await listStatements(logs)}\n`);
+    writeFileSync(file, texts.join("\n"));
+  });
 } else {
   for (const { title, expected, logs } of cases)
     test(title, async () => assert.equal(await listStatements(logs), expected));
