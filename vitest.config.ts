@@ -73,6 +73,8 @@ export default defineConfig({
           name: "slow",
           provide: { suite: "slow" },
           include: [slowFiles, ...sizedFiles],
+          // The caches of earlier files would make every garbage collection slow.
+          isolate: true,
         },
       },
       {
