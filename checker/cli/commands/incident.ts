@@ -97,7 +97,8 @@ export async function runIncidentCommand(
   // Other commands need no log parser, so these modules are loaded on demand.
   const { parseMemberAlias } = await import("../../../traces/logs/ingest/members.ts");
   const { readHistoryFromFiles } = await import("../../../traces/logs/ingest/read-files.ts");
-  const { checkIncident, describeIncident } = await import("../../histories/incident/incident.ts");
+  const { checkIncident, describeIncident, mayHaveTable } =
+    await import("../../histories/incident/incident.ts");
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const sources = paths.length > 0 ? paths : [readDefaultLog()];
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
@@ -109,7 +110,8 @@ export async function runIncidentCommand(
       exitCode: known.findings.violations.length > 0 ? 1 : 3,
     }));
   setPartial(described);
-  if (options.format === "text") out(formatLogFindings(buildIncidentReport(described, null)));
+  if (options.format === "text")
+    out(formatLogFindings(buildIncidentReport(described, null), mayHaveTable(described)));
   const budget = startSearches(defaultMaxSeconds);
   const analysis = await runOnTwoThreads(budget, (runners, quietBudget) =>
     checkIncident(described, options, runners, quietBudget, setPartial),
