@@ -1,9 +1,11 @@
 /** The entry point of the thread on which main.ts runs the command. */
 
-import { tellSupervisor } from "./output/supervisor.ts";
+import { workerData } from "node:worker_threads";
+
+import { tellSupervisor, type SupervisorData } from "./output/supervisor.ts";
 import { runCli } from "./program.ts";
 
-const exitCode = await runCli(process.argv.slice(2), {
+const exitCode = await runCli((workerData as SupervisorData).argv, {
   out: (text) => tellSupervisor({ kind: "out", text }),
   err: (text) => tellSupervisor({ kind: "err", text }),
 });

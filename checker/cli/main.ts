@@ -27,8 +27,11 @@ const repeatedSignalWindowMs = 500;
 const terminationTimeoutMs = 3000;
 
 function superviseCommand(argv: string[]): void {
-  const workerData: SupervisorData = { interruptFlag: new Int32Array(new SharedArrayBuffer(4)) };
-  const worker = startWorker("cli/command-worker", { argv, workerData, stdin: argv.includes("-") });
+  const workerData: SupervisorData = {
+    argv,
+    interruptFlag: new Int32Array(new SharedArrayBuffer(4)),
+  };
+  const worker = startWorker("cli/command-worker", { workerData, stdin: argv.includes("-") });
   if (worker.stdin !== null) process.stdin.pipe(worker.stdin);
   const statusLine = createStatusLine();
   let partial: PartialReport = { text: "", exitCode: 3 };

@@ -68,12 +68,12 @@ export function formatNarrowerCommand(report: CheckReport, given: CheckArguments
     ...(names.length > 0 && { property: names }),
     ...(seconds !== defaultMaxSeconds && { maxSeconds: seconds }),
   };
+  const isInterrupted = stops.every((stop) => stop === "interrupted");
+  const purpose = isInterrupted ? "To run it again:" : "To continue with higher limits:";
   const args = [variant, ...toCliArguments(options)];
   return [
     "",
-    isNarrower
-      ? "With shorter logs, the check is more likely to finish:"
-      : "To continue with higher limits:",
+    isNarrower ? "With shorter logs, the check is more likely to finish:" : purpose,
     `  ${formatCommandHint(`check ${args.map(quoteForShell).join(" ")}`)}`,
   ];
 }

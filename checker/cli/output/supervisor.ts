@@ -11,6 +11,7 @@ import type { Budget } from "../../explore/budget.ts";
 import { silentProgressReporter, type ProgressReporter } from "../../explore/progress-reporter.ts";
 
 export interface SupervisorData {
+  readonly argv: readonly string[];
   /** A shared flag, which is set to 1 on Ctrl-C. A loop can read it without yielding. */
   readonly interruptFlag: Int32Array;
 }

@@ -92,3 +92,10 @@ test("an edit takes effect in the next command, and a stack trace names its sour
   assert.equal(status, 2);
   assert.match(stderr, new RegExp(`model/raft/timers\\.ts:${index + 2}:`));
 });
+
+test("npm run dev runs the command line from its sources", () => {
+  const args = ["run", "-s", "dev", "--", "list", "variants"];
+  const { status, stdout } = spawnSync("npm", args, { cwd: repositoryRoot, encoding: "utf8" });
+  assert.equal(status, 0);
+  assert.match(stdout, /etcd-3\.1\.4/);
+});
