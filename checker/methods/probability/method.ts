@@ -15,7 +15,7 @@ import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import { selectProperties, type Finding, type Method, type MethodSearch } from "../method.ts";
 import { computeLatencyRange, copyRun, Simulator, type Run } from "./simulator.ts";
 import { isRarelyReached, minBatches, summarizeBatches, type Sample } from "./statistics.ts";
-import { RandomSource } from "../random-source.ts";
+import { Dice } from "../dice.ts";
 
 /** The larger number serves to tighten the upper bound of a chance that is too small to measure. */
 const [usualBatches, maxBatches] = [20, 40];
@@ -44,7 +44,7 @@ export const recoverySimulation: Method<RecoveryTimeProperty, "latency"> = {
     const simulator = new Simulator(
       setup,
       computeLatencyRange(latencyMs),
-      new RandomSource(seed).drawFraction,
+      new Dice(seed).drawFraction,
     );
     const durationsMs = properties.flatMap(({ atLeastMs }) => atLeastMs ?? []);
     const { batches, size, stopReason } = await sampleBatches(

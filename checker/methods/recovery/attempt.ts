@@ -12,7 +12,7 @@ import {
   recoveryGoals,
   type RecoveryGoal,
 } from "../../properties/recovery.ts";
-import type { Dice } from "../sampling/dice.ts";
+import type { Dice } from "../dice.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../sampling/runner.ts";
 
 /** How long a cluster may take for all goals, in election timeouts. */

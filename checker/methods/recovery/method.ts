@@ -27,7 +27,7 @@ import {
 } from "../../variants/step-call.ts";
 import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import { selectProperties, type Method, type MethodOutcome, type Question } from "../method.ts";
-import { Dice } from "../sampling/dice.ts";
+import { Dice } from "../dice.ts";
 import { generateExecutions } from "../sampling/random.ts";
 import { ScheduleRunner, type ScheduleAction, type ScheduleStart } from "../sampling/runner.ts";
 import { shrinkSchedule } from "../sampling/shrink.ts";

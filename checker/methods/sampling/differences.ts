@@ -12,7 +12,7 @@ import type { NodeState } from "../../../model/raft/node.ts";
 import { findFirstLogConflict } from "../../properties/invariants.ts";
 import type { StepFunctionCall } from "../../variants/step-call.ts";
 import { listDifferences } from "../../variants/differences.ts";
-import type { Dice } from "./dice.ts";
+import type { Dice } from "../dice.ts";
 import { isRare, type Nemesis } from "./random.ts";
 
 /** Returns the last index up to which the logs of two members agree. */

@@ -21,7 +21,7 @@ import {
   type StepFunctionCall,
   type VariantSteps,
 } from "../../variants/step-call.ts";
-import { Dice } from "./dice.ts";
+import { Dice } from "../dice.ts";
 import { findMostCommitted, lacksCommittedEntry, SavedDifferences } from "./differences.ts";
 import { drawLength, isRare, isVote, Nemesis } from "./random.ts";
 import { ScheduleRunner } from "./runner.ts";

@@ -19,7 +19,7 @@ import { votersOf } from "../../../model/raft/membership.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
 import { quorumSize, type NodeState, type RaftLog } from "../../../model/raft/node.ts";
 import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
-import { Dice } from "./dice.ts";
+import { Dice } from "../dice.ts";
 import { ScheduleRunner, type Execution, type ScheduleAction } from "./runner.ts";
 import { drawStart, type SamplingOptions } from "./starts.ts";
 

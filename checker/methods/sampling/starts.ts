@@ -9,7 +9,7 @@ import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { VersionRules } from "../../../model/raft/rules.ts";
 import { listTermConstants } from "../../variants/load.ts";
 import type { Sampling } from "../method.ts";
-import type { Dice } from "./dice.ts";
+import type { Dice } from "../dice.ts";
 import type { ScheduleStart } from "./runner.ts";
 
 /** The executions to sample, and the seed that selects the sample. */

@@ -9,7 +9,7 @@ import type { Trace } from "../../../../traces/format/documents.ts";
 import type { Budget, SearchStopReason } from "../../../explore/budget.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
-import { Dice } from "../../sampling/dice.ts";
+import { Dice } from "../../dice.ts";
 import { generateExecutions } from "../../sampling/random.ts";
 import { listNotableTerms, type SamplingOptions } from "../../sampling/starts.ts";
 import { ScheduleRunner } from "../../sampling/runner.ts";

@@ -23,7 +23,7 @@ import {
 } from "../../../../model/reductions/relabel.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
-import type { Dice } from "../../sampling/dice.ts";
+import type { Dice } from "../../dice.ts";
 import { observeNode, unreadSharedState } from "../../sampling/runner.ts";
 import { addCoverage, recordCoverage, runWithoutCoverage } from "../../../variants/coverage.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "../../../variants/step-call.ts";

@@ -20,7 +20,7 @@ import { readRecordedClusterRuns } from "../../../support/recorded-clusters.ts";
 import { selectBySuite } from "../../../support/suite.ts";
 import { validateAgainstVariant, readLogHistoryOrThrow } from "../helpers.ts";
 import { generateRandomClusterLogs } from "./random-history.ts";
-import { RandomSource } from "../../../../checker/methods/random-source.ts";
+import { Dice } from "../../../../checker/methods/dice.ts";
 import { maxMissingLines } from "../../../../checker/histories/conformance/match-member.ts";
 
 type Transform = (raft: readonly RaftLogLine[], random: () => number) => readonly RaftLogLine[];
@@ -35,7 +35,7 @@ const transforms: Readonly<Record<string, Transform>> = {
 };
 
 const transformLogs = (history: LogHistory, transform: Transform, seed: number): LogHistory => {
-  const random = new RandomSource(seed).drawFraction;
+  const random = new Dice(seed).drawFraction;
   const members = history.members.map((member): MemberHistory => ({
     ...member,
     raft: transform(member.raft, random),

@@ -12,7 +12,7 @@ import { formatRaftEventAsLogLine, parseRaftLine } from "../../../../traces/form
 import type { LogHistory, RaftLogLine } from "../../../../traces/logs/history/history.ts";
 import { getVariantByName } from "../helpers.ts";
 import { createMutantStep } from "../../../support/mutants.ts";
-import { RandomSource } from "../../../../checker/methods/random-source.ts";
+import { Dice } from "../../../../checker/methods/dice.ts";
 
 const ids = ["a1", "b2", "c3", "d4", "e5"];
 const electionTick = 5;
@@ -40,7 +40,7 @@ export function generateRandomClusterLogs(
   seed: number,
   steps: number,
 ): LogHistory {
-  const random = new RandomSource(seed).drawFraction;
+  const random = new Dice(seed).drawFraction;
   const cluster = createCluster(variant, 3);
   for (const [processIndex, id] of ids.slice(0, 3).entries()) {
     const emptyState = "peers: [], term: 0, commit: 0, applied: 0, lastindex: 0, lastterm: 0";
@@ -60,7 +60,7 @@ export function generateMembershipChangeLogs(
   seed: number,
   steps: number,
 ): LogHistory {
-  const random = new RandomSource(seed).drawFraction;
+  const random = new Dice(seed).drawFraction;
   const cluster = createCluster(variant, 5);
   const restart: NodeInput = { kind: "restart", advance: 0, draws: "open" };
   for (const processIndex of cluster.nodes.keys())

@@ -5,7 +5,7 @@ import { simulateBatch } from "../../../../checker/methods/probability/method.ts
 import { Simulator, type LatencyRange } from "../../../../checker/methods/probability/simulator.ts";
 import { summarizeBatches } from "../../../../checker/methods/probability/statistics.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
-import { RandomSource } from "../../../../checker/methods/random-source.ts";
+import { Dice } from "../../../../checker/methods/dice.ts";
 
 interface SampleOptions {
   /** The number of runs before splitting. They are divided into ten batches. */
@@ -20,7 +20,7 @@ export async function simulateRecovery(
   setup: ModelSetup,
   { runs, latency = [0, 0], atLeastMs = 0, seed = 1 }: SampleOptions,
 ): Promise<ReturnType<typeof summarizeBatches>> {
-  const simulator = new Simulator(setup, latency, new RandomSource(seed).drawFraction);
+  const simulator = new Simulator(setup, latency, new Dice(seed).drawFraction);
   const batches = [];
   while (batches.length < 10)
     batches.push(await simulateBatch(simulator, runs / 10, atLeastMs, new Budget()));

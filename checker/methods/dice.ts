@@ -1,18 +1,23 @@
-/** Makes pseudorandom choices that depend only on a seed (Marsaglia's xorshift, 2003). */
+import { uniformFloat32 } from "pure-rand/distribution/uniformFloat32";
+import { uniformInt } from "pure-rand/distribution/uniformInt";
+import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
+
+/** Makes pseudorandom choices that depend only on a 32-bit seed. */
 export class Dice {
-  #state: number;
+  readonly #generator;
 
   constructor(seed: number) {
-    // The multiplication separates neighboring seeds. The state must not be 0.
-    this.#state = Math.imul(seed + 1, 0x9e3779b9) || 1;
+    this.#generator = xoroshiro128plus(seed);
+    // Without the jump, neighboring seeds would begin with similar numbers.
+    this.#generator.jump();
   }
+
+  /** Returns a number in [0, 1). */
+  readonly drawFraction = (): number => uniformFloat32(this.#generator);
 
   /** Returns an integer from 0 to `count - 1`. */
   roll(count: number): number {
-    this.#state ^= this.#state << 13;
-    this.#state ^= this.#state >>> 17;
-    this.#state ^= this.#state << 5;
-    return (this.#state >>> 1) % count;
+    return uniformInt(this.#generator, 0, count - 1);
   }
 
   happens(percent: number): boolean {
