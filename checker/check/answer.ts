@@ -181,6 +181,11 @@ export const holdsEntirely = ({ properties }: Question, runs: readonly MethodRun
     return best !== undefined && deriveVerdict(best.finding) === "holds";
   });
 
+/** Tests whether an answer has a violation that counts, whatever the other answers are. */
+export const failsCheck = (question: Question, runs: readonly MethodRun[]): boolean =>
+  !(question.isEverydayFault ?? question.isBaseline) &&
+  runs.some(({ findings }) => findings.some(({ violation }) => violation !== null));
+
 /**
  * Tests whether the protocol is unsafe, whatever the scenario. Its state space may then be infinite,
  * so further searches might never end.

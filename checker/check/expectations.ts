@@ -1,4 +1,4 @@
-/** Compares verdicts with `--expect`, and derives the exit code. */
+/** Compares verdicts with `--expect`. */
 
 import type { PropertyResult, Verdict } from "../../traces/format/documents.ts";
 import { findInvariant } from "../properties/properties.ts";
@@ -42,8 +42,9 @@ export function parseExpectedVerdicts(
 }
 
 /**
- * Adds `expected` to each result that has an expectation. An optional result gets it only if no
- * other result about its property can meet it.
+ * Adds `expected` to the results that have an expectation. If a property has the expected verdict
+ * in one scope, it may hold in the others. An optional result gets it only if no other result about
+ * its property can meet it.
  */
 export function attachExpectedVerdicts<T extends PropertyResult>(
   results: readonly T[],
@@ -51,13 +52,14 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
 ): T[] {
   return results.map((result) => {
     const expected = expectations.get(result.property);
-    const isCovered = results.some(
+    const required = results.filter(
       ({ variant, property, optional }) =>
         variant === result.variant && property === result.property && !optional,
     );
-    return expected === undefined || (result.optional && isCovered)
-      ? result
-      : { ...result, expected };
+    if (expected === undefined || (result.optional && required.length > 0)) return result;
+    const isMetElsewhere =
+      result.verdict !== expected && required.some(({ verdict }) => verdict === expected);
+    return isMetElsewhere && result.verdict === "holds" ? result : { ...result, expected };
   });
 }
 
@@ -84,21 +86,6 @@ const isVacuousOnAnyNetwork = ({ verdict, method }: Pick<PropertyResult, "verdic
 export const isSafetyResult = ({ property }: PropertyResult): boolean =>
   findInvariant(property)?.kind === "safety";
 
-/**
- * Returns the verdict of a conjunction of properties. It is vacuous if all of them are, or if one
- * is vacuous on any network.
- */
-export function combineVerdicts(
-  results: readonly Pick<PropertyResult, "verdict" | "method">[],
-): Verdict {
-  const worst = (["violated", "unknown", "holds"] as const).find((candidate) =>
-    results.some(({ verdict }) => verdict === candidate),
-  );
-  return worst === "holds" && results.some(isVacuousOnAnyNetwork)
-    ? "vacuous"
-    : (worst ?? "vacuous");
-}
-
 /** Returns whether a verdict neither verifies nor refutes its property. */
 export const isInconclusiveVerdict = (verdict: Verdict): boolean =>
   verdict === "unknown" || verdict === "vacuous";
@@ -107,7 +94,7 @@ export const isInconclusiveVerdict = (verdict: Verdict): boolean =>
  * Returns the results that make a check fail: those without their expected verdict, and all results
  * of a variant for which every property is vacuous and none has an explicit expectation.
  */
-export function listUnexpectedResults(results: readonly PropertyResult[]): PropertyResult[] {
+export function listUnexpectedResults<T extends PropertyResult>(results: readonly T[]): T[] {
   const hasChecked = (variant: string): boolean =>
     results.some(
       (result) =>
@@ -118,16 +105,6 @@ export function listUnexpectedResults(results: readonly PropertyResult[]): Prope
   return results.filter(
     (result) => !hasExpectedVerdict(result) || !(result.optional ?? hasChecked(result.variant)),
   );
-}
-
-/**
- * Returns the exit code of a check. It is 0 if no result is unexpected, 1 if an unexpected verdict
- * is "holds" or "violated", and 3 if all unexpected verdicts are inconclusive.
- */
-export function computeCheckExitCode(results: readonly PropertyResult[]): 0 | 1 | 3 {
-  const unexpected = listUnexpectedResults(results);
-  if (unexpected.length === 0) return 0;
-  return unexpected.every(({ verdict }) => isInconclusiveVerdict(verdict)) ? 3 : 1;
 }
 
 /** Summarizes verdicts, such as "2 violated, 10 hold". */

@@ -14,6 +14,18 @@ import { createMessage, type MessageType } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import { createCluster } from "../../model/reductions/compose.ts";
 import { withoutStateSpaceReductions } from "../methods/exhaustive/reductions.ts";
+import { assumesFairTimeouts } from "../../model/cluster/collisions.ts";
+import type { Question } from "../methods/method.ts";
+import { dependsOnFairTimeouts, withPremises } from "../properties/properties.ts";
+
+/** Lists what the properties of a question assume to be fair. */
+export function listFairness({ setup, properties: asked }: Question): ("delivery" | "timeouts")[] {
+  const properties = withPremises(asked);
+  if (!properties.some(({ kind }) => kind === "progress" || kind === "eventually")) return [];
+  const hasFairTimeouts =
+    assumesFairTimeouts(setup.searchConfig.network) && properties.some(dependsOnFairTimeouts);
+  return hasFairTimeouts ? ["delivery", "timeouts"] : ["delivery"];
+}
 
 /** A member that does not campaign within this many base election timeouts is taken never to. */
 const maxBaseTimeouts = 8;

@@ -25,9 +25,19 @@ export const validateSearchLimits = createOptionsValidator(
 /** The time limit of a check, unless the user sets one. */
 export const defaultMaxSeconds = 60;
 
-/** etcd's library gets more time, because its default check needs most of a minute. */
-export const getDefaultMaxSeconds = (questions: readonly Question[]): number =>
-  (questions.some(({ setup }) => isLibraryVariant(setup.variant)) ? 3 : 1) * defaultMaxSeconds;
+/**
+ * Returns the time limit of a check, unless the user sets one. There is none if states bound every
+ * search of a scenario, so that the verdict is the same on a busy machine.
+ */
+export function getDefaultMaxSeconds(questions: readonly Question[]): number {
+  const searches = questions.filter(({ scope }) => scope.kind === "scenario");
+  if (searches.length > 0 && searches.every(({ maxStates }) => maxStates !== undefined))
+    return Infinity;
+  // A step of etcd's library takes several times as long as one of the model.
+  return (
+    (questions.some(({ setup }) => isLibraryVariant(setup.variant)) ? 3 : 1) * defaultMaxSeconds
+  );
+}
 
 /**
  * Starts the budget of a command or a job, with the default time limit and the memory limits of

@@ -37,6 +37,7 @@ export function findUncheckedCode(
   answers: readonly (readonly MethodRun[])[],
 ): UncheckedCode | null {
   const complete = answers
+    .filter((_, i) => !(questions[i]!.isEverydayFault ?? questions[i]!.isBaseline))
     .flat()
     .filter(({ findings }) =>
       findings.some(({ violation, gaps }) => !violation && gaps.length === 0),

@@ -64,6 +64,14 @@ export interface Question<Asked extends Property = Property, Kind = Scope["kind"
   readonly collisions?: number;
   /** The `scopeName` of an earlier question. If all of that one holds, this one is left out. */
   readonly unlessHoldsIn?: string;
+  /** Whether this question is left out if an earlier one has made the check fail. */
+  readonly unlessFailed?: boolean;
+  /** The state limit of each search, unless the user sets one. */
+  readonly maxStates?: number;
+  /** Marks a scenario in which a variant need only do as well as its base. */
+  readonly isEverydayFault?: true;
+  /** Marks the repetition, for the variant's base, of the earlier question with this `scopeName`. */
+  readonly isBaseline?: true;
 }
 
 /** A way to decide properties. */

@@ -84,6 +84,8 @@ export interface RaftVariant {
   readonly name: string;
   readonly description: string;
   readonly rules: VersionRules;
+  /** For a user's variant, the name of the built-in one that it changes. */
+  readonly base?: string;
 }
 
 const variant = (name: string, description: string, rules: VersionRules): RaftVariant => ({

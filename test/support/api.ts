@@ -3,8 +3,11 @@
  * not depend on the speed of the machine. A test can still pass a limit of its own.
  */
 
+import assert from "node:assert/strict";
+
 import * as api from "../../checker/api.ts";
 import type { Question } from "../../checker/methods/method.ts";
+import { exitCodes, summarizeCheck } from "../../checker/check/summary.ts";
 
 /** A time limit that no test reaches, in seconds. */
 const unreachedSeconds = 3600;
@@ -21,3 +24,14 @@ export const scaleSamples = (questions: readonly Question[], factor: number): Qu
     ...question,
     scope: "effort" in scope ? { ...scope, effort: factor * scope.effort } : scope,
   }));
+
+/** Returns the exit code of a check with these results. */
+export const computeCheckExitCode = (results: readonly api.PropertyResult[]): number =>
+  exitCodes[summarizeCheck({ results, checks: [] }).verdict];
+
+/** Returns the verdict of some results, taken together. */
+export function combineVerdicts(results: readonly api.PropertyResult[]): api.Verdict {
+  const required = results.map(({ optional, ...result }) => result);
+  assert.ok(required.length > 0);
+  return summarizeCheck({ results: required, checks: [] }).culprit?.verdict ?? "holds";
+}

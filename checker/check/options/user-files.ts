@@ -118,6 +118,7 @@ function buildVariant(text: string, where: string): RaftVariant {
     name,
     description: description ?? `${extended}, changed by ${where}.`,
     rules: { ...known.rules, ...rules },
+    base: extended,
   };
 }
 

@@ -5,7 +5,7 @@ import { availableParallelism } from "node:os";
 import type { Command } from "commander";
 import { range } from "es-toolkit";
 
-import type { CheckReport } from "../../../traces/format/documents.ts";
+import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import {
   modelOptionSchemas,
@@ -14,11 +14,7 @@ import {
   type SearchLimitOptions,
 } from "../../../traces/format/options.ts";
 import { check, buildUnstartedResult, type QuestionRunner } from "../../check/check.ts";
-import {
-  attachExpectedVerdicts,
-  computeCheckExitCode,
-  parseExpectedVerdicts,
-} from "../../check/expectations.ts";
+import { parseExpectedVerdicts } from "../../check/expectations.ts";
 import { getDefaultMaxSeconds, validateSearchLimits } from "../../check/limits.ts";
 import type { Question } from "../../methods/method.ts";
 import { answerQuestion } from "../../check/answer.ts";
@@ -39,10 +35,11 @@ import {
 import { formatCheckReport } from "../output/check-report.ts";
 import { formatGithubAnnotations } from "../output/github.ts";
 import { formatJunitReport } from "../output/junit.ts";
-import { formatNarrowerCommand } from "../output/narrower-command.ts";
+import { formatNextCommand } from "../output/next-command.ts";
 import { TraceFileSaver } from "../output/trace-files.ts";
 import { setPartialReport, startCommandClock, type PartialReport } from "../output/supervisor.ts";
 import type { Budget } from "../../explore/budget.ts";
+import { exitCodes } from "../../check/summary.ts";
 
 interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
   readonly property: readonly string[];
@@ -108,6 +105,11 @@ async function runCheckCommand(
   }
   validateSearchLimits(pickDefined(options, ["maxStates", "maxSeconds"]));
   const startSearches = startCommandClock(options);
+  if (options.format === "text")
+    setPartialReport(() => ({
+      text: "UNKNOWN  the check was stopped before its first search.",
+      exitCode: 3,
+    }));
   const properties = loadProperties(options.property);
   const modelOptions = pickDefined(
     options,
@@ -121,14 +123,15 @@ async function runCheckCommand(
   const startMs = performance.now();
   const files = new TraceFileSaver(options.out);
   function buildReport(finished: readonly CheckResult[]): PartialReport {
-    const combined = buildCheckReport(finished);
     const report: CheckReport = {
-      ...combined,
-      results: attachExpectedVerdicts(combined.results, expectations),
+      ...buildCheckReport(finished, expectations),
       ...(files.directory !== null && { traceDirectory: files.directory }),
       run: { elapsedMs: Math.round(performance.now() - startMs) },
     };
-    const traces = finished.flatMap((result) => Object.values(result.traces));
+    const findTrace = ({ variant, property, depth }: PropertyResult) =>
+      depth === undefined
+        ? undefined
+        : finished.find(({ results }) => results[0]!.variant === variant)!.traces[property];
     const given = { variants, checks, modelOptions, ...options };
     const formatters = {
       json: () => serializeQuorateDocument(report).trimEnd(),
@@ -136,18 +139,22 @@ async function runCheckCommand(
       github: () => formatGithubAnnotations(report),
       text: () =>
         [
-          ...formatCheckReport(report, traces, options.verbose),
-          ...formatNarrowerCommand(report, given),
+          ...formatCheckReport(report, findTrace, options.verbose),
+          ...formatNextCommand(report, given),
         ].join("\n"),
     };
-    return { text: formatters[options.format](), exitCode: computeCheckExitCode(report.results) };
+    return { text: formatters[options.format](), exitCode: exitCodes[report.verdict] };
   }
 
   const known = checks.map(buildUnstartedResult);
   setPartialReport(() => buildReport(known));
   const budget = startSearches(getDefaultMaxSeconds(checks.flat()));
   const outcomes = await checkVariants(checks, options, budget, async (i, share, runners) => {
-    const result = await check(checks[i]!, share, runners, (partial) =>
+    // A violation that is expected does not make the check fail.
+    const questions = checks[i]!.map((each) =>
+      expectations.size > 0 ? { ...each, unlessFailed: false } : each,
+    );
+    const result = await check(questions, share, runners, (partial) =>
       setPartialReport(() => {
         known[i] = files.saveWithPages(partial);
         return buildReport(known);

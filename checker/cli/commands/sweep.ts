@@ -6,14 +6,13 @@
 import { availableParallelism } from "node:os";
 
 import { Option, type Command } from "commander";
-import { partition, sumBy, uniq, without } from "es-toolkit";
+import { groupBy, intersection, sumBy, uniq } from "es-toolkit";
 
-import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
+import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import type { SweepReport, SweepCell } from "../../../traces/format/sweep.ts";
 import { formatChance, formatEstimate } from "../../../traces/render/estimate.ts";
-import { formatCountWithNoun } from "../../../traces/util/format.ts";
-import { combineVerdicts, computeCheckExitCode, isSafetyResult } from "../../check/expectations.ts";
+import { formatCountWithNoun, wrapText } from "../../../traces/util/format.ts";
 import { resolveVariant } from "../../check/options/setup.ts";
 import { createThreadPoolExecutor, type JobOutcome } from "../sweep/executor.ts";
 import { readSweepPlan } from "../sweep/plan.ts";
@@ -26,9 +25,11 @@ import {
   createIntegerParser,
   type CommandContext,
 } from "./options.ts";
-import { formatFields, listAssumptions } from "../output/bounds.ts";
+import { nameBriefly } from "../output/bounds.ts";
 import { createInterruptSignal, createProgressReporter } from "../output/supervisor.ts";
 import { formatCsvTable, formatTerminalTable, type TextTable } from "../output/table.ts";
+import { exitCodes, summarizeCheck } from "../../check/summary.ts";
+import { describeRow } from "../output/check-report.ts";
 
 interface SweepCommandOptions {
   readonly jobs?: number;
@@ -110,24 +111,20 @@ async function runSweepCommand(
   if (options.jobs !== undefined && options.queue !== undefined)
     throw new UsageError("--jobs has no effect with a queue. Give it to each worker instead.");
   const { found: report, hasUsageError } = await runSweepJobs(path, options);
-  const table = buildSweepTable(report);
   const formatters = {
     json: () => serializeQuorateDocument(report).trimEnd(),
-    csv: () => formatCsvTable(table),
+    csv: () => formatCsvTable(buildSweepTable(report, true)),
     text: () =>
       [
-        ...formatTerminalTable(table),
+        ...formatTerminalTable(buildSweepTable(report, false)),
         "",
         ...formatSweepBounds(report),
-        "",
         ...formatFooter(report),
       ].join("\n"),
   };
   out(formatters[options.format]());
   if (hasUsageError) return 2;
-  const codes = report.cells.map(({ result }) =>
-    result === null ? 3 : computeCheckExitCode(result.results),
-  );
+  const codes = report.cells.map(({ result }) => (result === null ? 3 : exitCodes[result.verdict]));
   return [1, 3].find((code) => codes.some((found) => found === code)) ?? 0;
 }
 
@@ -195,68 +192,67 @@ function formatFooter({ cells, run = {} }: SweepReport): readonly string[] {
 
 /**
  * Lists the parameters whose values differ between the cells of a sweep. A cell is one combination
- * of parameter values.
+ * of parameter values. The properties are left out, because each has a column of its own.
  */
 function listVariedParameters({ cells }: SweepReport): (keyof SweepCell["parameters"])[] {
   const names = uniq(
     cells.flatMap(({ parameters }) => Object.keys(parameters)),
   ) as (keyof SweepCell["parameters"])[];
-  return names.filter((name) => new Set(cells.map(({ parameters }) => parameters[name])).size > 1);
+  return names.filter(
+    (name) =>
+      name !== "property" && new Set(cells.map(({ parameters }) => parameters[name])).size > 1,
+  );
 }
 
-/**
- * Formats the networks, bounds and faults of the cells. Each cell is labeled with the values of the
- * parameters that vary.
- */
-function formatSweepBounds(report: SweepReport): string[] {
-  const varied = listVariedParameters(report);
-  const entries = report.cells.flatMap(({ parameters, result }) => {
-    const label = varied.flatMap((name) => parameters[name] ?? []).join("/");
-    return (result?.checks ?? []).map((summary) => ({
-      label,
-      isAnyNetwork: summary.maxEntries !== undefined,
-      fields: listAssumptions(summary),
-    }));
+/** Formats, for each scope, the bounds that its rows share. The others follow from the parameters. */
+function formatSweepBounds({ cells }: SweepReport): string[] {
+  const checks = cells
+    .flatMap(({ result }) => result?.checks ?? [])
+    .filter(({ kind }) => kind !== "everydayFault");
+  const groups = groupBy(
+    checks,
+    (check) => `${check.kind === "latency" ? "Simulation of" : "Bounds of"} ${nameBriefly(check)}`,
+  );
+  return Object.entries(groups).flatMap(([title, group]) => {
+    const shared = group
+      .map(({ assumptions }) => assumptions.summary.split("; "))
+      .reduce(intersection);
+    return wrapText(`${title}: ${shared.join("; ")}`, "", "  ");
   });
-  const [anyNetwork, scenarios] = partition(entries, ({ isAnyNetwork }) => isAnyNetwork);
-  return Object.entries({ "Safety on any network": anyNetwork, Scenarios: scenarios }).flatMap(
-    ([title, group]) => (group.length === 0 ? [] : [title, ...formatFields(group)]),
-  );
 }
 
-type Measurements = Readonly<Record<string, string>>;
-
-/** Builds a table with the parameters and the result of each job. */
-function buildSweepTable(report: SweepReport): TextTable {
-  const { cells } = report;
-  const measurements = cells.map(({ result, error }): Measurements =>
-    result === null
-      ? { states: error === undefined ? "not run" : "failed" }
-      : listMeasurements(result),
-  );
+/** Builds a table with one row for each combination of the parameters. */
+function buildSweepTable(report: SweepReport, hasStates: boolean): TextTable {
   const varied = listVariedParameters(report);
-  const measures = [...without(uniq(measurements.flatMap(Object.keys)), "states"), "states"];
+  const listValues = ({ parameters }: SweepCell) =>
+    varied.map((name) => String(parameters[name] ?? ""));
+  const groups = Object.values(groupBy(report.cells, (cell) => JSON.stringify(listValues(cell))));
+  const measurements = groups.map((cells) => new Map(cells.flatMap(listMeasurements)));
+  const measures = uniq(measurements.flatMap((row) => [...row.keys()]));
   return {
-    head: [...varied, ...measures],
-    rows: cells.map(({ parameters }, i) => [
-      ...varied.map((name) => String(parameters[name] ?? "")),
-      ...measures.map((name) => measurements[i]?.[name] ?? ""),
+    head: [...varied, ...measures, ...(hasStates ? ["states"] : [])],
+    rows: groups.map((cells, i) => [
+      ...listValues(cells[0]!),
+      ...measures.map((name) => measurements[i]!.get(name) ?? ""),
+      ...(hasStates ? [String(countStates(cells))] : []),
     ]),
   };
 }
 
-function listMeasurements({ results, checks, explorations }: CheckReport): Measurements {
-  const required = results.filter(({ optional }) => !optional);
-  const [safety, others] = partition(required, isSafetyResult);
-  const states = sumBy(explorations, (search) => search.states);
-  const isStopped =
-    checks.some(({ complete }) => !complete) &&
-    explorations.some(({ stopReason }) => stopReason !== null);
-  return {
-    ...(safety.length > 0 && { safety: combineVerdicts(safety) }),
-    ...Object.fromEntries(others.flatMap(listResultCells)),
-    states: isStopped ? `${states} (incomplete)` : String(states),
-  };
+/** Counts the states of the searches. A sample has steps instead. */
+const countStates = (cells: readonly SweepCell[]): number =>
+  sumBy(
+    cells.flatMap(({ result }) => result?.explorations ?? []),
+    ({ executions, states }) => (executions === undefined ? states : 0),
+  );
+
+function listMeasurements({ result, error }: SweepCell): [string, string][] {
+  if (result === null) return [["job", error === undefined ? "not run" : "failed"]];
+  return summarizeCheck(result).variants[0]!.rows.flatMap((row) =>
+    row.topic === "property" && !row.evidence[0]!.optional
+      ? listResultCells(row.evidence[0]!)
+      : [[row.topic === "safety" ? "safety" : row.title, describeRow(row, false)[0]!.verdict]],
+  );
 }
 
 /** Returns the title and text of each column of a result. A value replaces "holds" or "estimated". */

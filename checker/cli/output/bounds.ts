@@ -17,26 +17,16 @@ export interface LabeledFields {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-/** Returns a few lines for each scope. Variants are named only if their bounds differ. */
-export function summarizeScopeBounds({ checks, results }: CheckReport): string[] {
-  // Nothing is claimed about a scope whose optional proof did not succeed.
-  const claims = results.filter(({ optional, basis }) => !optional || basis?.kind !== "proof");
-  const relevant = checks.filter(({ variant, scope }) =>
-    claims.some((claim) => claim.variant === variant && claim.scope === scope),
-  );
-  return Object.entries(groupBy(relevant, ({ scope }) => scope)).flatMap(([scope, summaries]) => {
-    const groups = Object.entries(
-      groupBy(summaries, ({ assumptions, notes }) =>
-        [`${assumptions.summary}.`, ...notes].join(" "),
-      ),
-    );
-    return groups.flatMap(([text, group]) => {
-      const variants =
-        groups.length === 1 ? "" : ` in ${group.map(({ variant }) => variant).join(", ")}`;
-      return wrapText(`Scope "${scope}"${variants}: ${text}`, "", "  ");
-    });
-  });
+/** Names a scope in a word or two. Its summary gives the rest. */
+export function nameBriefly({ kind, scenarioSettings }: CheckConfigurationSummary): string {
+  if (kind === "anyNetwork") return "any network";
+  if (kind === "anyState") return "any state";
+  return kind === "sample" ? "random steps" : scenarioSettings.name;
 }
+
+/** Returns the distinct bounds of some scopes. */
+export const formatBriefBounds = (checks: readonly CheckConfigurationSummary[]): string[] =>
+  uniq(checks.map((check) => `${nameBriefly(check)}: ${check.assumptions.summary}`));
 
 /**
  * Returns one paragraph for each scope of a report.

@@ -1,252 +1,271 @@
 /**
- * Formats the text report of `quorate check`: the table of verdicts with their reasons, then the
- * counterexamples, then the bounds of each scope.
+ * Formats the text report of `quorate check`: the answer, a row for each question, one
+ * counterexample, and the bounds.
  */
 
 import { join } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 
-import { groupBy, pick, uniq, uniqBy } from "es-toolkit";
+import { chunk, compact, uniq, uniqBy } from "es-toolkit";
 
 import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/documents.ts";
+import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import {
-  formatCountWithNoun,
+  formatList,
   formatWithThousandsSeparators,
   wrapText,
 } from "../../../traces/util/format.ts";
-import { formatCounterexample } from "../../../traces/render/counterexample.ts";
-import { combineVerdicts, hasExpectedVerdict, isSafetyResult } from "../../check/expectations.ts";
-import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
-import { findProgressProperty, safetyProperties } from "../../properties/properties.ts";
-import { formatScopeBounds, summarizeScopeBounds } from "./bounds.ts";
-import { formatRecoveryDistribution, summarizeRecoveryTime } from "./recovery-time.ts";
-import { formatTerminalTable } from "./table.ts";
+import { groupToMap } from "../../../traces/util/group.ts";
+import {
+  summarizeCheck,
+  type CheckSummary,
+  type ScopedResult,
+  type SummaryRow,
+  type VariantSummary,
+} from "../../check/summary.ts";
+import { formatBriefBounds, formatScopeBounds } from "./bounds.ts";
+import { explainCulprit, explainVerdict } from "./headline.ts";
+import { formatRecoveryDistribution } from "./recovery-time.ts";
+import { describeEvidence, describeVerdict, listQualifications } from "./result-text.ts";
+import { colorVerdict, formatTerminalTable } from "./table.ts";
+
+type FindTrace = (result: PropertyResult) => Trace | undefined;
 
 /**
  * Returns the lines of the report.
  *
- * @param traces - The traces of the results. Only counterexamples are printed.
- * @param isVerbose - Whether to list every invariant, counterexample and assumption, and the
- *   statistics of each search.
+ * @param isVerbose - Whether to list every result, counterexample, assumption and search.
  */
 export function formatCheckReport(
   report: CheckReport,
-  traces: readonly Trace[],
+  findTrace: FindTrace,
   isVerbose: boolean,
 ): string[] {
-  const { results } = report;
-  const variants = uniq(results.map(({ variant }) => variant));
-  const rows = isVerbose ? results : collapseSafety(results);
+  const summary = summarizeCheck(report);
+  const answer = `${summary.verdict.toUpperCase()}  `;
   const paragraphs = [
-    tabulateVerdicts(rows, variants),
-    formatReasons(rows, variants.length > 1),
-    ...variants.map((variant) => formatRecoveryTimes(variant, results)),
-    ...selectCounterexamples(results, traces, isVerbose).map((trace) => [
-      ...(variants.length > 1 ? [`In ${trace.variant}:`] : []),
+    wrapText(explainVerdict(summary), answer, " ".repeat(answer.length)),
+    ...(isVerbose ? formatDetails : formatSummary)(summary, report, findTrace),
+  ];
+  const lines = paragraphs.flatMap((each) => (each.length > 0 ? ["", ...each] : [])).slice(1);
+  const isCrowded = !isVerbose && summary.verdict === "pass" && lines.length > maxLinesOfPass;
+  return isCrowded ? compact(lines) : lines;
+}
+
+/** A longer report of a pass gives up its blank lines, but no caveat. */
+const maxLinesOfPass = 16;
+
+function formatSummary(
+  { variants, culprit, verdict }: CheckSummary,
+  report: CheckReport,
+  findTrace: FindTrace,
+) {
+  const isComparison = variants.length > 1;
+  const rows = variants.flatMap((variant) => variant.rows);
+  const shown = rows.flatMap(selectShown);
+  const trace = culprit?.verdict === "violated" ? findTrace(culprit) : undefined;
+  const notes = listNotes(rows, culprit).map(
+    (note) => `${isComparison ? `${note.variant}: ` : ""}${note.text}`,
+  );
+  if (verdict === "pass" && shown.some(({ check }) => check?.kind === "sample"))
+    notes.push("a sample can miss a bug; --effort N takes N times the usual steps");
+  // The size of a sample is in its row, and a counterexample needs no bounds on any network.
+  const bounded = shown.filter(
+    ({ check, verdict }) =>
+      check?.kind !== "sample" && (check?.kind !== "anyNetwork" || verdict === "holds"),
+  );
+  return [
+    isComparison ? tabulateComparison(variants) : tabulateRows(rows),
+    ...variants.map(({ name }) => formatRecoveryTimes(name, report.results, false)),
+    isComparison && culprit ? wrapText(`${explainCulprit(culprit)}.`, "", "  ") : [],
+    trace ? formatCounterexample(trace) : [],
+    [
+      ...formatFooter("Basis", isComparison ? listBases(variants) : []),
+      ...formatFooter("Bounds", formatBriefBounds(compact(bounded.map(({ check }) => check)))),
+      ...formatFooter("Note", uniq(notes)),
+      ...formatTracePaths(culprit?.trace ? [culprit] : shown, report),
+    ],
+  ];
+}
+
+const formatFooter = (title: string, entries: readonly string[]): string[] =>
+  entries.flatMap((text, i) => wrapText(text, (i === 0 ? title : "").padEnd(8), " ".repeat(10)));
+
+/** Tests whether a row has everyday faults, of which none is worse than in the base or undecided. */
+const isNoWorse = ({ topic, results }: SummaryRow): boolean =>
+  topic === "everydayFaults" &&
+  results.every(({ verdict, optional }) => optional ?? verdict === "holds");
+
+const selectShown = (row: SummaryRow): readonly ScopedResult[] =>
+  isNoWorse(row) ? [] : row.evidence;
+
+/** Returns the verdict and the explanation of each line of a row. */
+export function describeRow(
+  row: SummaryRow,
+  hasSize: boolean,
+): { verdict: string; basis: string }[] {
+  if (isNoWorse(row)) {
+    const count = (results: readonly ScopedResult[]) =>
+      uniqBy(results, ({ scope }) => scope).length;
+    const [all, open] = [count(row.results), count(row.results.filter(isUndecided))];
+    const searches = open === 0 ? all : `${all - open} of ${all}`;
+    return [{ verdict: "no worse", basis: `than the base in ${searches} searches of 3 members` }];
+  }
+  return row.evidence.map((result) => {
+    const isNamed = row.topic !== "property" && (result.verdict === "violated" || result.expected);
+    const qualifications = listQualifications(result);
+    const evidence = `${isNamed ? `${result.property}, ` : ""}${describeEvidence(result, hasSize && qualifications.length === 0)}`;
+    return {
+      verdict: describeVerdict(result),
+      basis: [evidence, ...qualifications].join("; "),
+    };
+  });
+}
+
+const isUndecided = ({ verdict, base }: ScopedResult): boolean =>
+  verdict === "unknown" || (verdict === "violated" && base?.verdict === "unknown");
+
+function tabulateRows(rows: readonly SummaryRow[]): string[] {
+  const lines = rows.flatMap((row) =>
+    describeRow(row, true).map((line, i) => ({ ...line, title: i === 0 ? row.title : "" })),
+  );
+  const titleWidth = Math.max(...lines.map(({ title }) => title.length));
+  const verdictWidth = Math.max(...lines.map(({ verdict }) => verdict.length));
+  return lines.flatMap(({ title, verdict, basis }) => {
+    const prefix = `  ${title.padEnd(titleWidth)}  ${verdict.padEnd(verdictWidth)}  `;
+    const [first, ...rest] = wrapText(basis, prefix, " ".repeat(Math.min(prefix.length, 44)));
+    return [first!.replace(`  ${verdict}`, `  ${colorVerdict(verdict)}`).trimEnd(), ...rest];
+  });
+}
+
+/** Formats one column per variant, in as many tables as 80 columns require. */
+function tabulateComparison(
+  variants: readonly VariantSummary[],
+  columns = variants.length,
+): string[] {
+  const titles = uniq(variants.flatMap(({ rows }) => rows.map(({ title }) => title)));
+  const formatCell = ({ rows }: VariantSummary, title: string): string => {
+    const row = rows.find((candidate) => candidate.title === title);
+    return row === undefined ? "-" : describeRow(row, false)[0]!.verdict;
+  };
+  const lines = chunk(variants, columns).flatMap((group) => [
+    "",
+    ...formatTerminalTable({
+      head: ["", ...group.map(({ name }) => name)],
+      rows: titles.map((title) => [`  ${title}`, ...group.map((each) => formatCell(each, title))]),
+    }),
+  ]);
+  const fits = columns === 1 || lines.every((line) => stripVTControlCharacters(line).length <= 80);
+  return fits ? lines.slice(1) : tabulateComparison(variants, columns - 1);
+}
+
+/** Says what the cells of a comparison rest on, apart from those with a counterexample. */
+function listBases(variants: readonly VariantSummary[]): string[] {
+  const cells = variants.flatMap(({ name, rows }) =>
+    rows
+      .filter((row) => selectShown(row)[0]?.verdict !== "violated")
+      .map((row) => ({ name, title: row.title, basis: describeRow(row, false)[0]!.basis })),
+  );
+  const nameCell = ({ name, title, basis }: (typeof cells)[number]): string =>
+    cells.some((other) => other.title === title && other.basis !== basis)
+      ? `${title} of ${name}`
+      : title;
+  return [...groupToMap(cells, ({ basis }) => basis)].map(
+    ([basis, group]) => `${uniq(group.map(nameCell)).join(", ")}: ${basis}`,
+  );
+}
+
+/** Lists the caveats of the rows. */
+function listNotes(rows: readonly SummaryRow[], culprit: ScopedResult | undefined) {
+  return rows.flatMap((row) => {
+    const { variant, scope, verdict } = row.evidence[0]!;
+    const texts = selectShown(row).flatMap((result) => {
+      const { reason, notes = [], check } = result;
+      if (result.verdict !== "unknown") return [...notes, ...(check?.notes ?? [])];
+      const isExplained = result.optional
+        ? check?.kind !== "scenario"
+        : reason === culprit?.reason || !result.basis?.states;
+      return isExplained ? [] : [`${row.title}: ${reason}`];
+    });
+    const vacuous = row.results.filter(
+      (each) => each.scope === scope && each.verdict === "vacuous",
+    );
+    if (verdict === "holds" && vacuous.length > 0)
+      texts.push(`no state exercises ${formatList(vacuous.map(({ property }) => property))}`);
+    for (const open of isNoWorse(row) ? row.results.filter(isUndecided) : [])
+      texts.push(`too many states to decide if ${open.scope}`);
+    return texts.map((text) => ({ variant, text }));
+  });
+}
+
+function formatDetails({ variants }: CheckSummary, report: CheckReport, findTrace: FindTrace) {
+  const violated = report.results.filter(({ verdict }) => verdict === "violated");
+  return [
+    ...variants.flatMap(({ name, results }) => [
+      formatTerminalTable({
+        head: ["Property", "Scope", name, "Method"],
+        rows: results.map((result) => [
+          result.property,
+          result.scope,
+          [describeVerdict(result), ...listQualifications(result)].join("; "),
+          describeMethod(result),
+        ]),
+      }),
+      formatReasons(results),
+      formatRecoveryTimes(name, results, true),
+    ]),
+    ...uniq(compact(violated.map(findTrace))).map((trace) => [
+      `Counterexample for ${trace.claim.property} in ${trace.variant}: ${trace.steps.length} steps`,
       ...formatCounterexample(trace),
     ]),
-    ...(isVerbose ? formatScopeBounds(report, true) : [summarizeScopeBounds(report)]),
-    formatSavedTracePaths(report),
+    ...formatScopeBounds(report, true),
+    formatTracePaths(report.results, report),
   ];
-  return paragraphs
-    .filter((lines) => lines.length > 0)
-    .flatMap((lines) => ["", ...lines])
-    .slice(1);
 }
 
-const safetyRowName = `Safety (${safetyProperties.length} invariants)`;
-
-/**
- * Replaces the results of the safety invariants with one result per variant and scope, unless only
- * some of the invariants were requested. A violated or unexpected verdict is named in its reason.
- */
-function collapseSafety(results: readonly PropertyResult[]): readonly PropertyResult[] {
-  const requested = uniq(results.filter(isSafetyResult).map(({ property }) => property));
-  if (requested.length < safetyProperties.length) return results;
-  return results.flatMap((result) => {
-    if (!isSafetyResult(result)) return [result];
-    const { variant, scope } = result;
-    const group = results.filter(
-      (other) => isSafetyResult(other) && other.variant === variant && other.scope === scope,
-    );
-    if (result !== group[0]) return [];
-    const verdict = combineVerdicts(group);
-    const notes = group.some((member) => member.verdict === "holds")
-      ? describeVacuousInvariants(group)
-      : [];
-    for (const member of group) {
-      const isNamed = member.verdict === "violated" || member.expected !== undefined;
-      if (!isNamed && member.verdict !== verdict) continue;
-      const name = `${member.property} ${member.verdict === "holds" ? "holds" : `is ${member.verdict}`}`;
-      if (isNamed)
-        notes.push([name + describeExpectation(member), member.reason ?? []].flat().join(": "));
-      else if (member.reason !== undefined) notes.push(member.reason);
-      notes.push(...(member.notes ?? []));
-    }
-    const representative = group.find((member) => member.verdict === verdict) ?? result;
-    const common = pick(representative, ["variant", "scope", "basis", "optional"]);
-    return [{ ...common, property: safetyRowName, verdict, notes: uniq(notes) }];
-  });
+/** Says how a verdict was reached, such as "exhaustive search, 1,204 states". */
+function describeMethod({ basis, verdict }: PropertyResult): string {
+  if (basis === undefined) return "-";
+  const { kind, states, executions, differingSteps, isPartial, missesChange } = basis;
+  const size = `${formatWithThousandsSeparators(states)} ${executions === undefined ? "states" : "steps"}`;
+  const text = {
+    proof: verdict === "unknown" ? "proof attempt" : "proof",
+    sample: `sample, ${size}`,
+    exhaustive: `exhaustive search, ${isPartial ? "stopped at " : ""}${size}`,
+  }[kind];
+  if (differingSteps !== undefined)
+    return `${text}, ${formatWithThousandsSeparators(differingSteps)} differed`;
+  return missesChange ? `${text}, no step differed` : text;
 }
 
-function describeVacuousInvariants(results: readonly PropertyResult[]): string[] {
-  const names = results
-    .filter(({ verdict }) => verdict === "vacuous")
-    .map(({ property }) => property);
-  return names.length === 0
-    ? []
-    : [`vacuous, because no state exercises them: ${names.join(", ")}`];
-}
-
-/** Formats one row per property and scope, with one column per variant. */
-function tabulateVerdicts(
-  results: readonly PropertyResult[],
-  variants: readonly string[],
-): string[] {
-  const rows = Object.values(
-    groupBy(results, ({ property, scope }) => `${scope}: ${property}`),
-  ).map((row) => {
-    const cells = variants.map((variant) => row.find((result) => result.variant === variant));
-    return [
-      row[0]!.property,
-      row[0]!.scope,
-      ...cells.map((result) => (result === undefined ? "not checked" : formatVerdictCell(result))),
-      describeMethods(cells),
-    ];
-  });
-  return formatTerminalTable({ head: ["Property", "Scope", ...variants, "Method"], rows });
-}
-
-/**
- * Says how the verdicts of a row were reached, in the order of its columns: for example,
- * "exhaustive search, 1,204 and 96 states" or "proof | exhaustive search, 96 states".
- */
-function describeMethods(cells: readonly (PropertyResult | undefined)[]): string {
-  const names = cells.map(nameMethod);
-  if (uniq(names).length > 1) return cells.map((cell) => describeMethods([cell])).join(" | ");
-  const bases = cells.flatMap((cell) => cell?.basis ?? []);
-  if (bases[0] === undefined || bases[0].kind === "proof") return names[0]!;
-  const format = (field: "states" | "differingSteps"): string =>
-    bases
-      .flatMap((basis) => basis[field] ?? [])
-      .map(formatWithThousandsSeparators)
-      .join(" and ");
-  const unit = bases[0].executions === undefined ? "state" : "step";
-  const differing = format("differingSteps") && `, ${format("differingSteps")} differed`;
-  return `${names[0]} ${format("states")} ${unit}${bases.at(-1)!.states === 1 ? "" : "s"}${differing}`;
-}
-
-function nameMethod(result: PropertyResult | undefined): string {
-  switch (result?.basis?.kind) {
-    case undefined:
-      return "-";
-    case "sample":
-      return "sample,";
-    case "proof":
-      return result.verdict === "unknown" ? "proof attempt" : "proof";
-    case "exhaustive":
-      return result.basis.isPartial ? "exhaustive search, stopped at" : "exhaustive search,";
-  }
-}
-
-/** Formats a verdict with its worst case, such as "holds, at most 1". */
-function formatVerdictCell(result: PropertyResult): string {
-  const { property, verdict, worst, atLeast, upperBound, withCollisions, recovery } = result;
-  if (result.basis === undefined) return `not checked${describeExpectation(result)}`;
-  if (result.optional)
-    return (
-      (result.basis.kind === "sample" ? "no violation found" : "not proved") +
-      describeExpectation(result)
-    );
-  if (verdict === "estimated")
-    return summarizeRecoveryTime(recovery!) + describeExpectation(result);
-  const { expectation, max = Infinity } = findProgressProperty(property) ?? {};
-  const isTime = expectation === "boundedTime";
-  // A number within the limit is not the violation, which is the lack of a stable leader.
-  if (verdict === "violated" && typeof worst === "number" && worst <= max)
-    return `violated, no stable leader${describeExpectation(result)}`;
-  const format = (count: number): string =>
-    isTime ? formatCountWithNoun(count, "tick") : String(count);
-  const parts: string[] = [verdict];
-  if (worst === "unbounded") parts.push(worst);
-  else if (worst !== undefined)
-    parts.push(`${verdict === "holds" ? "at most" : "up to"} ${format(worst)}`);
-  else if (upperBound !== undefined) parts.push(`upper bound ${format(upperBound)}`);
-  else if (atLeast !== undefined) parts.push(`at least ${format(atLeast)}`);
-  if (withCollisions !== undefined) {
-    parts.push(`${parts.pop()} with no collision`);
-    parts.push(...withCollisions.map((count, i) => `${count} with ${i + 1}`));
-  }
-  return parts.join(", ") + describeExpectation(result);
-}
-
-function describeExpectation(result: PropertyResult): string {
-  if (result.expected === undefined) return "";
-  return hasExpectedVerdict(result) ? " (as expected)" : ` (expected: ${result.expected})`;
-}
-
-/** Lists the reasons and notes of the results. Rows with the same text share an entry. */
-function formatReasons(results: readonly PropertyResult[], namesVariant: boolean): string[] {
-  const entries = results.flatMap((result) => {
-    const { variant, scope, property, worst, reason, notes = [] } = result;
-    const hasSeveralScopes = results.some(
-      (other) => other.property === property && other.scope !== scope,
-    );
-    const title = property === safetyRowName ? "Safety" : property;
-    const row = hasSeveralScopes ? `${title} (${scope})` : title;
-    // The cell of an exact worst case already gives the reason, unless that is a livelock.
-    const isInCell = worst !== undefined && reason !== eventuallyStableLeader.violation;
-    const texts = reason === undefined || isInCell ? notes : [reason, ...notes];
-    return texts.map((text) => ({ variant, row, text }));
-  });
-  const groups = groupBy(entries, ({ variant, text }) => `${variant}: ${text}`);
-  return Object.values(groups).flatMap((group) => {
-    const { variant, text } = group[0]!;
-    const rows = group.map(({ row }) => row).join(", ");
-    const subject = namesVariant ? `${rows} in ${variant}` : rows;
-    return wrapText(`${subject}: ${text.replace(/\.?$/, ".")}`, "", "  ");
-  });
+/** Lists the reasons and notes of the results. Those with the same text and scope share an entry. */
+function formatReasons(results: readonly PropertyResult[]): string[] {
+  const entries = results.flatMap(({ scope, property, reason, notes = [] }) =>
+    compact([reason, ...notes]).map((text) => ({ property, text: `(${scope}): ${text}` })),
+  );
+  return [...groupToMap(entries, ({ text }) => text)].flatMap(([text, group]) =>
+    wrapText(
+      `${group.map(({ property }) => property).join(", ")} ${text.replace(/\.?$/, ".")}`,
+      "",
+      "  ",
+    ),
+  );
 }
 
 /** Formats the one distribution that all `RecoveryTime` results of a variant share. */
-function formatRecoveryTimes(variant: string, results: readonly PropertyResult[]): string[] {
+function formatRecoveryTimes(
+  variant: string,
+  results: readonly PropertyResult[],
+  hasHistogram: boolean,
+): string[] {
   const all = results.flatMap((result) => (result.variant === variant && result.recovery) || []);
   if (all[0] === undefined) return [];
   const atLeast = all.flatMap((recovery) => recovery.atLeast);
-  return formatRecoveryDistribution(variant, { ...all[0], atLeast });
+  return formatRecoveryDistribution(variant, { ...all[0], atLeast }, hasHistogram);
 }
 
-/**
- * Returns the traces of the violated properties. Unless `isVerbose` is set, only the shortest of
- * each kind (finite counterexample, lasso or worst case) is returned, because traces of the same
- * kind usually show the same bug.
- */
-function selectCounterexamples(
-  results: readonly PropertyResult[],
-  traces: readonly Trace[],
-  isVerbose: boolean,
-): Trace[] {
-  // A property that presupposes a stable leader shares the trace and the reason of a livelock.
-  const counterexamples = uniq(traces).filter((trace) =>
-    results.some(
-      ({ variant, property, verdict, reason }) =>
-        verdict === "violated" &&
-        variant === trace.variant &&
-        (property === trace.claim.property || reason === trace.reason),
-    ),
-  );
-  if (isVerbose) return counterexamples;
-  return uniqBy(
-    counterexamples.toSorted((a, b) => a.steps.length - b.steps.length),
-    ({ claim }) => claim.kind,
-  );
-}
-
-/**
- * Lists the paths of the saved traces, one per line. Paths are never wrapped, so that they remain
- * clickable in a terminal.
- */
-function formatSavedTracePaths({ results, traceDirectory }: CheckReport): string[] {
-  if (traceDirectory === undefined) return [];
-  const names = uniq(results.flatMap(({ trace, html }) => [html ?? [], trace ?? []].flat()));
-  return names.map((name, i) => `${i === 0 ? "Traces:" : "       "} ${join(traceDirectory, name)}`);
+/** Lists the files of some results. Paths are never wrapped, so that they remain clickable. */
+function formatTracePaths(results: readonly PropertyResult[], { traceDirectory }: CheckReport) {
+  const names = uniq(compact(results.flatMap(({ trace, html }) => [html, trace])));
+  return names.map((name, i) => (i === 0 ? "Trace" : "").padEnd(8) + join(traceDirectory!, name));
 }

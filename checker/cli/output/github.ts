@@ -7,19 +7,25 @@ import {
   summarizeVerdicts,
   isInconclusiveVerdict,
 } from "../../check/expectations.ts";
+import { summarizeCheck } from "../../check/summary.ts";
+import { explainVerdict } from "./headline.ts";
 
 /**
  * Returns an error annotation for each unexpected verdict, or a warning if the verdict is unknown
  * or vacuous, and a warning at each statement that never ran. These are followed by a notice
- * with the totals and the bounds.
+ * with the answer, the totals and the bounds.
  */
 export function formatGithubAnnotations(report: CheckReport): string {
   const { results } = report;
   const unexpected = listUnexpectedResults(results);
   const totals = `Properties: ${summarizeVerdicts(results)}. Unexpected verdicts: ${unexpected.length}.`;
-  const notice = [totals, ...formatScopeBounds(report).map((lines) => lines.join("\n"))].join(
-    "\n\n",
-  );
+  const summary = summarizeCheck(report);
+  const answer = `${summary.verdict.toUpperCase()}  ${explainVerdict(summary)}`;
+  const notice = [
+    answer,
+    totals,
+    ...formatScopeBounds(report).map((lines) => lines.join("\n")),
+  ].join("\n\n");
   return [
     ...unexpected.map(formatAnnotation),
     ...report.checks

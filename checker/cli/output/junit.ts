@@ -24,7 +24,7 @@ export function formatJunitReport(report: CheckReport): string {
 function formatTestCase(result: PropertyResult, isExpected: boolean): readonly string[] {
   const { variant, scope, property, verdict, reason } = result;
   const start = `    <testcase classname="${escapeXml(`${variant}.${scope}`)}" name="${escapeXml(property)}"`;
-  const isUndecided = verdict === "unknown" && result.expected === undefined;
+  const isUndecided = result.optional === true && result.expected === undefined;
   if (isExpected && (verdict === "vacuous" || verdict === "estimated" || isUndecided)) {
     const estimate = result.recovery ? `: ${summarizeRecoveryTime(result.recovery)}` : "";
     const why = escapeXml(isUndecided ? reason! : verdict + estimate);

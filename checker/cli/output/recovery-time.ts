@@ -18,10 +18,11 @@ export function summarizeRecoveryTime({ atLeast, meanMs, p99Ms }: RecoveryTimeEs
     : `${formatChance(tail.chance)} take ${tail.ms / 1000} s or more`;
 }
 
-/** Formats a histogram and the statistics. */
+/** Formats the statistics, and on request a histogram. */
 export function formatRecoveryDistribution(
   variant: string,
   estimate: RecoveryTimeEstimate,
+  hasHistogram: boolean,
 ): string[] {
   const { distribution, meanMs, medianMs, p90Ms, p99Ms, campaigns, stepDowns } = estimate;
   if (distribution.length === 0) return [];
@@ -35,7 +36,7 @@ export function formatRecoveryDistribution(
     sentences.push(`Chance of ${ms / 1000} s or more: ${formatChance(chance)}`);
   return [
     `Estimated recovery time of ${variant}`,
-    ...formatHistogram(estimate),
+    ...(hasHistogram ? formatHistogram(estimate) : []),
     ...sentences.flatMap((sentence) => wrapText(`${sentence}.`, "", "  ")),
   ];
 }

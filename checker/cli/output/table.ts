@@ -26,9 +26,9 @@ export function formatTerminalTable(table: TextTable): string[] {
   ];
 }
 
-function colorVerdict(cell: string): string {
+export function colorVerdict(cell: string): string {
   if (/^(violated|unbounded|failed)\b/.test(cell)) return terminalColors.red(cell);
-  if (/^holds\b/.test(cell)) return terminalColors.green(cell);
+  if (/^(holds|at most)\b/.test(cell)) return terminalColors.green(cell);
   return /^(unknown|vacuous)\b/.test(cell) ? terminalColors.yellow(cell) : cell;
 }
 

@@ -4,7 +4,7 @@ import type { CheckReport } from "../../../traces/format/documents.ts";
 import { buildCheckReport } from "../../check/results.ts";
 import { UsageError } from "../../usage-error.ts";
 import { check } from "../../check/check.ts";
-import { startBudget } from "../../check/limits.ts";
+import { getDefaultMaxSeconds, startBudget } from "../../check/limits.ts";
 import { restoreQuestion, type CheckJob } from "../../check/threads/job.ts";
 import type { SweepJob } from "./plan.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
@@ -33,8 +33,12 @@ export async function runSweepJob(
   signal: AbortSignal,
 ): Promise<JobOutcome> {
   try {
-    const budget = startBudget(limits).with({ isInterrupted: () => signal.aborted });
-    const result = await check(questions.map(restoreQuestion), budget, [pool.answer]);
+    const restored = questions.map(restoreQuestion);
+    const { maxSeconds = getDefaultMaxSeconds(restored) } = limits;
+    const budget = startBudget({ ...limits, maxSeconds }).with({
+      isInterrupted: () => signal.aborted,
+    });
+    const result = await check(restored, budget, [pool.answer]);
     return { result: buildCheckReport([result]) };
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);

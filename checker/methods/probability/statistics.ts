@@ -45,6 +45,7 @@ export function summarizeBatches(
     medianMs: estimateQuantile(batches, sorted, 0.5),
     p90Ms: estimateQuantile(batches, sorted, 0.9),
     p99Ms: estimateQuantile(batches, sorted, 0.99),
+    p999Ms: estimateQuantile(batches, sorted, 0.999),
     campaigns: estimateIfRecovered("campaigns"),
     stepDowns: estimateIfRecovered("stepDowns"),
     atLeast: durationsMs.map((ms) => ({ ms, chance: estimateChance(batches, ms) })),

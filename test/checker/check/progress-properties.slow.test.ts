@@ -5,9 +5,8 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { replay, type UserProperty } from "../../../checker/api.ts";
-import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
-import { check } from "../../support/api.ts";
+import { check, computeCheckExitCode } from "../../support/api.ts";
 import {
   defineEventually,
   healthy,

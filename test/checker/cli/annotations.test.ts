@@ -42,6 +42,7 @@ test("annotates unexpected verdicts and escapes workflow commands", () => {
   const report: CheckReport = {
     format: "quorate-report",
     version: 2,
+    verdict: "fail",
     checks: [],
     explorations: [],
     results: [

@@ -5,14 +5,12 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { check as checkQuestions } from "../../../checker/check/check.ts";
-import {
-  attachExpectedVerdicts,
-  computeCheckExitCode,
-} from "../../../checker/check/expectations.ts";
+import { attachExpectedVerdicts } from "../../../checker/check/expectations.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
 import { checkSmall, writeModule } from "./coverage.support.ts";
+import { computeCheckExitCode } from "../../support/api.ts";
 
 test("a check is vacuous if the module changed only its own state and its log", async () => {
   const file = writeModule("return { ...r, node: { ...r.node, own: { ran: true } }, events: [] };");

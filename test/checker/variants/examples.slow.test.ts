@@ -5,7 +5,8 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
-import { combineVerdicts, isSafetyResult } from "../../../checker/check/expectations.ts";
+import { isSafetyResult } from "../../../checker/check/expectations.ts";
+import { combineVerdicts } from "../../support/api.ts";
 
 const oneDown = resolveExampleVariantPath("one-down.json");
 const twoEqual = resolveExampleVariantPath("two-equal.json");

@@ -10,7 +10,6 @@ import { test } from "vitest";
 import { replay } from "../../../checker/api.ts";
 import { describeAssumptions } from "../../../checker/check/assumptions.ts";
 import { check } from "../../../checker/check/check.ts";
-import { computeCheckExitCode } from "../../../checker/check/expectations.ts";
 import type { Question } from "../../../checker/methods/method.ts";
 import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
 import { randomSearch } from "../../../checker/methods/sampling/method.ts";
@@ -20,6 +19,7 @@ import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
+import { computeCheckExitCode } from "../../support/api.ts";
 
 const findCase = (path: string): string => fileURLToPath(new URL(`cases/${path}`, import.meta.url));
 

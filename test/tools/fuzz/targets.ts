@@ -262,7 +262,7 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
   );
   const plain = {
     exit: 0,
-    out: escapeControlCharacters(formatCheckReport(report, [], false).join("\n")),
+    out: escapeControlCharacters(formatCheckReport(report, () => undefined, false).join("\n")),
     error: "",
   };
   return xml ?? findCliOutcomeProblem(plain, [0], "terminal");

@@ -38,6 +38,7 @@ const recovery: fc.Arbitrary<RecoveryTimeEstimate> = fc.record({
   medianMs: orNull(estimate),
   p90Ms: orNull(estimate),
   p99Ms: orNull(estimate),
+  p999Ms: orNull(estimate),
   campaigns: orNull(estimate),
   stepDowns: orNull(estimate),
   atLeast: fc.array(fc.record({ ms: amount, chance: estimate }), { maxLength: 2 }),
@@ -83,6 +84,7 @@ const exploration = fc.record(
 const report: fc.Arbitrary<CheckReport> = fc.record({
   format: fc.constant("quorate-report"),
   version: fc.constant(2),
+  verdict: fc.constantFrom("pass", "fail", "unknown"),
   checks: fc.constant([]),
   results: fc.array(result, { maxLength: 3 }),
   explorations: fc.array(exploration, { maxLength: 3 }),

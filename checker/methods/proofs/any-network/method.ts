@@ -48,7 +48,7 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
       );
     const { states, transitions, depth, frontier, stopReason, testedSteps } = outcome;
     const steps = formatWithThousandsSeparators(testedSteps);
-    const note = `the proof's assumptions about this code were tested on ${steps} steps, not proved`;
+    const note = `the proof's assumptions were tested on ${steps} steps, not proved`;
     const findings = properties.map((property): Finding => {
       const trace = outcome.counterexamples.get(property);
       const gaps = listGaps(property, outcome);

@@ -13,12 +13,11 @@ import {
   type ModelConfig,
   type ScenarioFile,
 } from "../../../../checker/api.ts";
-import { computeCheckExitCode } from "../../../../checker/check/expectations.ts";
 import { resolveModelOptions, resolveVariant } from "../../../../checker/check/options/setup.ts";
 import { resolveProperties } from "../../../../checker/check/options/user-files.ts";
 import { resolveQuestions } from "../../../../checker/check/questions.ts";
 import { reductionRegistry } from "../../../../model/reductions/registry.ts";
-import { check } from "../../../support/api.ts";
+import { check, computeCheckExitCode } from "../../../support/api.ts";
 import { runQuorate } from "../../cli/in-process.ts";
 import { scenarioFile, verdicts } from "./configuration.support.ts";
 

@@ -2,12 +2,12 @@
 
 import { test } from "vitest";
 
-import { combineVerdicts, isSafetyResult } from "../../../../checker/check/expectations.ts";
+import { isSafetyResult } from "../../../../checker/check/expectations.ts";
 import { etcdVariants } from "../../../../model/cluster/variants.ts";
 import { buildModel } from "../../../../checker/check/options/setup.ts";
 import { formatEstimate } from "../../../../traces/render/estimate.ts";
 import { simulateRecovery } from "../../methods/probability/simulate.support.ts";
-import { check } from "../../../support/api.ts";
+import { check, combineVerdicts } from "../../../support/api.ts";
 import { assertMatchesGolden } from "../../../traces/golden.ts";
 
 const properties = [

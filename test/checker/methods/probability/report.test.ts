@@ -41,7 +41,7 @@ test("an estimate exits with 0, bounds what it did not see, and never says that 
   const unseen = results[2]!.recovery!.atLeast[0]!.chance;
   assert.ok(unseen.value === 0 && unseen.high > 0 && unseen.high < 0.001);
 
-  const lines = formatCheckReport(parsed.value, [], false);
+  const lines = formatCheckReport(parsed.value, () => undefined, false);
   assert.match(
     lines[1]!,
     /latency 0\.5 ms, .* mean 0\.90\d? s, p99 1\.4\d? s +sample, [\d,]+ steps/,

@@ -24,7 +24,7 @@ test("shortens the logs on any network, unless the user chose their length", asy
   const safety = "--property safety --max-states 10 --max-seconds 1h";
   assert.equal(
     await suggest(`--network async ${safety}`),
-    "--network async --max-entries 1 --property safety --max-seconds 3600",
+    "--network async --property safety --max-seconds 3600 --max-entries 1",
   );
   assert.equal(
     await suggest(`--network async --max-entries 2 ${safety}`),

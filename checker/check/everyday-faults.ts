@@ -1,0 +1,48 @@
+/** The faults under which a default check requires a variant to do no worse than its base. */
+
+import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
+import type { ScenarioFile } from "../../traces/format/documents.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
+
+interface EverydayFault {
+  /** The name of the scope. It completes a sentence, as in "it can livelock if …". */
+  readonly name: string;
+  readonly options: ModelOptions;
+  readonly properties: readonly string[];
+}
+
+const names = defaultMemberIdentities(3).map(({ name }) => name);
+
+/** Returns three members with equal logs. The one that they followed has crashed, and stays down. */
+const createOutage = (name: string, down: string): ScenarioFile => ({
+  format: "quorate-scenario",
+  version: 2,
+  name,
+  description: `The leader ${down} has crashed, and stays down.`,
+  extends: "rejoin",
+  cluster: names.map((member) => ({
+    name: member,
+    term: 1,
+    log: [{ term: 1, last: 1 }],
+    commit: 1,
+    ...(member === down ? { condition: "down" } : { lead: down }),
+  })),
+});
+
+export const everydayFaults: readonly EverydayFault[] = [
+  ...names.map((name) => ({
+    name: `${name} stays down`,
+    options: { scenario: createOutage(`${name}-down`, name) },
+    properties: ["EventuallyStableLeader", "EventuallyCommitted"],
+  })),
+  {
+    name: "the leader stays down and votes split",
+    options: { scenario: createOutage("split-votes", names.at(-1)!), delay: 1 },
+    properties: ["EventuallyStableLeader"],
+  },
+  {
+    name: "a follower is cut off and returns",
+    options: { scenario: "partition" },
+    properties: ["StepDowns:0"],
+  },
+];

@@ -1,0 +1,76 @@
+/** Words the answer of a check, which begins its report. */
+
+import type { PropertyResult } from "../../../traces/format/documents.ts";
+import { formatList } from "../../../traces/util/format.ts";
+import { groupToMap } from "../../../traces/util/group.ts";
+import type { CheckSummary, ScopedResult, VariantSummary } from "../../check/summary.ts";
+import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
+import { summarizeRecoveryTime } from "./recovery-time.ts";
+import { isSafetyResult } from "../../check/expectations.ts";
+
+export const isLivelock = ({ reason }: PropertyResult): boolean =>
+  reason === eventuallyStableLeader.violation;
+
+/** Returns the sentences that follow PASS, FAIL or UNKNOWN. */
+export function explainVerdict({ variants, culprit }: CheckSummary): string {
+  if (variants.length === 1)
+    return `${culprit ? explainCulprit(culprit) : explainPass(variants[0]!)}.`;
+  const first = variants.filter(({ name }) => name === culprit?.variant);
+  const groups = groupToMap([...new Set([...first, ...variants])], (each) =>
+    describeOutcome(each.culprit),
+  );
+  const sentences = [...groups.values()].map(
+    (group) =>
+      `${formatList(group.map(({ name }) => name))} ${describeOutcome(group[0]!.culprit, group.length)}.`,
+  );
+  return sentences.join(" ");
+}
+
+/** Returns a predicate for `count` variants, such as "can livelock". */
+function describeOutcome(culprit: ScopedResult | undefined, count = 1): string {
+  const s = count === 1 ? "s" : "";
+  if (culprit === undefined) return count === 1 ? "passes" : "pass";
+  const { property, verdict, expected } = culprit;
+  switch (verdict) {
+    case "violated":
+      return isLivelock(culprit) ? "can livelock" : `violate${s} ${property}`;
+    case "vacuous":
+      return `never put${s} ${property} to the test`;
+    case "unknown":
+      return `leave${s} ${isSafetyResult(culprit) ? "safety" : property} undecided`;
+    default:
+      return `get${s} "${verdict}" for ${property}, but "${expected}" was expected`;
+  }
+}
+
+export function explainCulprit(culprit: ScopedResult): string {
+  const { variant, scope, check, base, reason } = culprit;
+  let text = `${variant} ${describeOutcome(culprit)}`;
+  if (check?.kind === "everydayFault") text += ` if ${scope}`;
+  if (culprit.verdict === "violated" && base?.verdict === "holds")
+    text += `, unlike ${base.variant}`;
+  if (culprit.verdict === "violated" && base?.verdict === "violated")
+    text += `, like ${base.variant}`;
+  if (isLivelock(culprit)) return `${text}: no leader becomes stable`;
+  return reason === undefined ? text : `${text}: ${reason.replace(/\.$/, "")}`;
+}
+
+function explainPass({ name, rows }: VariantSummary): string {
+  const shown = rows.flatMap(({ evidence }) => evidence);
+  const accepted = shown.find(
+    ({ expected = "holds", recovery }) => expected !== "holds" && !recovery,
+  );
+  if (accepted !== undefined) return `${name} ${describeOutcome(accepted)}, as expected`;
+  if (shown[0]?.recovery && shown.every(({ verdict }) => verdict === "estimated"))
+    return `${name} recovers in a simulation: ${summarizeRecoveryTime(shown[0].recovery)}`;
+  const finding = shown.every(({ verdict }) => verdict === "holds")
+    ? "no violation exists within the bounds"
+    : "no violation found";
+  const fixed = shown.find(
+    ({ property, verdict, base }) =>
+      property === eventuallyStableLeader.name &&
+      verdict === "holds" &&
+      base?.verdict === "violated",
+  );
+  return `${name}: ${finding}${fixed ? `, and the livelock of ${fixed.base!.variant} is gone` : ""}`;
+}

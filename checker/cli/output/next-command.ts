@@ -1,0 +1,109 @@
+/** Suggests the command that is most likely to settle a check whose answer is UNKNOWN. */
+
+import { mapValues } from "es-toolkit";
+
+import type { CheckReport } from "../../../traces/format/documents.ts";
+import {
+  toCliArguments,
+  type ModelOptions,
+  type SearchLimitOptions,
+} from "../../../traces/format/options.ts";
+import { quoteForShell } from "../../../traces/util/format.ts";
+import { defaultMaxSeconds } from "../../check/limits.ts";
+import type { Question } from "../../methods/method.ts";
+import { formatCommandHint } from "../../command-hint.ts";
+import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
+
+/** The arguments of `quorate check`, and the questions for each of its variants. */
+interface CheckArguments extends SearchLimitOptions {
+  readonly variants: readonly string[];
+  readonly checks: readonly (readonly Question[])[];
+  readonly modelOptions: ModelOptions;
+  readonly property: readonly string[];
+}
+
+interface Suggestion {
+  readonly purpose: string;
+  /** The options that differ from those given. An undefined one is left out. */
+  readonly changes: Readonly<Record<string, unknown>>;
+}
+
+/**
+ * Returns the last paragraph of the report, which has no lines unless the answer is UNKNOWN. The
+ * options that the user gave for the model are part of the question, so the command keeps them.
+ */
+export function formatNextCommand(report: CheckReport, given: CheckArguments): string[] {
+  const { verdict, culprit } = summarizeCheck(report);
+  if (verdict !== "unknown" || culprit === undefined) return [];
+  const i = given.checks.findIndex(([first]) => first!.setup.variant.name === culprit.variant);
+  const { purpose, changes } = suggest(culprit, report, given);
+  const options = {
+    ...given.modelOptions,
+    property: given.property.length > 0 ? given.property : undefined,
+    maxSeconds: given.maxSeconds,
+    ...changes,
+  };
+  const args = [given.variants[i]!, ...toCliArguments(options)].map(quoteForShell);
+  return ["", `${purpose}:`, `  ${formatCommandHint(`check ${args.join(" ")}`)}`];
+}
+
+function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArguments): Suggestion {
+  const { variant, scope, method, verdict, check } = culprit;
+  const { modelOptions, maxSeconds = defaultMaxSeconds } = given;
+  const search = report.explorations.findLast(
+    (run) => run.variant === variant && run.scope === scope && run.method === method,
+  );
+  const hasStopped = search?.stopReason != null;
+  if (hasStopped && check?.kind === "anyNetwork" && modelOptions.maxEntries === undefined)
+    return {
+      purpose: "With shorter logs, the check is more likely to finish",
+      changes: { maxEntries: 1 },
+    };
+  const raise = (changes: Suggestion["changes"]) => ({
+    purpose: "To continue with higher limits",
+    changes,
+  });
+  switch (search?.stopReason) {
+    case "time":
+    case "interrupted":
+      return raise({ maxSeconds: Math.max(defaultMaxSeconds, 10 * maxSeconds) });
+    case "states":
+      return raise(given.maxStates === undefined ? { maxStates: largeMaxStates } : {});
+    case "memory":
+      return {
+        purpose: "A shorter timeout needs fewer states",
+        changes: { electionTick: 3, electionTimeout: undefined },
+      };
+    default:
+  }
+  if (search?.boundHits?.["capacity"]) return raise({ capacity: 2 * check!.bounds.capacity });
+  if (search?.boundHits?.["campaigns"])
+    return raise({ maxCampaigns: 2 * (check!.bounds.maxCampaigns ?? 8) });
+  if (check?.kind === "sample")
+    return { purpose: "To take ten times as many random steps", changes: { effort: 10 } };
+  if (check?.kind === "latency")
+    return {
+      purpose: "To see whether the cluster is stuck",
+      changes: { property: "StableLeaderReachable", latency: undefined, ...withoutSampling },
+    };
+  if (check?.kind === "anyNetwork" && verdict === "unknown")
+    return {
+      purpose: "To search a scenario instead",
+      changes: {
+        scenario: "rejoin",
+        network: undefined,
+        maxEntries: undefined,
+        ...withoutSampling,
+      },
+    };
+  const defaults = mapValues({ ...modelOptions, property: null }, () => undefined);
+  return {
+    purpose: "The default check tries more kinds of faults and requests",
+    changes: defaults,
+  };
+}
+
+const withoutSampling = { seed: undefined, effort: undefined };
+
+/** A search of this size takes a few minutes. */
+const largeMaxStates = 20_000_000;

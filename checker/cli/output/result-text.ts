@@ -1,0 +1,96 @@
+/** Words one result of a check: its verdict, and what that rests on. */
+
+import { compact } from "es-toolkit";
+
+import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
+import type { PropertyResult } from "../../../traces/format/documents.ts";
+import { formatCountWithNoun, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
+import { hasExpectedVerdict } from "../../check/expectations.ts";
+import type { ScopedResult } from "../../check/summary.ts";
+import {
+  dependsOnFairTimeouts,
+  findProgressProperty,
+  findProperty,
+  presupposesStableLeader,
+} from "../../properties/properties.ts";
+import { isLivelock } from "./headline.ts";
+import { summarizeRecoveryTime } from "./recovery-time.ts";
+
+/** Returns a verdict or, where it says more, a value such as "at most 1". */
+export function describeVerdict(result: PropertyResult): string {
+  const { property, verdict, basis, worst, atLeast, upperBound, recovery } = result;
+  if (basis === undefined) return "not checked";
+  if (result.optional && verdict === "unknown" && basis.kind !== "exhaustive")
+    return basis.kind === "sample" ? "none found" : "not proved";
+  if (verdict === "estimated") return summarizeRecoveryTime(recovery!);
+  if (worst === "unbounded") return worst;
+  // A number within the limit is not the violation, which is the lack of a stable leader.
+  if (isLivelock(result)) return verdict;
+  const isTime = findProgressProperty(property)?.expectation === "boundedTime";
+  const format = (count: number) => (isTime ? formatCountWithNoun(count, "tick") : count);
+  if (atLeast !== undefined) return `${verdict}, at least ${format(atLeast)}`;
+  const bound = worst ?? upperBound;
+  if (bound === undefined) return verdict;
+  return `${verdict === "holds" ? "at most" : `${verdict}, up to`} ${format(bound)}`;
+}
+
+/**
+ * Says whether a result rests on a proof, an exhaustive search or a sample, and in which scope.
+ *
+ * @param hasSize - Whether to give the size of the search, which differs between variants.
+ */
+export function describeEvidence(result: ScopedResult, hasSize: boolean): string {
+  const { verdict, basis, check, scope, property } = result;
+  if (basis === undefined || check === undefined) return "";
+  const size = hasSize ? `${formatWithThousandsSeparators(basis.states)} ` : "";
+  const proved = verdict === "holds" ? "proved " : "";
+  const scenario = check.scenarioSettings.name;
+  switch (check.kind) {
+    case "everydayFault":
+      return `if ${scope}`;
+    case "anyState":
+      return `${proved}from any state`;
+    case "anyNetwork":
+      if (verdict === "violated") return "on an unreliable network";
+      return `${proved}on any network, for ${check.maxEntries} log ${check.maxEntries === 1 ? "entry" : "entries"}`;
+    case "sample":
+      return verdict === "violated"
+        ? "in a random execution"
+        : `in a sample of ${size}random steps`;
+    case "latency":
+      return "in a simulated sample";
+    case "scenario":
+      if (isLivelock(result) && property !== "EventuallyStableLeader") return "by a livelock";
+      if (verdict === "holds" && basis.kind === "exhaustive")
+        return `in all ${size}states of ${scenario}`;
+      return `${proved}in the scenario ${scenario}`;
+  }
+}
+
+/** Lists what qualifies a verdict: collisions of timeouts, the base's result and `--expect`. */
+export function listQualifications(result: ScopedResult): string[] {
+  const { verdict, worst, upperBound, base, expected } = result;
+  const isUnlikeBase =
+    base && base.verdict !== "unknown" && (base.verdict !== verdict || base.worst !== worst);
+  return compact([
+    upperBound !== undefined && "the worst case may be lower",
+    describeCollisions(result),
+    isUnlikeBase && `base: ${base.worst ?? base.verdict}`,
+    expected && (hasExpectedVerdict(result) ? "as expected" : `expected: ${expected}`),
+  ]);
+}
+
+/** Under fair timeouts, a worst case counts a given number of collisions, but a limit any number. */
+function describeCollisions(result: ScopedResult): string | null {
+  const { check, withCollisions } = result;
+  if (withCollisions !== undefined)
+    return [
+      "if no timeouts collide",
+      ...withCollisions.map(
+        (count, i) => `${count} with ${formatCountWithNoun(i + 1, "collision")}`,
+      ),
+    ].join(", ");
+  const property = findProperty(result.property);
+  const isLimit = property && presupposesStableLeader(property) && !dependsOnFairTimeouts(property);
+  return isLimit && check && assumesFairTimeouts(check.network) ? "timeouts may collide" : null;
+}
