@@ -91,7 +91,8 @@ function limitStates(method: Method, getMaxStates: (question: Question) => numbe
     gaps.length === 0 || (violation !== null && typeof largest !== "number");
   return {
     ...method,
-    plan: (question) => (getMaxStates(question) > 0 ? method.plan(question) : []),
+    plan: (question) =>
+      getMaxStates(question) > 0 && !question.needsOnlyVerdicts ? method.plan(question) : [],
     async run(question, budget, announce) {
       const factor = question.setup.variant.rules.module === undefined ? 1 : moduleFactor;
       const limit = Math.min(factor * getMaxStates(question), budget.limits.maxStates);

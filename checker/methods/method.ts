@@ -66,6 +66,8 @@ export interface Question<Asked extends Property = Property, Kind = Scope["kind"
   readonly unlessHoldsIn?: string;
   /** Whether this question is left out if an earlier one has made the check fail. */
   readonly unlessFailed?: boolean;
+  /** Whether no trace will be shown, so that no time is spent on finding a short one. */
+  readonly needsOnlyVerdicts?: boolean;
   /** The state limit of each search, unless the user sets one. */
   readonly maxStates?: number;
   /** Marks a scenario in which a variant need only do as well as its base. */

@@ -143,3 +143,12 @@ function listAllDraws(
 /** Returns the cache key of an input other than a message. */
 const inputKey = (input: InputWithoutTimeoutDraws): string =>
   input.kind === "tick" ? String(input.fires) : JSON.stringify(input);
+
+/** Computes the steps of built-in rules anew each time, for a caller that seldom repeats one. */
+export const createUncachedSteps = (rules: RaftRules): StepCache => ({
+  outcomes: (node, input) => {
+    const step = stepNodeUnfrozen(node, withTimeoutDraws(input, "open"), rules);
+    return [{ draws: "open", step, result: extractRaftStepEffects(node, step), probability: 1 }];
+  },
+  expiryProbability: () => null,
+});

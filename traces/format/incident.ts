@@ -129,6 +129,8 @@ const improvement = strictObject({
   /** Whether PreVote would have helped. With "doesNotPrevent", it may still shorten the outage. */
   preVote: stringEnum("helps", "doesNotPrevent", "doesNotHelp", "alreadyOn", "unknown"),
   conclusion: text,
+  /** The command that verifies that PreVote prevents the outage. */
+  command: Type.Optional(text),
   /** The heading of each column, and the variant that it shows. */
   columns: Type.Array(strictObject({ title: text, variant: text })),
   rows: Type.Array(strictObject({ label: text, cells: Type.Array(cell) })),

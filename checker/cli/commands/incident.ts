@@ -34,8 +34,13 @@ import {
   parseDurationSeconds,
   type CommandContext,
 } from "./options.ts";
-import { formatLogFindings, formatModelResults } from "../output/incident-screen.ts";
+import {
+  formatLogFindings,
+  formatModelResults,
+  listSettledLines,
+} from "../output/incident-screen.ts";
 import { setPartialReport, startCommandClock } from "../output/supervisor.ts";
+import type { IncidentReport } from "../../../traces/format/incident.ts";
 
 export interface IncidentCommandOptions extends IncidentOptions {
   readonly maxSeconds?: number;
@@ -103,51 +108,39 @@ export async function runIncidentCommand(
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
 
   const described = describeIncident(history, options);
-  const setPartial = (known: IncidentAnalysis): void =>
-    setPartialReport(() => ({
-      text: formatRemainder(known, options, null),
-      exitCode: known.findings.violations.length > 0 ? 1 : 3,
-    }));
-  setPartial(described);
+  let printedLines = 0;
+  function formatRemainder(report: IncidentReport): string {
+    if (options.format === "json") return serializeQuorateDocument(report).trimEnd();
+    return formatModelResults(report).split("\n").slice(printedLines).join("\n");
+  }
+  function showProgress(known: IncidentAnalysis): void {
+    const report = buildIncidentReport(known, null);
+    const lines = options.format === "text" ? listSettledLines(report).slice(printedLines) : [];
+    if (lines.length > 0) out(lines.join("\n"));
+    printedLines += lines.length;
+    const exitCode = report.violations.length > 0 ? 1 : 3;
+    setPartialReport(() => ({ text: formatRemainder(report), exitCode }));
+  }
+  showProgress(described);
   if (options.format === "text") out(formatLogFindings(buildIncidentReport(described, null)));
   const budget = startSearches(defaultMaxSeconds);
   const analysis = await runOnTwoThreads(budget, (runners, quietBudget) =>
-    checkIncident(described, options, runners, quietBudget, setPartial),
+    checkIncident(described, options, runners, quietBudget, showProgress),
   );
-  setPartial(analysis);
+  showProgress(analysis);
   if (budget.options.isInterrupted())
     budget.progress.print("Interrupted. The results so far follow.");
-  await saveAndPrint(analysis, options, out);
-  const { findings, analyzed, model } = analysis;
-  if (findings.violations.length > 0) return 1;
-  return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
-}
-
-/** Writes the files, and prints the results even if that fails. */
-async function saveAndPrint(
-  analysis: IncidentAnalysis,
-  options: IncidentCommandOptions,
-  out: (text: string) => void,
-): Promise<void> {
   let directory: string | null = null;
   try {
     if (options.out !== false) directory = await writeReportFiles(analysis, options.out);
   } finally {
-    const text = formatRemainder(analysis, options, directory);
+    // The results are printed even if the files cannot be written.
+    const text = formatRemainder(buildIncidentReport(analysis, directory));
     if (text !== "") out(text);
   }
-}
-
-/** Formats the part of the report that is not printed before the searches. */
-function formatRemainder(
-  analysis: IncidentAnalysis,
-  { format }: IncidentCommandOptions,
-  directory: string | null,
-): string {
-  const report = buildIncidentReport(analysis, directory);
-  return format === "json"
-    ? serializeQuorateDocument(report).trimEnd()
-    : formatModelResults(report);
+  const { findings, analyzed, model } = analysis;
+  if (findings.violations.length > 0) return 1;
+  return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
 }
 
 /** Gives `analyze` this thread to run checks on and, if there is a second core, a worker thread. */

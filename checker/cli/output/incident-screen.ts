@@ -1,5 +1,7 @@
 /** Formats the report of `quorate incident` as one screen of text. */
 
+import { takeWhile } from "es-toolkit";
+
 import type {
   ComparisonCell,
   IncidentImprovement,
@@ -53,22 +55,36 @@ export function formatLogFindings(report: IncidentReport): string {
   return lines.join("\n");
 }
 
+/** Returns the first lines of {@link formatModelResults}, which no later result can change. */
+export function listSettledLines(report: IncidentReport): string[] {
+  const { improvement } = report;
+  const rows = takeWhile(improvement?.rows ?? [], ({ cells }) =>
+    cells.every(({ status }) => status !== "unknown"),
+  );
+  const table = rows.length === 0 ? [] : ["", ...formatTable({ ...improvement!, rows })];
+  return [...formatReproduction(report), ...table];
+}
+
+const formatReproduction = ({ reproduction, warnings }: IncidentReport): string[] =>
+  reproduction === null ? [] : [...(warnings.length > 0 ? [""] : []), ...wrap(reproduction)];
+
 /** Formats the rest of the screen: the reproduction, the checks, the notes and the files. */
 export function formatModelResults(report: IncidentReport): string {
-  const { reproduction, improvement, notes } = report;
+  const { improvement, notes } = report;
   const blocks: (readonly string[])[] = [];
   if (improvement !== undefined && improvement.rows.length > 0)
     blocks.push([...formatTable(improvement), ...wrap(`Bounds: ${improvement.bounds}`)]);
   if (improvement !== undefined)
-    blocks.push(wrap(`Could it be improved? ${improvement.conclusion}`));
+    blocks.push([
+      ...wrap(`Could it be improved? ${improvement.conclusion}`),
+      ...(improvement.command === undefined ? [] : [`  ${improvement.command}`]),
+    ]);
   blocks.push(
     shorten(notes, "note").flatMap((note) => wrap(`Note: ${shortenPaths(note, report)}`)),
     listFiles(report),
   );
   return [
-    ...(reproduction === null
-      ? []
-      : [...(report.warnings.length > 0 ? [""] : []), ...wrap(reproduction)]),
+    ...formatReproduction(report),
     ...blocks.flatMap((lines) => (lines.length === 0 ? [] : ["", ...lines])),
   ].join("\n");
 }
@@ -121,20 +137,21 @@ function formatEvents(
   return lines.flat();
 }
 
-const labelWidth = 31;
+/** The widths are fixed, because the first rows are printed before the others are known. */
+const [labelWidth, cellWidth] = [31, 17];
 
 function formatTable({ columns, rows }: IncidentImprovement): readonly string[] {
   const header = columns.map(({ title }): ComparisonCell => ({ text: title }));
-  const widths = header.map(
-    ({ text }, i) => 2 + Math.max(text.length, ...rows.map(({ cells }) => cells[i]!.text.length)),
-  );
-  const formatCell = ({ text, status }: ComparisonCell, i: number): string =>
-    (status === "fail" ? terminalColors.red(text) : text) + " ".repeat(widths[i]! - text.length);
+  const formatCell = ({ text, status }: ComparisonCell): string =>
+    (status === "fail" ? terminalColors.red(text) : text) + "  ".padEnd(cellWidth - text.length);
   const formatRow = (label: string, cells: readonly ComparisonCell[]): string =>
     (label.padEnd(labelWidth) + cells.map(formatCell).join("")).trimEnd();
   return [
     terminalColors.bold(formatRow("From the start of the outage", header)),
-    ...rows.map(({ label, cells }) => formatRow(`  ${label}`, cells)),
+    ...rows.flatMap(({ label, cells }) => {
+      const [first, ...rest] = wrapText(label, "  ", "    ", labelWidth - 2);
+      return [formatRow(first!, cells), ...rest];
+    }),
   ];
 }
 

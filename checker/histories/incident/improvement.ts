@@ -4,7 +4,7 @@
  * given only if the logs leave the question open, show that state, and agree with the results.
  */
 
-import { compact, sumBy } from "es-toolkit";
+import { compact, difference, sortBy } from "es-toolkit";
 
 import { quorumSize } from "../../../model/raft/node.ts";
 import type {
@@ -18,9 +18,8 @@ import type {
   IncidentImprovement,
   LoggedOutage,
 } from "../../../traces/format/incident.ts";
-import type { ModelOptions } from "../../../traces/format/options.ts";
+import { toCliArguments, type ModelOptions } from "../../../traces/format/options.ts";
 import { formatChance, formatEstimatedTime } from "../../../traces/render/estimate.ts";
-import { formatDuration, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
 import type { Question } from "../../methods/method.ts";
 import { buildUnstartedResult, check, type QuestionRunner } from "../../check/check.ts";
 import { defaultLatencyMs, resolveQuestions } from "../../check/questions.ts";
@@ -31,6 +30,7 @@ import { stopDescriptions } from "../../methods/exhaustive/search-gaps.ts";
 import { computeMaxCoveredDelay } from "../../methods/proofs/any-state/applicability.ts";
 import { safetyProperties } from "../../properties/properties.ts";
 import type { Budget } from "../../explore/budget.ts";
+import { formatCommandHint } from "../../command-hint.ts";
 
 export interface ImprovementRequest {
   readonly outage: LoggedOutage;
@@ -93,6 +93,7 @@ const firstShare = 0.7;
 
 /** A check, whose result is unknown until `runChecks` replaces it. */
 interface PlannedCheck {
+  readonly options: ModelOptions;
   readonly questions: readonly Question[];
   result: CheckResult;
 }
@@ -161,11 +162,11 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
 
   if (isFixed(comparison)) comparison.harderRows = planHarderRows(columns, scenario);
   const further = [
-    ...columns.map(({ recovery }) => recovery),
     ...columns.map(({ safety }) => safety),
     ...comparison.harderRows.flatMap(({ checks }) => checks),
+    ...columns.map(({ recovery }) => recovery),
   ];
-  await runChecks(further, 1, request, onResult);
+  await runChecks(difference(further, decisive), 1, request, onResult);
   return summarize();
 }
 
@@ -187,8 +188,13 @@ function selectVariants(asItWas: Heading): Columns<Heading> {
 
 function planCheck({ variant }: Heading, options: ModelOptions, names: string[]): PlannedCheck {
   const questions = halveSamples(resolveQuestions(variant, options, resolveProperties(names)));
-  return { questions, result: buildUnstartedResult(questions) };
+  return { options, questions, result: buildUnstartedResult(questions) };
 }
+
+const withoutTraces = (planned: PlannedCheck): PlannedCheck => ({
+  ...planned,
+  questions: planned.questions.map((question) => ({ ...question, needsOnlyVerdicts: true })),
+});
 
 function planColumns(
   headings: Columns<Heading>,
@@ -197,8 +203,10 @@ function planColumns(
   const plan = (heading: Heading, ...further: string[]): Column => ({
     ...heading,
     progress: planCheck(heading, { scenario }, [liveness, "ElectionRounds", ...further]),
-    recovery: planCheck(heading, { scenario }, [`RecoveryTime:${roundToSeconds(outage)}s`]),
-    safety: planCheck(heading, { scenario }, ["safety"]),
+    recovery: planCheck(heading, { scenario }, [
+      heading === headings.asItWas ? `RecoveryTime:${roundToSeconds(outage)}s` : "RecoveryTime",
+    ]),
+    safety: withoutTraces(planCheck(heading, { scenario }, ["safety"])),
   });
   // The worst time is compared with the real outage, and drawn for PreVote.
   const worstTime = countRunning(scenario) <= maxMembersForWorstTime ? ["TimeToStableLeader"] : [];
@@ -223,7 +231,13 @@ const planHarderRows = (columns: readonly Column[], scenario: ScenarioFile) =>
   harderConditions.flatMap(({ label, getOptions }) => {
     const options = getOptions(scenario);
     if (options === null) return [];
-    return { label, checks: columns.map((column) => planCheck(column, options, [liveness])) };
+    // A livelock of the same cluster remains one if messages may also be lost or delayed.
+    const checks = columns.map((column) =>
+      options.scenario === scenario && verdictOf(column) === "violated"
+        ? column.progress
+        : withoutTraces(planCheck(column, options, [liveness])),
+    );
+    return { label, checks };
   });
 
 /** The table shows at most two digits, so it makes do with half of the usual sample. */
@@ -261,7 +275,13 @@ async function runChecks(
 function addFollowers(scenario: ScenarioFile, size: number): ScenarioFile {
   const cluster = [...scenario.cluster!];
   const running = cluster.filter(({ condition }) => condition !== "down");
-  const model = running.find(({ role }) => role === "leader") ?? running[0]!;
+  const model =
+    running.find(({ role }) => role === "leader") ??
+    sortBy(running, [
+      ({ log }) => log.at(-1)?.term ?? 0,
+      ({ log }) => log.at(-1)?.last ?? 0,
+      "name",
+    ]).at(-1)!;
   const { id, progress, ...state } = model;
   while (cluster.length < size)
     cluster.push({ ...state, name: `(added member ${cluster.length + 1})`, role: "follower" });
@@ -281,7 +301,7 @@ const invariantNames = safetyProperties.map(({ name }) => name);
 
 function buildTable(comparison: Comparison, request: ImprovementRequest): ImprovementResult {
   const { asItWas, withPreVote, harderRows } = comparison;
-  const { scenario, outage } = request;
+  const { scenario } = request;
   const columns = listColumns(comparison);
   const fill = (label: string, format: (column: Column) => ComparisonCell) => ({
     label,
@@ -299,14 +319,12 @@ function buildTable(comparison: Comparison, request: ImprovementRequest): Improv
     ),
     fill("Liveness (a stable leader)", ({ progress }) => formatLiveness(progress)),
     ...harderRows.map(({ label, checks }) => ({ label, cells: checks.map(formatLiveness) })),
-    fill("Election rounds, worst case", ({ progress }) =>
+    fill("Election rounds, worst case if no vote splits", ({ progress }) =>
       formatWorstCase(findResult(progress, "ElectionRounds")),
     ),
     fillEstimate("Recovery time, mean", ({ meanMs }) => formatEstimatedTime(meanMs, 2)),
     fillEstimate("  99th percentile", ({ p99Ms }) => formatEstimatedTime(p99Ms, 2)),
-    fillEstimate(`Chance of ${roundToSeconds(outage)} s or more`, ({ atLeast }) =>
-      formatChance(atLeast[0]!.chance),
-    ),
+    fillEstimate("  99.9th percentile", ({ p999Ms }) => formatEstimatedTime(p999Ms, 2)),
   ];
   const [before, after] = [asItWas.progress.result.traces, withPreVote.progress.result.traces];
   return {
@@ -363,15 +381,15 @@ function describeBounds(scenario: ScenarioFile, delay = 0): string {
   return (
     `${cluster.length} members${down > 0 ? `, ${down} of them down` : ""}, ` +
     `no further faults or writes, ` +
-    `synchronous network (worst cases assume no split vote)${delayed}, ` +
+    `instant messages${delayed}, ` +
     `times simulated at ${defaultLatencyMs} ms latency, ` +
-    `heartbeat ${tickMs} ms, election timeout ${formatDuration(tickMs! * electionTick!)}`
+    `election timeout ${electionTick} × ${tickMs} ms`
   );
 }
 
 /* The conclusion. */
 
-type Conclusion = Pick<IncidentImprovement, "preVote" | "conclusion">;
+type Conclusion = Pick<IncidentImprovement, "preVote" | "conclusion" | "command">;
 
 const alreadyOn: Conclusion = { preVote: "alreadyOn", conclusion: "PreVote is already on." };
 
@@ -425,11 +443,10 @@ function createPreventionOptions({ cluster, tickMs, electionTick }: ScenarioFile
 const helpfulFraction = 0.8;
 
 function drawConclusion(comparison: Comparison): Conclusion {
-  const { asItWas, upgraded, withPreVote, prevention } = comparison;
+  const { asItWas, withPreVote, prevention } = comparison;
   const [before, after] = [verdictOf(asItWas), verdictOf(withPreVote)];
-  const isUpgradeFutile = upgraded !== null && verdictOf(upgraded) === "violated";
   if (isPrevented(prevention) || isFixed(comparison))
-    return recommendPreVote(comparison, prevention, isUpgradeFutile);
+    return recommendPreVote(comparison, prevention, describeLivelock(comparison));
   if (after === "violated") return doesNotHelp("with it, a stable leader may never be elected.");
   if (after !== "holds" || prevention !== null) {
     const searches = (prevention ?? withPreVote.progress).result.explorations;
@@ -456,31 +473,49 @@ const isPrevented = (prevention: PlannedCheck | null): boolean =>
     ({ verdict, worst = 0 }) => verdict === "holds" && worst === 0,
   ) === true;
 
+/** Says whether an upgrade removes the livelock, and how rarely it lasts as long as it did. */
+function describeLivelock({ asItWas, upgraded }: Columns): string[] {
+  if (verdictOf(asItWas) !== "violated") return [];
+  const sentences: string[] = [];
+  // There is an estimate only if every simulated run recovered.
+  const tail = findEstimate(asItWas)?.atLeast[0];
+  if (tail !== undefined)
+    sentences.push(
+      `The livelock ends by chance: ${formatChance(tail.chance)} last ${tail.ms / 1000} s or more.`,
+    );
+  if (upgraded !== null && verdictOf(upgraded) === "violated")
+    sentences.push(`The upgrade alone leaves ${tail ? "it" : "the livelock"} in place.`);
+  return sentences;
+}
+
 function recommendPreVote(
-  { upgraded }: Columns<Heading>,
+  { upgraded, withPreVote }: Columns<Heading>,
   prevention: PlannedCheck | null,
-  isUpgradeFutile = false,
+  remarks: readonly string[] = [],
 ): Conclusion {
-  let conclusion =
-    upgraded === null ? "Yes. Enable --pre-vote" : "Yes. Run etcd 3.4 or later with --pre-vote";
-  conclusion += isUpgradeFutile ? "; the upgrade alone does not help." : ".";
-  if (isPrevented(prevention)) conclusion += ` ${describePrevention(prevention!.result)}`;
-  return { preVote: "helps", conclusion };
+  const advice = upgraded === null ? "Enable" : "Run etcd 3.4 or later with";
+  const conclusion = [`Yes. ${advice} --pre-vote.`, ...remarks].join(" ");
+  if (prevention === null || !isPrevented(prevention)) return { preVote: "helps", conclusion };
+  const args = toCliArguments({ ...prevention.options, property: "ElectionRounds,StepDowns" });
+  return {
+    preVote: "helps",
+    conclusion: `${conclusion} ${describePrevention(prevention.result)}`,
+    command: formatCommandHint(`check ${withPreVote.variant} ${args.join(" ")}`),
+  };
 }
 
 function describePrevention(prevention: CheckResult): string {
   const { scenarioSettings, network } = prevention.checks[0]!;
   const { partitions, restarts, proposals } = scenarioSettings.budgets;
   const faults = prevention.results.every(({ method }) => method === "absent-member")
-    ? "any number of partitions and reboots of one member"
+    ? "any partitions and reboots of one"
     : `${partitions} partition, ${restarts} reboot`;
-  const states = sumBy(prevention.explorations, (search) => search.states);
   const conditions =
     network.delay === "sync"
       ? "synchronous network"
       : `${proposals} write, delays up to ${network.delay} tick`;
   return (
     "If PreVote is on beforehand, a rejoin causes no election and no step-down " +
-    `(${scenarioSettings.members} members, ${faults}, ${conditions}; ${formatWithThousandsSeparators(states)} states).`
+    `(${scenarioSettings.members} members, ${faults}, ${conditions}).`
   );
 }

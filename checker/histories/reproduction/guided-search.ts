@@ -15,16 +15,12 @@ import {
   type SearchConfig,
 } from "../../../model/cluster/config.ts";
 import { nodeStateKey, messageKey } from "../../../model/cluster/member.ts";
-import { extractRaftStepEffects } from "../../../model/cluster/member-transition.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
-import type { StepCache } from "../../../model/cluster/step-cache.ts";
+import { createUncachedSteps } from "../../../model/cluster/step-cache.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import { resolveSetupRules } from "../../../model/cluster/setup.ts";
 import { createInitialState } from "../../../model/cluster/initial-state.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
-import { withTimeoutDraws } from "../../../model/raft/inputs.ts";
-import type { RaftRules } from "../../../model/raft/rules.ts";
-import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import { listEpisodeLines, type LogEpisode } from "./episodes.ts";
 import { listChoices } from "./guided-choices.ts";
@@ -218,15 +214,6 @@ const allowAllFaults = (scenario: Scenario): Scenario => ({
     proposals: unlimited,
     transfers: unlimited,
   },
-});
-
-/** Runs each step anew. That is faster than the model's cache, because few states recur here. */
-export const createUncachedSteps = (rules: RaftRules): StepCache => ({
-  outcomes: (node, input) => {
-    const step = stepNodeUnfrozen(node, withTimeoutDraws(input, "open"), rules);
-    return [{ draws: "open", step, result: extractRaftStepEffects(node, step), probability: 1 }];
-  },
-  expiryProbability: () => null,
 });
 
 /**

@@ -11,6 +11,7 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
+import { createUncachedSteps } from "../../../model/cluster/step-cache.ts";
 
 /** The state of a running member, with the steps from it that have been needed so far. */
 export interface LinkedState {
@@ -94,7 +95,10 @@ export class StepGraph {
 
   #step(before: NodeState, input: InputWithoutTimeoutDraws, chance: number): Outcome[] {
     if (chance === 0) return [];
-    return this.cluster.steps.outcomes(before, input).map(({ result, step, probability }) => {
+    // This graph stores each step already. Only a module needs the model's cache, for its audits.
+    const rules = this.cluster.memberRules[before.id - 1]!;
+    const steps = rules.module === undefined ? createUncachedSteps(rules) : this.cluster.steps;
+    return steps.outcomes(before, input).map(({ result, step, probability }) => {
       const { node, messages, campaigns, isElected, isDeposed, isRemoved } = result;
       const sent = sortBy(messages, [({ to }) => this.drawOrder.indexOf(to)]);
       return {

@@ -75,7 +75,7 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
           <section>
             <h2>Could it be improved?</h2>
             <p class={improvement.preVote === "helps" ? "fix" : undefined}>
-              {improvement.conclusion}
+              {improvement.conclusion} {improvement.command && <code>{improvement.command}</code>}
             </p>
             {improvement.rows.length > 0 && (
               <>
