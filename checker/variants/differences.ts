@@ -1,11 +1,15 @@
 /** Compares the steps of a variant with those of its base. */
 
+import { isPlainObject, omit, pick, union } from "es-toolkit";
+
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import type { ClusterStepWithOutputs, ModelClusterState } from "../../traces/format/record.ts";
+import { nameMembers } from "../../traces/format/member-names.ts";
+import { formatLog, formatMessageFields, formatValue } from "../../traces/render/values.ts";
 import { isPlainDataEqual } from "./plain-data.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall, VariantSteps } from "./step-call.ts";
 import { callStepForAllTimeouts } from "./timeouts.ts";
@@ -28,6 +32,36 @@ export function listDifferences(result: RaftStepResult, base: RaftStepResult): s
   ];
 }
 
+/** Returns the parts of a result by their names for a reader. */
+function labelParts(result: RaftStepResult, { members }: Trace): Record<string, unknown> {
+  const { node, sent, readStates, error, panic } = nameMembers(result, members);
+  const parts: Record<string, unknown> = {
+    ...{ panic, error, "answered reads": readStates },
+    ...omit(pick(node, nodeFields), ["progress"]),
+    log: `[${formatLog(node.log)}]`,
+    snapshot: node.log.base,
+    "changes in the log": node.log.runs.flatMap(({ change }) => change ?? []),
+  };
+  for (const message of sent) {
+    const name = `${message.type} to ${message.to}`;
+    let label = name;
+    for (let count = 2; label in parts; count += 1) label = `${name} #${count}`;
+    parts[label] = formatMessageFields(message);
+  }
+  for (const { id, ...peer } of node.progress) parts[`progress of ${members[id - 1]!.name}`] = peer;
+  return parts;
+}
+
+const listDifferingKeys = (a: Record<string, unknown>, b: Record<string, unknown>): string[] =>
+  union(Object.keys(a), Object.keys(b)).filter((key) => !isPlainDataEqual(a[key], b[key]));
+
+/** Formats a value, or only its differing fields if both values have fields. */
+function formatAgainst(value: unknown, other: unknown): string {
+  if (!isPlainObject(value) || !isPlainObject(other)) return formatValue(value);
+  const keys = listDifferingKeys(value, other);
+  return keys.map((key) => `${key} ${formatValue(value[key])}`).join(", ");
+}
+
 /** Marks the steps of a trace whose results differ from those of `base`. */
 export function markDifferences(
   trace: Trace,
@@ -37,8 +71,16 @@ export function markDifferences(
   const marked = trace.steps.map((step, i) => {
     const call = steps[i]?.call;
     if (call === undefined || base === null) return step;
-    const differs = listDifferences(call.result, base(call.node, call.input, call.rules));
-    return differs.length === 0 ? step : { ...step, differs };
+    const expected = base(call.node, call.input, call.rules);
+    const differs = listDifferences(call.result, expected);
+    if (differs.length === 0) return step;
+    const [own, other] = [labelParts(call.result, trace), labelParts(expected, trace)];
+    const differences = listDifferingKeys(own, other).map((field) => ({
+      field,
+      value: formatAgainst(own[field], other[field]),
+      base: formatAgainst(other[field], own[field]),
+    }));
+    return { ...step, differs, differences };
   });
   return { ...trace, steps: marked };
 }

@@ -4,6 +4,7 @@ import type { Command } from "commander";
 
 import type { Trace } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../../check/replay.ts";
 import {
   findBuiltInVariant,
@@ -83,6 +84,9 @@ export function runReplayCommand(
   } else if (kind !== "walk") {
     out(`${name}: ${found.reason}`);
   }
+  if (steps.some(({ differs }) => differs !== undefined))
+    out("The differences from the base (*) are those in the file, and were not checked.");
+  if (kind !== "walk") for (const line of ["", ...formatCounterexample(trace)]) out(line);
   return 0;
 }
 

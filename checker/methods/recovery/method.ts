@@ -4,9 +4,8 @@
  * recovery, because a cluster without PreVote may take hundreds of timeouts and still recover.
  */
 
-import { memoize, sortBy, uniq } from "es-toolkit";
+import { sortBy, uniq } from "es-toolkit";
 
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { isPromotable } from "../../../model/raft/membership.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
@@ -29,8 +28,9 @@ import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import { selectProperties, type Method, type MethodOutcome, type Question } from "../method.ts";
 import { Dice } from "../dice.ts";
 import { generateExecutions } from "../sampling/random.ts";
-import { ScheduleRunner, type ScheduleAction, type ScheduleStart } from "../sampling/runner.ts";
-import { shrinkSchedule } from "../sampling/shrink.ts";
+import { ScheduleRunner } from "../sampling/runner.ts";
+import { shrinkFailure, type Failure } from "../sampling/shrink.ts";
+import type { SamplingOptions } from "../sampling/starts.ts";
 import { followSchedule } from "../sampling/trace.ts";
 import { listMembers, RecoveryAttempt } from "./attempt.ts";
 import { recordTrap, searchWayOut } from "./trap.ts";
@@ -75,7 +75,6 @@ async function searchTraps(
   const electionTick = Math.min(...scope.electionTicks);
   const electionTicks = scope.electionTicks.flatMap((ticks) => [ticks, electionTick]);
   const sample = generateExecutions({ ...scope, electionTicks, setup }, countedStep);
-  const plain = { ...setup, scenario: { ...setup.scenario, electionTick } };
   const takeRarest = createRarityFilter();
 
   for (let batch = 1; batch <= batches && trace === null && stopReason === null; batch += 1) {
@@ -102,7 +101,7 @@ async function searchTraps(
       searchCredit -= found.cost;
       if (found.outcome === "wayOut") undecided -= 1;
       if (found.outcome === "trap")
-        trace = await shrinkAndRecord(suspicion, plain, variantSteps, budget);
+        trace = await shrinkAndRecord(suspicion, { ...scope, setup }, variantSteps, budget);
     }
     stopReason ??= trace === null ? budget.findStopReason() : null;
   }
@@ -171,36 +170,29 @@ function describeShape(attempt: RecoveryAttempt): string {
  */
 async function shrinkAndRecord(
   { attempt: { runner, execution, down, dice }, goal }: Suspicion,
-  plain: ModelSetup,
+  options: SamplingOptions,
   variantSteps: VariantSteps,
   budget: Budget,
 ): Promise<Trace | null> {
-  const getRunner = memoize(
-    (start: ScheduleStart) => new ScheduleRunner(start, variantSteps.lean, []),
-  );
-  const original = { start: runner.start, schedule: execution.schedule };
+  const original = {
+    runner: new ScheduleRunner(runner.start, variantSteps.lean, []),
+    execution,
+    down,
+  };
   for (const searchesAll of [false, true]) {
-    function replay(start: ScheduleStart, schedule: readonly ScheduleAction[], crashed = down) {
-      const end = getRunner(start).run(schedule);
+    function isStuck({ runner, execution, down }: Failure): boolean {
+      const members = listMembers(execution, down);
       // A request is suspected only in a healthy cluster, which has nothing else left to commit.
-      if (goal.request !== undefined && !isCaughtUp(listMembers(end, crashed))) return null;
-      if (new RecoveryAttempt(getRunner(start), dice, end, crashed).run() !== goal) return null;
-      if (!searchesAll) return end;
-      const { outcome } = searchWayOut(start.setup, listMembers(end, crashed), goal);
-      return outcome === "trap" ? end : null;
+      if (goal.request !== undefined && !isCaughtUp(members)) return false;
+      if (new RecoveryAttempt(runner, dice, execution, down).run() !== goal) return false;
+      return !searchesAll || searchWayOut(runner.start.setup, members, goal).outcome === "trap";
     }
-    const shrunk = await shrinkSchedule(original, plain, replay, budget);
-    const timeouts = getRunner(shrunk.start)
-      .run(shrunk.schedule)
-      .nodes.map(({ timeout }) => timeout);
-    const needsCrashes = down.length === 0 || replay(shrunk.start, shrunk.schedule, []) === null;
-    for (const crashed of needsCrashes ? [down] : [[], down]) {
-      const trace = recordTrap(
-        followSchedule(shrunk, variantSteps.checked, crashed),
-        variantSteps,
-        goal,
-        timeouts,
-      );
+    const shrunk = await shrinkFailure(original, options, isStuck, budget);
+    const timeouts = shrunk.execution.nodes.map(({ timeout }) => timeout);
+    const allUp = { ...shrunk, down: [] };
+    for (const failure of shrunk.down.length > 0 && isStuck(allUp) ? [allUp, shrunk] : [shrunk]) {
+      const followed = followSchedule(failure, variantSteps.checked);
+      const trace = recordTrap(followed, variantSteps, goal, timeouts);
       if (trace !== null) return trace;
     }
   }

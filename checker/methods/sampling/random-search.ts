@@ -6,13 +6,14 @@
  * After each move, the search also tries the continuations that would expose a latent fault.
  */
 
-import { maxBy, remove } from "es-toolkit";
+import { maxBy, remove, sortBy } from "es-toolkit";
 
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
+import { rankByHarm } from "../../properties/properties.ts";
 import { getCurrentCoverage } from "../../variants/coverage.ts";
 import { listDifferences } from "../../variants/differences.ts";
 import {
@@ -25,9 +26,9 @@ import { Dice } from "../dice.ts";
 import { findMostCommitted, lacksCommittedEntry, SavedDifferences } from "./differences.ts";
 import { drawLength, isRare, isVote, Nemesis } from "./random.ts";
 import { ScheduleRunner } from "./runner.ts";
-import { shrinkCounterexample } from "./shrink.ts";
+import { shrinkFailure, type Failure } from "./shrink.ts";
 import { drawStart, type SamplingOptions } from "./starts.ts";
-import { recordCounterexamples, type Counterexample } from "./trace.ts";
+import { recordCounterexamples } from "./trace.ts";
 
 export interface RandomSearchRequest extends SamplingOptions {
   readonly steps: VariantSteps;
@@ -36,10 +37,13 @@ export interface RandomSearchRequest extends SamplingOptions {
 }
 
 /**
- * The number of steps that follow the first violation, in order to find violations of other
- * invariants, or the first breach of a module's contract, in order to find a violation.
+ * The number of steps that follow the first violation, in order to find one with visible
+ * harm, or the first breach of a module's contract, in order to find a violation.
  */
 const stepsAfterFailure = 30_000;
+
+/** The number of steps that follow visible harm, in order to find a smaller example to shrink. */
+const stepsAfterHarm = 10_000;
 
 /** The number of initial states. Each one is built once, and used for many executions. */
 const maxStarts = 300;
@@ -54,7 +58,8 @@ const smallWindowShare = 0.15;
 const stepsBetweenContractChecks = 30_000;
 
 export class RandomSearch {
-  readonly counterexamples = new Map<ClusterInvariant, Trace>();
+  /** The invariants that the one shrunk execution violates. */
+  counterexamples = new Map<ClusterInvariant, Trace>();
   executions = 0;
   steps = 0;
   /** The number of steps whose result differed from that of the base. */
@@ -64,8 +69,9 @@ export class RandomSearch {
   #saved: SavedDifferences;
   #runners: ScheduleRunner[] = [];
   #hasSmallWindow = false;
-  /** The invariants without a counterexample. All runners share this list. */
+  /** The invariants that end an execution. All runners share this list. */
   readonly #undecided: ClusterInvariant[];
+  readonly #failures: Failure[] = [];
   #maxSteps: number;
   #contractError: VariantModuleContractError | undefined;
   #contractChecked = { steps: 0, kinds: 0, statements: 0n };
@@ -101,17 +107,16 @@ export class RandomSearch {
       }
       try {
         const { runner, execution } = this.#runExecution();
-        const { violated: property } = execution;
-        if (property !== null)
-          await this.#report({ start: runner.start, schedule: execution.schedule, property });
+        this.#collect({ runner, execution, down: [] });
       } catch (error) {
         if (!(error instanceof VariantModuleContractError)) throw error;
         this.#contractError ??= error;
       }
-      if (this.counterexamples.size > 0 || this.#contractError !== undefined)
+      if (this.#failures.length > 0 || this.#contractError !== undefined)
         this.#maxSteps = Math.min(this.#maxSteps, this.steps + stepsAfterFailure);
     }
-    if (this.#contractError && this.counterexamples.size === 0) throw this.#contractError;
+    if (this.#failures.length > 0) await this.#report();
+    else if (this.#contractError) throw this.#contractError;
     return stopReason;
   }
 
@@ -253,20 +258,44 @@ export class RandomSearch {
     return null;
   }
 
-  /** Shrinks and records a counterexample, unless it shows a bug that the base has too. */
-  async #report(found: Counterexample): Promise<void> {
-    const { setup, steps, sizes, properties } = this.request;
-    const violates = (step: ConcreteTimeoutStepFunction, { start, schedule }: Counterexample) =>
-      new ScheduleRunner(start, step, [found.property]).run(schedule).violated !== null;
-    const isInherited = (counterexample: Counterexample): boolean =>
-      sizes !== undefined && violates(steps.base ?? stepNodeUnfrozen, counterexample);
-    if (isInherited(found)) return;
-    const shrunk = await shrinkCounterexample(found, setup, steps.lean, this.budget);
-    if (isInherited(shrunk)) return;
-    const traces = recordCounterexamples(shrunk, properties, steps);
-    if (!traces.has(found.property))
-      throw new Error(`the model cannot repeat a violation of ${found.property.name}`);
-    for (const property of remove(this.#undecided, (undecided) => traces.has(undecided)))
-      this.counterexamples.set(property, traces.get(property)!);
+  /** Tests whether an execution violates an invariant by a bug that the base does not have. */
+  readonly #isOwnViolation = ({ runner, execution }: Failure): boolean => {
+    const { steps, sizes } = this.request;
+    if (execution.violated === null) return false;
+    if (sizes === undefined) return true;
+    const base = new ScheduleRunner(runner.start, steps.base ?? stepNodeUnfrozen, [
+      execution.violated,
+    ]);
+    return base.run(execution.schedule).violated === null;
+  };
+
+  /** Keeps a violation. Later executions run on past a broken internal rule, to show its harm. */
+  #collect(failure: Failure): void {
+    if (!this.#isOwnViolation(failure)) return;
+    this.#failures.push(failure);
+    const violated = failure.execution.violated!;
+    if (rankByHarm(violated) === 0)
+      this.#maxSteps = Math.min(this.#maxSteps, this.steps + stepsAfterHarm);
+    else remove(this.#undecided, (property) => property === violated);
+  }
+
+  /** Shrinks and records the smallest of the most harmful violations. */
+  async #report(): Promise<void> {
+    const { steps, properties } = this.request;
+    const found = sortBy(this.#failures, [
+      ({ execution }) => rankByHarm(execution.violated!),
+      ({ execution }) => execution.nodes.length ** 2 * execution.length,
+    ])[0]!;
+    const rank = rankByHarm(found.execution.violated!);
+    const asHarmful = properties.filter((property) => rankByHarm(property) <= rank);
+    const original = {
+      ...found,
+      runner: new ScheduleRunner(found.runner.start, steps.lean, asHarmful),
+    };
+    const shrunk = await shrinkFailure(original, this.request, this.#isOwnViolation, this.budget);
+    this.counterexamples = recordCounterexamples(shrunk, properties, steps);
+    const violated = shrunk.execution.violated!;
+    if (!this.counterexamples.has(violated))
+      throw new Error(`the model cannot repeat a violation of ${violated.name}`);
   }
 }

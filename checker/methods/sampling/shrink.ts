@@ -1,81 +1,234 @@
-/** Shortens schedules by delta debugging (Zeller and Hildebrandt, 2002). */
+/**
+ * Shrinks a schedule: its actions by delta debugging (Zeller and Hildebrandt, 2002), and its start by
+ * trying fewer members, plainer settings and smaller numbers. Every candidate is run again.
+ */
 
-import { memoize, omit } from "es-toolkit";
+import { omit, range, uniq } from "es-toolkit";
 
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import {
-  VariantModuleContractError,
-  type ConcreteTimeoutStepFunction,
-} from "../../variants/step-call.ts";
+import { defaultMemberIdentities, type Scenario } from "../../../model/cluster/scenarios.ts";
+import { noNode, type NodeId } from "../../../model/raft/ids.ts";
+import { nameMembers, numberMembers } from "../../../traces/format/member-names.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
-import { ScheduleRunner, type Execution, type ScheduleStart } from "./runner.ts";
-import type { Counterexample } from "./trace.ts";
+import { VariantModuleContractError } from "../../variants/step-call.ts";
+import { ScheduleRunner, type Execution, type ScheduleAction } from "./runner.ts";
+import type { SamplingOptions } from "./starts.ts";
 
-type Schedule = Omit<Counterexample, "property">;
-
-/** Shortens a counterexample. See {@link shrinkSchedule}. */
-export async function shrinkCounterexample(
-  original: Counterexample,
-  plain: ModelSetup,
-  step: ConcreteTimeoutStepFunction,
-  budget: Budget,
-): Promise<Counterexample> {
-  const { property } = original;
-  const getRunner = memoize((start: ScheduleStart) => new ScheduleRunner(start, step, [property]));
-  const replay = (start: ScheduleStart, schedule: Schedule["schedule"]): Execution | null => {
-    const execution = getRunner(start).run(schedule);
-    return execution.violated === null ? null : execution;
-  };
-  return { ...(await shrinkSchedule(original, plain, replay, budget)), property };
+/** An execution that shows a bug. */
+export interface Failure {
+  readonly runner: ScheduleRunner;
+  readonly execution: Execution;
+  /** The members that crash at its end. */
+  readonly down: readonly NodeId[];
 }
 
+interface Step {
+  readonly action: ScheduleAction;
+  readonly after: Execution;
+  /** For a delivery, the `after` of the step that sent the message. */
+  readonly source: Execution | undefined;
+}
+
+/** A failure to try. Its steps still have the results of the run from which it was derived. */
+interface Candidate extends Omit<Failure, "execution"> {
+  readonly steps: readonly Step[];
+}
+
+/** Single actions precede the small blocks, which cost as much to try, but can seldom be removed. */
+const blockSizes = [64, 16, 1, 2, 3, 4, 6];
+
 /**
- * Returns a schedule from which no single action can be removed, or the shortest one so far if the
- * budget stops the search.
- *
- * @param plain - The model whose settings are preferred to those of the schedule.
- * @param replay - Runs a schedule, and returns null unless it still fails.
+ * Returns a failure from which no single action can be removed, or the smallest one so far if the
+ * budget stops the search. Its size and election timeout stay within those of `options`.
  */
-export async function shrinkSchedule(
-  original: Schedule,
-  plain: ModelSetup,
-  replay: (start: ScheduleStart, schedule: Schedule["schedule"]) => Execution | null,
+export async function shrinkFailure(
+  original: Failure,
+  options: Pick<SamplingOptions, "setup"> & Partial<SamplingOptions>,
+  stillFails: (candidate: Failure) => boolean,
   budget: Budget,
-): Promise<Schedule> {
-  let best = original;
-  function attempt({ start = best.start, schedule = best.schedule }: Partial<Schedule>): boolean {
+): Promise<Failure> {
+  const { scenario } = options.setup;
+  const { sizes = [scenario.members], electionTicks = [scenario.electionTick] } = options;
+  const plain = { ...scenario, electionTick: Math.min(...electionTicks) };
+  const { runner, execution, down } = original;
+  const steps: Step[] = [];
+  for (const action of execution.schedule) appendStep(steps, runner, action);
+  let best: Failure & Candidate = { runner, execution, down, steps };
+
+  function attempt(change: Partial<Candidate>): boolean {
     try {
-      const execution = replay(start, schedule);
-      if (execution !== null) best = { start, schedule: execution.schedule };
-      return execution !== null;
+      const result = runCandidate({ ...best, ...change }, best);
+      if (stillFails(result)) best = result;
+      return best === result;
     } catch (error) {
       if (error instanceof VariantModuleContractError) return false;
       throw error;
     }
   }
 
-  for (let previous; !isPlainDataEqual(previous, best);) {
+  for (let previous; previous !== best;) {
     previous = best;
-    for (const name of ["term", "electionTick", "oneEntryPerAppend"] as const) {
-      const { setup, draw } = best.start;
-      const scenario = { ...setup.scenario, [name]: plain.scenario[name] };
-      attempt({ start: { setup: { ...setup, scenario }, draw } });
-    }
-    for (const fields of [["cluster"], ["maxInflight"], ["voters", "learners"]] as const) {
-      const { setup, draw } = best.start;
-      attempt({ start: { setup: { ...setup, scenario: omit(setup.scenario, fields) }, draw } });
-    }
-    attempt({ start: { ...best.start, draw: 0 } });
-    attempt({ schedule: best.schedule.map((action) => ({ ...action, draw: 0 })) });
-
-    for (let size = best.schedule.length >> 1; size > 0; size = size > 8 ? size >> 1 : size - 1) {
-      const stride = size > 8 ? size >> 1 : 1;
-      for (let i = 0; i + size < best.schedule.length;) {
+    for (const size of blockSizes) {
+      // From the end, the part that has to be run again is already short.
+      for (let i = best.steps.length - size; i >= 0; i -= size > 8 ? size / 2 : 1) {
         if ((await budget.poll()) !== null) return best;
-        if (!attempt({ schedule: best.schedule.toSpliced(i, size) })) i += stride;
+        if (i + size <= best.steps.length) attempt({ steps: best.steps.toSpliced(i, size) });
       }
+      if (size > 1) continue;
+      while (listSimplifications(best, plain, Math.min(...sizes)).some(attempt));
     }
   }
+  attempt({ steps: deliverPromptly(best.steps) });
   return best;
+}
+
+/** Applies an action after `steps`, and returns the result, or null if it is not enabled. */
+function appendStep(steps: Step[], runner: ScheduleRunner, requested: ScheduleAction) {
+  const after = runner.apply(steps.at(-1)?.after ?? runner.initial, requested);
+  if (after === null) return null;
+  const { action } = after.history!;
+  const sender =
+    action.kind === "deliver"
+      ? steps.findLast((step) => step.after.lastSent.includes(action.message))
+      : undefined;
+  steps.push({ action, after, source: sender?.after });
+  return after;
+}
+
+/**
+ * Runs a candidate from the first step in which it departs from `known`. A delivery takes the message
+ * that its source sends now, so a late message stays late although its term or index has changed.
+ */
+function runCandidate(candidate: Candidate, known: Candidate): Failure & Candidate {
+  const { runner, down, steps: planned } = candidate;
+  const first = planned.findIndex((step, i) => runner !== known.runner || step !== known.steps[i]);
+  const steps = planned.slice(0, first === -1 ? undefined : first);
+  const results = new Map<Execution | undefined, Execution | null>();
+  for (const step of planned.slice(steps.length)) {
+    if (steps.at(-1)?.after.violated) break;
+    let { action } = step;
+    if (action.kind === "deliver") {
+      const old = action.message;
+      const sent = results.get(step.source)?.lastSent ?? [];
+      const samePosition = sent[step.source!.lastSent.indexOf(old)];
+      const message = [samePosition, ...sent].find((m) => m?.to === old.to && m.type === old.type);
+      action = { ...action, message: message ?? old };
+    }
+    results.set(step.after, appendStep(steps, runner, action));
+  }
+  return { runner, down, steps, execution: steps.at(-1)?.after ?? runner.initial };
+}
+
+function restart(
+  { start, step, properties }: ScheduleRunner,
+  scenario: Scenario,
+  draw = start.draw,
+) {
+  return new ScheduleRunner({ setup: { ...start.setup, scenario }, draw }, step, properties);
+}
+
+/** Lists changes that each make a candidate strictly simpler. */
+function listSimplifications(best: Candidate, plain: Scenario, minMembers: number) {
+  const { runner, steps } = best;
+  const { scenario } = runner.start.setup;
+  const { members } = runner.rules;
+  // Removing two members of five also lowers the quorum, which removing one does not.
+  const changes: Partial<Candidate>[] = members
+    .flatMap((a) => members.slice(a - 1).map((b) => uniq([a, b])))
+    .filter((removed) => members.length - removed.length >= minMembers)
+    .filter((removed) => (scenario.voters ?? members).some((id) => !removed.includes(id)))
+    .map((removed) => removeMembers(best, removed));
+  for (const simpler of listSimplerScenarios(scenario, plain))
+    if (!isPlainDataEqual(simpler, scenario)) changes.push({ runner: restart(runner, simpler) });
+  if (scenario.electionTick > plain.electionTick) {
+    // The ticks that let a lease expire would last for several of the shorter timeouts.
+    const isSurplus = (i: number): boolean =>
+      range(i - plain.electionTick, i + 1).every(
+        (j) =>
+          steps[j]?.action.kind === "tick" && steps[j].action.member === steps[i]!.action.member,
+      );
+    const faster = restart(runner, { ...scenario, electionTick: plain.electionTick });
+    changes.push({ runner: faster, steps: steps.filter((_, i) => !isSurplus(i)) });
+  }
+  if (runner.start.draw > 0) changes.push({ runner: restart(runner, scenario, 0) });
+  if (steps.some(({ action }) => action.draw > 0))
+    changes.push({
+      steps: steps.map((step) => ({ ...step, action: { ...step.action, draw: 0 } })),
+    });
+  for (const [i, step] of steps.entries()) {
+    const { kind, member, draw } = step.action;
+    const write: Step = { ...step, action: { kind: "propose", member, draw } };
+    if (kind === "change") changes.push({ steps: steps.with(i, write) });
+  }
+  return changes;
+}
+
+function listSimplerScenarios(scenario: Scenario, plain: Scenario): Scenario[] {
+  const { budgets, cluster } = scenario;
+  const allVoters = omit(scenario, ["voters", "learners"]);
+  const simpler = [
+    { ...omit(allVoters, ["removedMembers"]), budgets: omit(budgets, ["reconfigurations"]) },
+    allVoters,
+    omit(scenario, ["cluster"]),
+    omit(scenario, ["maxInflight"]),
+    { ...scenario, term: plain.term },
+    { ...scenario, oneEntryPerAppend: plain.oneEntryPerAppend },
+  ];
+  if (cluster === undefined) return simpler;
+  const indexes = uniq([0, ...cluster.flatMap(({ commit, compacted = 0 }) => [commit, compacted])]);
+  const [, lowest = 1] = indexes.sort((a, b) => a - b);
+  const renumber = (toIndex: (index: number) => number, term = cluster[0]!.term): Scenario => ({
+    ...scenario,
+    cluster: cluster.map(({ commit, compacted = 0, log, ...member }) => ({
+      ...member,
+      term,
+      commit: toIndex(commit),
+      compacted: toIndex(compacted),
+      log: log.map(({ last }) => ({ term, last: toIndex(last) })),
+    })),
+  });
+  return [
+    ...simpler,
+    renumber((index) => index, 1),
+    renumber((index) => indexes.indexOf(index)),
+    renumber((index) => Math.max(0, index - lowest + 1)),
+    renumber((index) => Math.ceil(index / 2)),
+  ];
+}
+
+/** Removes members with all actions that involve them, and renumbers the others. */
+function removeMembers({ runner, steps, down }: Candidate, removed: readonly NodeId[]): Candidate {
+  const { scenario } = runner.start.setup;
+  const all = defaultMemberIdentities(scenario.members);
+  const kept = all.filter(({ node }) => !removed.includes(node));
+  const renumber = (ids: readonly number[]): NodeId[] =>
+    kept.flatMap(({ node }, i) => (ids.includes(node) ? all[i]!.node : []));
+  const smaller = { ...scenario, members: kept.length };
+  for (const field of ["voters", "learners", "targets"] as const)
+    if (scenario[field]) smaller[field] = renumber(scenario[field]);
+  smaller.cluster &&= kept.map(({ node }, i) => ({
+    ...scenario.cluster![node - 1]!,
+    name: all[i]!.name,
+  }));
+  const remaining = steps.flatMap((step) => {
+    const action = numberMembers<ScheduleAction>(nameMembers(step.action, all), kept);
+    const involved = [action.member, "to" in action && action.to];
+    return involved.includes(noNode) ? [] : { ...step, action };
+  });
+  return { runner: restart(runner, smaller), steps: remaining, down: renumber(down) };
+}
+
+/** Moves each delivery directly behind its source, unless its receiver acts in between. */
+function deliverPromptly(steps: readonly Step[]): Step[] {
+  const waiting = [...steps];
+  const isNextOfMember = (step: Step): boolean =>
+    step === waiting.find(({ action }) => action.member === step.action.member);
+  const ordered: Step[] = [];
+  function take(step: Step): void {
+    ordered.push(...waiting.splice(waiting.indexOf(step), 1));
+    for (const next of steps.slice(0, -1))
+      if (next.source === step.after && isNextOfMember(next)) take(next);
+  }
+  while (waiting[0] !== undefined) take(waiting[0]);
+  return ordered;
 }

@@ -31,14 +31,8 @@ import type {
 } from "../../variants/step-call.ts";
 import { markDifferences } from "../../variants/differences.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
-import { ScheduleRunner, type ScheduleAction, type ScheduleStart } from "./runner.ts";
-
-/** A schedule that ends with the violation of an invariant. */
-export interface Counterexample {
-  readonly start: ScheduleStart;
-  readonly schedule: readonly ScheduleAction[];
-  readonly property: ClusterInvariant;
-}
+import { ScheduleRunner } from "./runner.ts";
+import type { Failure } from "./shrink.ts";
 
 /** A step that the exact model must take, and the call that gives its result, if it makes one. */
 interface ModelStep {
@@ -54,12 +48,12 @@ interface ModelStep {
  *   The steps in which the variant differs from its base are marked.
  */
 export function recordCounterexamples(
-  counterexample: Counterexample,
+  counterexample: Failure,
   properties: readonly ClusterInvariant[],
   { checked, base }: VariantSteps,
 ): Map<ClusterInvariant, Trace> {
   const steps = listModelSteps(counterexample, checked);
-  const setup = allowFaults(counterexample.start.setup, steps);
+  const setup = allowFaults(counterexample.runner.start.setup, steps);
   const cluster = createCluster(setup, stepNode);
   const machine = createUnreducedStateMachine(cluster);
   const path = followSteps(machine, steps);
@@ -84,15 +78,14 @@ export interface FollowedSchedule {
   readonly steps: readonly ModelStep[];
 }
 
-/** Runs a schedule in the exact model, and then crashes the given members. */
+/** Runs a schedule in the exact model, and then crashes the members that are down. */
 export function followSchedule(
-  execution: Omit<Counterexample, "property">,
+  failure: Failure,
   step: ConcreteTimeoutStepFunction,
-  crashed: readonly NodeId[],
 ): FollowedSchedule {
-  const crashes = crashed.map((member) => ({ kind: "crash", member }) as const);
-  const steps = [...listModelSteps(execution, step), ...crashes];
-  const setup = allowFaults(execution.start.setup, steps);
+  const crashes = failure.down.map((member) => ({ kind: "crash", member }) as const);
+  const steps = [...listModelSteps(failure, step), ...crashes];
+  const setup = allowFaults(failure.runner.start.setup, steps);
   const machine = createUnreducedStateMachine(createCluster(setup, stepNode));
   const path = followSteps(machine, steps);
   if (path.length < steps.length) throw new Error(`the model cannot repeat step ${path.length}`);
@@ -100,7 +93,7 @@ export function followSchedule(
 }
 
 function listModelSteps(
-  { start, schedule, property }: Omit<Counterexample, "property"> & Partial<Counterexample>,
+  { runner: { start }, execution: { schedule, violated } }: Failure,
   step: ConcreteTimeoutStepFunction,
 ): ModelStep[] {
   const calls: StepFunctionCall[] = [];
@@ -109,7 +102,7 @@ function listModelSteps(
     calls.push({ node, input, rules, result });
     return result;
   };
-  const runner = new ScheduleRunner(start, recordingStep, property ? [property] : []);
+  const runner = new ScheduleRunner(start, recordingStep, violated ? [violated] : []);
   const steps: ModelStep[] = [];
   let execution = runner.initial;
   for (const action of schedule) {

@@ -13,7 +13,7 @@ import { Dice } from "../../dice.ts";
 import { generateExecutions } from "../../sampling/random.ts";
 import { listNotableTerms, type SamplingOptions } from "../../sampling/starts.ts";
 import { ScheduleRunner } from "../../sampling/runner.ts";
-import { shrinkCounterexample } from "../../sampling/shrink.ts";
+import { shrinkFailure, type Failure } from "../../sampling/shrink.ts";
 import { recordCounterexamples } from "../../sampling/trace.ts";
 import { runWithoutCoverage } from "../../../variants/coverage.ts";
 import { loadVariantSteps } from "../../../variants/load.ts";
@@ -205,8 +205,9 @@ async function findTraces(
     const schedule = await concretizer.findSchedule(goals);
     allowance.actions -= concretizer.actions;
     if (schedule === null) continue;
-    const found = { start, schedule, property };
-    const shrunk = await shrinkCounterexample(found, setup, step, budget);
+    const found = { runner, execution: runner.run(schedule), down: [] };
+    const violates = ({ execution }: Failure): boolean => execution.violated !== null;
+    const shrunk = await shrinkFailure(found, { setup }, violates, budget);
     return recordCounterexamples(shrunk, properties, {
       ...loadVariantSteps(setup.variant),
       checked: step,

@@ -1,0 +1,52 @@
+/** Formats logs, messages and other values of a trace on one line. */
+
+import { omit } from "es-toolkit";
+
+import type { TraceMemberState, TraceMessage } from "../format/model-schema.ts";
+
+/** More equal entries than this are written once, with their number. */
+const maxRepetitions = 4;
+
+/**
+ * Formats a log as the terms of its entries, as in "s 1 1c|2 (3x40)". An "s" is an entry in the
+ * snapshot, "c" marks a membership change, and the bar follows the index `commit`, if that is given.
+ */
+export function formatLog({ base, runs }: TraceMemberState["log"], commit?: number): string {
+  const parts = commit === 0 ? ["|"] : [];
+  let index = 0;
+  function extend(last: number, entry: string): void {
+    if (commit !== undefined && index < commit && commit < last) extend(commit, entry);
+    const count = last - index;
+    if (count <= 0) return;
+    parts.push(count > maxRepetitions ? `(${entry}x${count})` : `${entry} `.repeat(count).trim());
+    if (last === commit) parts.push("|");
+    index = last;
+  }
+  extend(base.last, "s");
+  for (const { term, last, change } of runs) {
+    extend(change ? last - 1 : last, `${term}`);
+    extend(last, `${term}c`);
+  }
+  // A faulty member can commit entries that it does not have.
+  if (commit !== undefined) extend(commit, "?");
+  return parts.join(" ").replace(/ ?\| ?/, "|");
+}
+
+/** Returns the content of a message, with its entries written like a log. */
+export function formatMessageFields({ entries = [], ...message }: TraceMessage): object {
+  const runs = entries.map((run) => ({ ...run, last: run.last - (message.index ?? 0) }));
+  const terms = formatLog({ base: { term: 0, last: 0 }, runs });
+  return { ...omit(message, ["id", "type", "from", "to"]), entries: terms && `[${terms}]` };
+}
+
+/** Formats a JSON value, as in "{term 2, reject}". Fields that are zero, false or empty are left out. */
+export function formatValue(value: unknown): string {
+  if (value === undefined || value === null || value === "") return "none";
+  if (Array.isArray(value)) return `[${value.map(formatValue).join(", ")}]`;
+  if (typeof value === "string") return value.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, " ");
+  if (typeof value !== "object") return JSON.stringify(value);
+  const fields = Object.entries(value)
+    .filter(([, field]) => (Array.isArray(field) ? field.length > 0 : Boolean(field)))
+    .map(([name, field]) => (field === true ? [name] : [name, field]).map(formatValue).join(" "));
+  return `{${fields.join(", ")}}`;
+}
