@@ -105,7 +105,7 @@ function describeInput(step: TracedStep): string {
   if (event?.kind === "read") return `${member} ${event.text}`;
   if (message !== undefined) return `${member} gets ${message.from}'s ${nameMessage(message)}`;
   if ("fires" in traceStep.action) return `${member} ticks`;
-  if (traceStep.action.kind === "restart") return `${member} restarts`;
+  if (traceStep.action.kind === "restart" && traceStep.timeMs === null) return `${member} restarts`;
   if (traceStep.action.kind === "propose") return `${member} gets a write`;
   if (event !== undefined) return summarizeTimelineEvents([event]).slice(0, -1);
   return describeTraceAction(traceStep, statesOf(step)[1]);
@@ -113,11 +113,12 @@ function describeInput(step: TracedStep): string {
 
 /** Describes what a step may have depended on, beyond what its row and the columns show. */
 export function describeCircumstances(step: TracedStep): string {
-  const [{ role, lead, electionElapsed, own }] = statesOf(step);
+  const [{ role, lead, vote, electionElapsed, own }] = statesOf(step);
   const message = receivedMessageOf(step);
   const facts = [
     message && `on ${message.type} ${formatValue(formatMessageFields(message))}`,
     message && role === "follower" && `lead was ${lead ?? "none"}`,
+    isVoteRequest(message) && vote && `vote was ${vote}`,
     "fires" in step.traceStep.action && `on tick ${electionElapsed! + 1} of its election timer`,
     own && `own state was ${formatValue(own)}`,
   ];

@@ -60,10 +60,7 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
   );
   assert.ok(bounds!.split("\n").length <= 8, bounds);
   assert.match(out, /initial state +F 151 +F 152 +L 151\n/);
-  assert.match(
-    out,
-    /Cycle \(terms increase by \d each time\)[^]*mn-1 campaigns; (ignored|rejected) by/,
-  );
+  assert.match(out, /repeats every .*, \d terms? higher[^]*mn-1 campaigns; (ignored|rejected) by/);
   assert.deepEqual(
     [reasons, counterexample, bounds]
       .join("\n")

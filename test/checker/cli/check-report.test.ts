@@ -56,7 +56,7 @@ test("shows a cycle of failed elections when no stable leader is reachable", asy
   const trace = traces["StableLeaderReachable"];
   assert.equal(trace?.claim.kind, "lasso");
   assert.ok(replay(trace).ok);
-  assert.match(formatCounterexample(trace).join("\n"), /Cycle [^]*requests pre-votes/);
+  assert.match(formatCounterexample(trace).join("\n"), /repeats every [^]*requests pre-votes/);
 });
 
 test("prints the report even if the traces cannot be saved", async () => {

@@ -143,13 +143,11 @@ test("LeaderCompleteness is violated by a leader that lacks a previously committ
   const behind = { term: 2, commit: 2, log: buildLog([1, 2, 2]) };
   assert.equal(
     checkMembers(property, { ...asLeader, term: 3, log: buildLog([1]) }, behind),
-    "member 1 is leader in term 3, but member 2 in term 2 has commit index 2, " +
-      "and the leader's log ends at index 1",
+    "member 1 leads term 3 without the entry that member 2 committed at index 2",
   );
   assert.equal(
     checkMembers(property, { ...asLeader, term: 3, log: buildLog([1, 1, 3]) }, behind),
-    "member 1 is leader in term 3, but member 2 in term 2 has commit index 2, " +
-      "and at index 2 the leader has term 1 instead of term 2",
+    "member 1 leads term 3 without the entry that member 2 committed at index 2",
   );
   assert.equal(
     checkMembers(property, { ...asLeader, term: 3, log: buildLog([1, 2, 3]) }, behind),
@@ -158,8 +156,7 @@ test("LeaderCompleteness is violated by a leader that lacks a previously committ
   const sameTerm = { ...behind, term: 3 };
   assert.equal(
     checkMembers(property, { ...asLeader, term: 3, log: buildLog([1]) }, sameTerm),
-    "member 1 is leader in term 3, but member 2 in term 3 has commit index 2, " +
-      "and the leader's log ends at index 1",
+    "member 1 leads term 3 without the entry that member 2 committed at index 2",
   );
   const ahead = { ...behind, term: 4 };
   assert.equal(checkMembers(property, { ...asLeader, term: 3, log: buildLog([1]) }, ahead), null);

@@ -11,7 +11,12 @@ test("a trace of the exhaustive search marks exactly the steps that differ from 
   const trace = traces["ElectionRounds"]!;
   const marked = trace.steps.filter(({ differs }) => differs !== undefined);
   assert.ok(marked.length > 0);
-  for (const { differs, sent } of marked) {
+  for (const { differs, differences = [], sent } of marked) {
+    assert.deepEqual(
+      differences.map(({ field, base }) => [field, base]),
+      [["electionElapsed", "0"]],
+    );
+    assert.ok(Number(differences[0]!.value) > 0);
     assert.deepEqual(differs, ["electionElapsed"]);
     assert.ok(sent.some(({ type, reject }) => type === "MsgVoteResp" && reject));
   }

@@ -41,16 +41,36 @@ for (const path of unsafe) {
     const trace = minBy(Object.values(traces), ({ steps }) => steps.length)!;
     assert.ok(replay(trace).ok);
     assert.ok(trace.steps.length <= 100, `${trace.steps.length} steps`);
+    for (const line of formatCounterexample(trace)) assert.ok(line.length <= 80, line);
     assert.ok(trace.steps.some(({ differs }) => differs !== undefined));
   });
 }
+
+async function findTwoLeaders(seed: number, sizes?: number[]) {
+  const { scope, ...question } = resolveSample("default-check/forget-vote.variant.ts");
+  const sample = { ...scope, seed, sizes: sizes ?? scope.sizes };
+  const { traces } = await check([{ ...question, scope: sample }], new Budget());
+  return traces["ElectionSafety"]!;
+}
+
+test.for([1, 2, 3, 4, 5])("with seed %i, only what two leaders need is left", async (seed) => {
+  const { members, steps, initial } = await findTwoLeaders(seed);
+  assert.equal(members.length, 3);
+  assert.ok(steps.length <= 20, `${steps.length} steps`);
+  for (const { term, index, log } of Object.values(initial.members))
+    assert.ok(term <= 1 && index <= 3 && log.base.membership === undefined);
+});
+
+test("shrinking keeps a size that the user has chosen", async () => {
+  assert.equal((await findTwoLeaders(1, [5])).members.length, 5);
+});
 
 test("every invariant is evaluated on a counterexample", async () => {
   const question = resolveSample("default-check/forget-vote.variant.ts");
   const { traces } = await check([question], new Budget());
   assert.ok("ElectionSafety" in traces);
   const text = formatCounterexample(traces["VoteOncePerTerm"]!).join(" ");
-  assert.match(text, /differs/);
+  assert.match(text, /\*  ?vote: none \(base: \w+-\d\)/);
   const marks = traces["VoteOncePerTerm"]!.steps.flatMap(({ differs }) => differs ?? []);
   assert.deepEqual(marks, ["vote"]);
 });
