@@ -176,7 +176,10 @@ test("a violation exits with 1 and saves a trace that replays only if it is unmo
   assert.equal(rejected.code, 1);
   assert.match(rejected.out, /steps\[0\]\.hash/);
   writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
-  assert.match((await runQuorate("replay", path)).out, /: 4 election rounds were started\n$/);
+  assert.match(
+    (await runQuorate("replay", path)).out,
+    /: 4 election rounds were started\n\ntime\/s /,
+  );
   writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-3.5.9" }));
   assert.match((await runQuorate("replay", path)).out, /rules do not match the variant/);
   writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-library" }));

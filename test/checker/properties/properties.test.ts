@@ -191,7 +191,7 @@ test("the violation message of a state invariant names the members and entries i
   );
   assert.match(
     check(leaderCompletenessInvariant, leader, withLog("45", 2)),
-    /member 1.*member 2.*index 2.*term 4.*term 5/,
+    /member 1.*term 5.*member 2.*index 2/,
   );
   assert.match(
     check(leaderCompletenessInvariant, leader, withLog("4445555", 7)),
