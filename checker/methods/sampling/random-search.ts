@@ -13,7 +13,7 @@ import type { Trace } from "../../../traces/format/documents.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
-import { rankByHarm } from "../../properties/properties.ts";
+import { rankByHarm, visibleHarms } from "../../properties/properties.ts";
 import { getCurrentCoverage } from "../../variants/coverage.ts";
 import { listDifferences } from "../../variants/differences.ts";
 import {
@@ -274,7 +274,7 @@ export class RandomSearch {
     if (!this.#isOwnViolation(failure)) return;
     this.#failures.push(failure);
     const violated = failure.execution.violated!;
-    if (rankByHarm(violated) === 0)
+    if (visibleHarms.includes(violated))
       this.#maxSteps = Math.min(this.#maxSteps, this.steps + stepsAfterHarm);
     else remove(this.#undecided, (property) => property === violated);
   }

@@ -189,8 +189,11 @@ for (const { name, caughtBy } of mutantVariants) {
     // overwrites its entries in the same step in which it becomes leader. LeaderAppendOnly does not
     // apply to that step, so LeaderCompleteness catches the bug instead.
     const expected = name === "mutant:leader-overwrites-its-log" ? "LeaderCompleteness" : caughtBy;
-    assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
-    for (const trace of Object.values(traces)) {
+    assert.ok(safetyProperties.some((property) => property.name in traces));
+    // The default check stops at the first visible harm, which can precede this violation.
+    const alone = await check({ variant: name }, { properties: [expected] });
+    assert.ok(expected in alone.traces);
+    for (const trace of [...Object.values(traces), ...Object.values(alone.traces)]) {
       assert.ok(replay(trace).ok, trace.claim.property);
       void context.annotate(`${trace.claim.property}: ${trace.steps.length} steps`);
     }
