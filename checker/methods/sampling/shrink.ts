@@ -7,6 +7,8 @@ import { omit, range, uniq } from "es-toolkit";
 
 import { defaultMemberIdentities, type Scenario } from "../../../model/cluster/scenarios.ts";
 import { noNode, type NodeId } from "../../../model/raft/ids.ts";
+import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
+import type { Message } from "../../../model/raft/message.ts";
 import { nameMembers, numberMembers } from "../../../traces/format/member-names.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
@@ -34,8 +36,9 @@ interface Candidate extends Omit<Failure, "execution"> {
   readonly steps: readonly Step[];
 }
 
-/** Single actions precede the small blocks, which cost as much to try, but can seldom be removed. */
+/** The blocks after 1 cost as much to try as single actions, but seldom go, so they are a last resort. */
 const blockSizes = [64, 16, 1, 2, 3, 4, 6];
+const maxTimeoutsPerBlock = 8;
 
 /**
  * Returns a failure from which no single action can be removed, or the smallest one so far if the
@@ -55,9 +58,9 @@ export async function shrinkFailure(
   for (const action of execution.schedule) appendStep(steps, runner, action);
   let best: Failure & Candidate = { runner, execution, down, steps };
 
-  function attempt(change: Partial<Candidate>): boolean {
+  function attempt(change: Partial<Candidate>, fitsAppends = false): boolean {
     try {
-      const result = runCandidate({ ...best, ...change }, best);
+      const result = runCandidate({ ...best, ...change }, best, fitsAppends);
       if (stillFails(result)) best = result;
       return best === result;
     } catch (error) {
@@ -68,14 +71,29 @@ export async function shrinkFailure(
 
   for (let previous; previous !== best;) {
     previous = best;
+    // This comes first, while spare actions can still make up for what it changes.
+    while (
+      listSimplifications(best, plain, Math.min(...sizes)).some(
+        (change) => attempt(change) || attempt(change, true),
+      )
+    );
+    // A term can often be removed only as a whole, from the timeout that begins it to a later one.
+    for (let i = best.steps.length - 1; i >= 0; i -= 1) {
+      const { steps } = best;
+      if (steps[i]?.action.kind !== "timeout") continue;
+      if ((await budget.poll()) !== null) return best;
+      const ends = range(i + 1, steps.length).filter((j) => steps[j]!.action.kind === "timeout");
+      ends
+        .slice(0, maxTimeoutsPerBlock)
+        .some((end) => attempt({ steps: steps.toSpliced(i, end - i) }, true));
+    }
     for (const size of blockSizes) {
+      if (size === 2 && best !== previous) break;
       // From the end, the part that has to be run again is already short.
       for (let i = best.steps.length - size; i >= 0; i -= size > 8 ? size / 2 : 1) {
         if ((await budget.poll()) !== null) return best;
         if (i + size <= best.steps.length) attempt({ steps: best.steps.toSpliced(i, size) });
       }
-      if (size > 1) continue;
-      while (listSimplifications(best, plain, Math.min(...sizes)).some(attempt));
     }
   }
   attempt({ steps: deliverPromptly(best.steps) });
@@ -98,8 +116,14 @@ function appendStep(steps: Step[], runner: ScheduleRunner, requested: ScheduleAc
 /**
  * Runs a candidate from the first step in which it departs from `known`. A delivery takes the message
  * that its source sends now, so a late message stays late although its term or index has changed.
+ *
+ * @param fitsAppends - Whether to prefer appends that fit, because the logs may have other lengths now.
  */
-function runCandidate(candidate: Candidate, known: Candidate): Failure & Candidate {
+function runCandidate(
+  candidate: Candidate,
+  known: Candidate,
+  fitsAppends: boolean,
+): Failure & Candidate {
   const { runner, down, steps: planned } = candidate;
   const first = planned.findIndex((step, i) => runner !== known.runner || step !== known.steps[i]);
   const steps = planned.slice(0, first === -1 ? undefined : first);
@@ -111,12 +135,29 @@ function runCandidate(candidate: Candidate, known: Candidate): Failure & Candida
       const old = action.message;
       const sent = results.get(step.source)?.lastSent ?? [];
       const samePosition = sent[step.source!.lastSent.indexOf(old)];
-      const message = [samePosition, ...sent].find((m) => m?.to === old.to && m.type === old.type);
-      action = { ...action, message: message ?? old };
+      const message = [...sent, samePosition].findLast(
+        (m) => m?.to === old.to && m.type === old.type,
+      );
+      const fitting = fitsAppends && old.type === "MsgApp" ? findNextAppend(steps, old) : undefined;
+      action = { ...action, message: fitting ?? message ?? old };
     }
     results.set(step.after, appendStep(steps, runner, action));
   }
   return { runner, down, steps, execution: steps.at(-1)?.after ?? runner.initial };
+}
+
+/** Finds the latest append on the same link that continues the log of its receiver. */
+function findNextAppend(steps: readonly Step[], { from, to }: Message): Message | undefined {
+  const receiver = steps.at(-1)?.after.nodes[to - 1];
+  return steps
+    .flatMap(({ after }) => after.lastSent)
+    .filter((sent) => sent.from === from && sent.to === to && sent.entries.length > 0)
+    .findLast(
+      ({ index, term, logTerm }) =>
+        term >= receiver!.term &&
+        index === lastIndex(receiver!.log) &&
+        logTerm === lastTerm(receiver!.log),
+    );
 }
 
 function restart(
