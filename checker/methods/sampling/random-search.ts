@@ -40,7 +40,7 @@ export interface RandomSearchRequest extends SamplingOptions {
  * The number of steps that follow the first violation, in order to find one with visible
  * harm, or the first breach of a module's contract, in order to find a violation.
  */
-const stepsAfterFailure = 30_000;
+const stepsAfterFailure = 60_000;
 
 /** The number of steps that follow visible harm, in order to find a smaller example to shrink. */
 const stepsAfterHarm = 10_000;
