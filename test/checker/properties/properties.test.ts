@@ -195,7 +195,7 @@ test("the violation message of a state invariant names the members and entries i
   );
   assert.match(
     check(leaderCompletenessInvariant, leader, withLog("4445555", 7)),
-    /index 7.*index 6/,
+    /committed at index 7/,
   );
   assert.match(check(noPanicInvariant, {}, { panic: "bug" }), /member 2.*bug/);
   assert.equal(
