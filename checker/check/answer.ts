@@ -56,7 +56,7 @@ export async function answerQuestion(
   const runs: MethodRun[] = [];
   for (const [i, { method, properties: planned }] of plan.entries()) {
     const open = planned.filter((property) => mayChangeVerdict(method, property, asked, runs));
-    if (open.length === 0) continue;
+    if (open.length === 0 || (method.kind === "sample" && !needsSample(question, runs))) continue;
     // An exhaustive search that runs anyway also turns upper bounds into exact worst cases.
     const isImprovable = (property: Property): boolean =>
       method.kind === "exhaustive" && findBest(property, runs)?.finding.upperBound !== undefined;
@@ -105,6 +105,11 @@ const describeUnfinished = (
   searches: [{ states: 0, stopReason: "interrupted" }],
   coverage: null,
 });
+
+/** A sample of the proof's own small scope confirms a suspicion far sooner than a wider one. */
+const needsSample = ({ scope }: Question, runs: readonly MethodRun[]): boolean =>
+  !(scope.kind === "anyNetwork" && scope.isSampledElsewhere) ||
+  runs.some(({ findings }) => findings.some(({ suspected }) => suspected));
 
 function mayChangeVerdict(
   method: Method,

@@ -39,7 +39,7 @@ export type Scope =
   | ({
       readonly kind: "anyNetwork";
       readonly maxEntries: number;
-      /** Whether another question of the check has a sample that includes such executions. */
+      /** Whether a wider sample includes such executions, so that only a suspicion needs its own. */
       readonly isSampledElsewhere?: true;
     } & Sampling)
   /** Random executions of `setup`, with no further fault and this mean one-way latency. */
@@ -138,6 +138,8 @@ export interface Finding extends Evidence {
   readonly recovery?: RecoveryTimeEstimate;
   /** The counterexample, or an execution that attains `largest`. */
   readonly trace?: Trace;
+  /** Marks a violation in the abstraction of a proof that no execution has confirmed. */
+  readonly suspected?: true;
   /** Remarks that do not affect the verdict. */
   readonly notes?: readonly string[];
 }

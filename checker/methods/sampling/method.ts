@@ -15,11 +15,7 @@ export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
   kind: "sample",
   scopes: ["anyNetwork", "sample"],
 
-  plan(question) {
-    const { scope } = question;
-    const isSampled = scope.kind === "anyNetwork" && scope.isSampledElsewhere;
-    return isSampled ? [] : [selectProperties(question, "safety", "reads")];
-  },
+  plan: (question) => [selectProperties(question, "safety", "reads")],
 
   async run({ setup, scope, properties }, budget) {
     const steps = loadVariantSteps(setup.variant);

@@ -52,6 +52,7 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
     const findings = properties.map((property): Finding => {
       const trace = outcome.counterexamples.get(property);
       const gaps = listGaps(property, outcome);
+      const isSuspected = outcome.counterexamples.size === 0 && outcome.suspected.includes(property);
       return {
         property,
         violation: trace?.reason ?? null,
@@ -60,6 +61,7 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
           ? "no execution on any network exercises the property"
           : null,
         notes: gaps.length === 0 && setup.variant.rules.module !== undefined ? [note] : [],
+        ...(isSuspected && { suspected: true }),
         ...(trace && { trace }),
       };
     });
@@ -73,10 +75,7 @@ function listGaps(property: ClusterInvariant, outcome: AsyncSafetyOutcome): stri
   const { counterexamples, suspected, brokenAssumption, unexercised, vacuous } = outcome;
   if (counterexamples.size > 0) return ["another invariant is violated"];
   if (suspected.includes(property))
-    return [
-      "violated in the abstraction, but no concrete counterexample was found; " +
-        "that may be a false alarm of the proof, or a rare bug that another --seed finds",
-    ];
+    return [`the proof cannot rule out that ${property.hazard}; no such execution was found`];
   if (suspected.length > 0) {
     const names = suspected.map(({ name }) => name).join(", ");
     return [`depends on invariants that may be violated: ${names}`];
