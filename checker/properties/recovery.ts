@@ -17,7 +17,7 @@ export const eventuallyRecovers = {
 } as const;
 export type RecoveryProperty = typeof eventuallyRecovers;
 
-/** Either a condition on the cluster, or a request that some member must serve. */
+/** A condition on the cluster, or a request that some member must serve. Either one suffices. */
 export interface RecoveryGoal {
   readonly name: RecoveryGoalName;
   /** Completes the sentence "The cluster can never ...". */
@@ -26,6 +26,8 @@ export interface RecoveryGoal {
   /** The kind of action that makes the request, and the budget that allows it once. */
   readonly request?: "propose" | "read" | "change";
   readonly budgets?: Partial<FaultBudgets>;
+  /** The role of the members that an attempt asks. Default: leader. */
+  readonly askedRole?: NodeState["role"];
   /** Tests whether a member has served the request between two of its states. */
   readonly isServed?: (before: Member, after: Member) => boolean;
 }
@@ -47,6 +49,15 @@ export const recoveryGoals: readonly RecoveryGoal[] = [
     request: "read",
     budgets: { reads: 1 },
     isServed: endsRead,
+  },
+  {
+    name: "followerRead",
+    task: "answer a read at a follower",
+    isMet: (members) => listMembersLinkedToLeader(members).length < 2,
+    request: "read",
+    askedRole: "follower",
+    budgets: { reads: 1 },
+    isServed: (before, after) => after.node.role !== "leader" && endsRead(before, after),
   },
   {
     name: "change",

@@ -60,7 +60,9 @@ function listCrashes(member: Member, context: TransitionContext): ModelMemberTra
     spends: "crashes",
     removedMessages: member.inbox.length,
   } as const;
-  return [createTransitionWithoutRaftStep(action, crashBeforeRestart(member, context), effects)];
+  const inbox = context.scenario.messagesOutliveCrashes ? member.inbox : [];
+  const crashed = { ...crashBeforeRestart(member, context), inbox };
+  return [createTransitionWithoutRaftStep(action, crashed, effects)];
 }
 
 /**

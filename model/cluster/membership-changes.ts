@@ -35,14 +35,14 @@ export function findAcceptableChanges(
 
 /**
  * Lists the changes that the budget `reconfigurations` allows: all that demote no voter, which
- * etcd's server never does, and leave at least two voters. They may be requested while another
+ * etcd's server never does, and leave at least one voter. They may be requested while another
  * change is pending, because it is Raft's task to refuse them.
  */
 export function listArbitraryChanges(node: NodeState, rules: RaftRules): ConfChange[] {
   if (node.role !== "leader" || node.applied === undefined) return [];
   const { voters, learners } = membershipOf(node, rules);
   return rules.members.flatMap((member): ConfChange[] => {
-    if (voters.includes(member)) return voters.length > 2 ? [{ kind: "remove", member }] : [];
+    if (voters.includes(member)) return voters.length > 1 ? [{ kind: "remove", member }] : [];
     const other = learners.includes(member) ? "remove" : "addLearner";
     return [
       { kind: "addVoter", member },

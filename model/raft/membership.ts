@@ -24,7 +24,7 @@ export function membershipOf(
   return membershipAt(log, applied ?? log.base.last) ?? { voters: members, learners: [] };
 }
 
-function membershipAt(log: RaftLog, index: LogIndex): Membership | undefined {
+export function membershipAt(log: RaftLog, index: LogIndex): Membership | undefined {
   const { last, membership } = log.base;
   if (membership === undefined) return undefined;
   let current = membership;

@@ -12,7 +12,7 @@ import {
   recoveryGoals,
   type RecoveryGoal,
 } from "../../properties/recovery.ts";
-import type { Dice } from "../dice.ts";
+import { rarely, sometimes, type Dice } from "../dice.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../sampling/runner.ts";
 
 /** How long a cluster may take for all goals, in election timeouts. */
@@ -44,9 +44,9 @@ export class RecoveryAttempt {
   /** Most often crashes as many members as the premise allows, and otherwise none. */
   crashMinority(): this {
     const { dice } = this;
-    const victims = dice.happens(25) ? [] : dice.shuffle(this.listRunning());
+    const victims = dice.happens(rarely) ? [] : dice.shuffle(this.listRunning());
     const isLeader = ({ role }: NodeState): number => Number(role === "leader");
-    if (dice.happens(50)) victims.sort((a, b) => isLeader(b) - isLeader(a));
+    if (dice.happens(sometimes)) victims.sort((a, b) => isLeader(b) - isLeader(a));
     for (const { id } of victims) {
       const down = [...this.down, id];
       if (mustRecover(listMembers(this.execution, down))) this.down = down;
@@ -56,7 +56,7 @@ export class RecoveryAttempt {
 
   /** May let all timeouts expire together. That splits the vote, which a synchronous network cannot. */
   collideTimeouts(): void {
-    const lossPercent = this.dice.pick([0, 0, 20]);
+    const lossPercent = this.dice.pick([0, 0, rarely]);
     for (let rounds = this.dice.roll(3); rounds > 0; rounds -= 1) {
       for (const { id: member, role } of this.listRunning())
         if (role !== "leader") this.#apply({ kind: "timeout", member, draw: this.#draw() });
@@ -88,15 +88,15 @@ export class RecoveryAttempt {
       const goal = [...goals].find(({ isMet }) => !isMet?.(before));
       if (goal === undefined) return null;
       if (ticks === maxTimeouts * rules.electionTick) return mustRecover(before) ? goal : null;
-      if (goal.request !== undefined) this.#request(goal.request);
+      if (goal.request !== undefined) this.#request(goal.request, goal.askedRole);
       this.#tickAll();
       const after = listMembers(this.execution, this.down);
       if (after.some((member, i) => goal.isServed?.(before[i]!, member))) goals.delete(goal);
     }
   }
 
-  #request(kind: NonNullable<RecoveryGoal["request"]>): void {
-    for (const node of this.listRunning().filter(({ role }) => role === "leader")) {
+  #request(kind: NonNullable<RecoveryGoal["request"]>, askedRole = "leader"): void {
+    for (const node of this.listRunning().filter(({ role }) => role === askedRole)) {
       const common = { member: node.id, draw: this.#draw() };
       const changes = listArbitraryChanges(node, this.runner.rules);
       if (kind !== "change") this.#apply({ kind, ...common });
@@ -109,7 +109,7 @@ export class RecoveryAttempt {
   #tickAll(): void {
     for (const { id: member, progress } of this.dice.shuffle(this.listRunning())) {
       for (const { id: to } of progress.filter(({ state }) => state === "snapshot")) {
-        const hasFailed = this.dice.happens(50);
+        const hasFailed = this.dice.happens(sometimes);
         this.#apply({ kind: "reportSnapshot", member, to, hasFailed, draw: 0 });
       }
       this.#apply({ kind: "tick", member, draw: this.#draw() });

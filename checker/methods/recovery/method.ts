@@ -21,16 +21,15 @@ import {
 import { loadVariantSteps } from "../../variants/load.ts";
 import {
   searchWithFastSteps,
-  type ConcreteTimeoutStepFunction,
   type VariantSteps,
 } from "../../variants/step-call.ts";
 import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import { selectProperties, type Method, type MethodOutcome, type Question } from "../method.ts";
 import { Dice } from "../dice.ts";
-import { generateExecutions } from "../sampling/random.ts";
 import { ScheduleRunner } from "../sampling/runner.ts";
 import { shrinkFailure, type Failure } from "../sampling/shrink.ts";
 import type { SamplingOptions } from "../sampling/starts.ts";
+import { RandomSearch } from "../sampling/random-search.ts";
 import { followSchedule } from "../sampling/trace.ts";
 import { listMembers, RecoveryAttempt } from "./attempt.ts";
 import { recordTrap, searchWayOut } from "./trap.ts";
@@ -64,24 +63,21 @@ async function searchTraps(
   budget: Budget,
 ): Promise<MethodOutcome> {
   const dice = new Dice(scope.seed);
-  let [steps, executions, undecided, searchCredit] = [0, 0, 0, 0];
+  let [undecided, searchCredit] = [0, 0];
   let stopReason: SearchStopReason | null = null;
   let trace: Trace | null = null;
-  const countedStep: ConcreteTimeoutStepFunction = (node, input, rules) => {
-    steps += 1;
-    return variantSteps.lean(node, input, rules);
-  };
   // An attempt takes steps in proportion to the timeout, so the shortest one gets more weight.
   const electionTick = Math.min(...scope.electionTicks);
   const electionTicks = scope.electionTicks.flatMap((ticks) => [ticks, electionTick]);
-  const sample = generateExecutions({ ...scope, electionTicks, setup }, countedStep);
+  const steps = { ...variantSteps, checked: variantSteps.lean };
+  const request = { ...scope, electionTicks, setup, steps, properties: [], maxSteps: Infinity };
+  const sample = new RandomSearch(request, budget);
   const takeRarest = createRarityFilter();
 
   for (let batch = 1; batch <= batches && trace === null && stopReason === null; batch += 1) {
     const suspicions: Suspicion[] = [];
-    while (steps < batch * stepsPerBatch * scope.effort && stopReason === null) {
-      const { runner, states } = sample.next().value;
-      executions += 1;
+    while (sample.steps < batch * stepsPerBatch * scope.effort && stopReason === null) {
+      const { runner, states } = sample.sampleExecution();
       const attempts = states.map((state) =>
         new RecoveryAttempt(runner, dice, state).crashMinority(),
       );
@@ -90,7 +86,7 @@ async function searchTraps(
         const goal = attempt.run();
         if (goal !== null) suspicions.push({ attempt, goal });
       }
-      stopReason = await budget.poll(steps);
+      stopReason = await budget.poll(sample.steps);
     }
     searchCredit += searchCostPerBatch * scope.effort;
     undecided += suspicions.length;
@@ -120,7 +116,7 @@ async function searchTraps(
   };
   return {
     findings: [finding],
-    searches: [{ states: steps, executions, seed: scope.seed, stopReason }],
+    searches: [{ states: sample.steps, executions: sample.executions, seed: scope.seed, stopReason }],
   };
 }
 

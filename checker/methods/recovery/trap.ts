@@ -201,7 +201,7 @@ export function recordTrap(
       enabled.find(
         ({ action, after }) =>
           action.kind === goal.request &&
-          after.localStates[action.member - 1]!.node.role === "leader",
+          after.localStates[action.member - 1]!.node.role === (goal.askedRole ?? "leader"),
       ) ??
       enabled.findLast(({ action }) => action.kind === "tick" || action.kind === "reportSnapshot");
     if (next === undefined || (next.action.kind === "tick" && ticks-- === 0)) break;

@@ -16,7 +16,7 @@ import type { Dice } from "../dice.ts";
 import { isRare, type Nemesis } from "./random.ts";
 
 /** Returns the last index up to which the logs of two members agree. */
-function findLastCommonIndex({ log: a }: NodeState, { log: b }: NodeState): number {
+export function findLastCommonIndex({ log: a }: NodeState, { log: b }: NodeState): number {
   const end = Math.min(lastIndex(a), lastIndex(b));
   return (findFirstLogConflict(a, b, end)?.first ?? end + 1) - 1;
 }
@@ -32,15 +32,6 @@ export const findMostCommitted = (nodes: readonly NodeState[]): NodeState =>
 /** Classifies a delivery by its relative term, and by whether the receiver is a leader. */
 const classifyDelivery = ({ term, role }: NodeState, message: Message): number =>
   2 * Math.sign(message.term - term) + Number(role === "leader");
-
-/** Tests whether a leader counts on entries that a peer lacks, which never happens in Raft. */
-const hasFalseMatch = (nodes: readonly NodeState[]): boolean =>
-  nodes.some((leader) =>
-    leader.progress.some(({ id, match }) => {
-      const peer = nodes[id - 1]!;
-      return peer.term <= leader.term && match > findLastCommonIndex(leader, peer);
-    }),
-  );
 
 /** Classifies a cluster as one member sees it, by the facts on which Raft's safety depends. */
 function classifySituation(nodes: readonly NodeState[], own: NodeState, sender = own): number {
@@ -75,7 +66,7 @@ const statesPerGroup = 4;
 /** The most actions that lead to a saved state. It keeps counterexamples quick to shrink. */
 const maxActions = 400;
 
-export class SavedDifferences {
+export class SavedStates {
   /** The groups of each kind of difference, by situation. */
   readonly #kinds = new Map<string, Map<number, Group>>();
   /** The classes of delivery that have made a difference, by the type of the message. */
@@ -89,9 +80,11 @@ export class SavedDifferences {
   }
 
   /** Considers the state after a step whose result differed from `base`. */
-  add(nemesis: Nemesis, { node, input, result }: StepFunctionCall, base: RaftStepResult): void {
-    const { nodes, length } = nemesis.execution;
-    if (length > maxActions) return;
+  addDifference(
+    nemesis: Nemesis,
+    { node, input, result }: StepFunctionCall,
+    base: RaftStepResult,
+  ): void {
     const message = input.kind === "deliver" ? input.message : undefined;
     let cause = `${input.kind} ${"change" in input}`;
     if (message !== undefined) {
@@ -107,9 +100,19 @@ export class SavedDifferences {
       result.node.commit - base.node.commit,
       result.sent.length - base.sent.length,
     ].map(Math.sign);
-    const kind = `${cause} ${node.role} ${listDifferences(result, base).join()} ${directions.join()} ${hasFalseMatch(nodes)}`;
+    const kind = `${cause} ${node.role} ${listDifferences(result, base).join()} ${directions.join()}`;
+    this.add(nemesis, kind);
+  }
+
+  /** Considers a state of some kind, as one member sees it: by default, the last to act. */
+  add(nemesis: Nemesis, kind: string, viewer?: NodeState): void {
+    const { nodes, length, history } = nemesis.execution;
+    if (history === null || length > maxActions) return;
+    const { action } = history;
+    const own = viewer ?? nodes[action.member - 1]!;
+    const sender = action.kind === "deliver" ? nodes[action.message.from - 1] : own;
     const groups = this.#kinds.get(kind) ?? new Map<number, Group>();
-    const situation = classifySituation(nodes, result.node, message && nodes[message.from - 1]);
+    const situation = classifySituation(nodes, own, viewer ?? sender);
     const group = groups.get(situation) ?? { states: [], hits: 0, resumptions: 0 };
     this.#kinds.set(kind, groups.set(situation, group));
 

@@ -2,7 +2,8 @@
  * Searches random executions for violations of invariants. It assumes nothing about the step
  * function, so it finds bugs that a proof's assumptions exclude. It never shows that one holds.
  *
- * If the variant has a base, most executions resume from a state in which the two have differed.
+ * Most executions resume a saved state: one in which the variant has differed from its base, has
+ * changed its own state or sent a rare message, or one that breaks an auxiliary invariant.
  * After each move, the search also tries the continuations that would expose a latent fault.
  */
 
@@ -22,9 +23,11 @@ import {
   type StepFunctionCall,
   type VariantSteps,
 } from "../../variants/step-call.ts";
-import { Dice } from "../dice.ts";
-import { findMostCommitted, lacksCommittedEntry, SavedDifferences } from "./differences.ts";
-import { drawLength, isRare, isVote, Nemesis } from "./random.ts";
+import { Dice, rarely, sometimes, usually } from "../dice.ts";
+import { listBrokenInvariants } from "./auxiliary-invariants.ts";
+import { isPlainDataEqual } from "../../variants/plain-data.ts";
+import { findMostCommitted, lacksCommittedEntry, SavedStates } from "./differences.ts";
+import { drawLength, isRare, isVote, Nemesis, type RandomExecution } from "./random.ts";
 import { ScheduleRunner } from "./runner.ts";
 import { shrinkFailure, type Failure } from "./shrink.ts";
 import { drawStart, type SamplingOptions } from "./starts.ts";
@@ -66,7 +69,9 @@ export class RandomSearch {
   differingSteps = 0;
 
   readonly #dice: Dice;
-  #saved: SavedDifferences;
+  #saved: SavedStates;
+  /** The states that break an auxiliary invariant. */
+  readonly #precarious: SavedStates;
   #runners: ScheduleRunner[] = [];
   #hasSmallWindow = false;
   /** The invariants that end an execution. All runners share this list. */
@@ -77,13 +82,18 @@ export class RandomSearch {
   #contractChecked = { steps: 0, kinds: 0, statements: 0n };
   /** The last step of the current action that has differed, and the result of the base. */
   #difference: [StepFunctionCall, RaftStepResult] | undefined;
+  /** Another reason to save the state after the current action. */
+  #rarity: string | undefined;
+  /** Whether the current action has done what may break an auxiliary invariant only briefly. */
+  #isRisky = false;
 
   constructor(
     readonly request: RandomSearchRequest,
     readonly budget: Budget,
   ) {
     this.#dice = new Dice(request.seed);
-    this.#saved = new SavedDifferences(this.#dice);
+    this.#saved = new SavedStates(this.#dice);
+    this.#precarious = new SavedStates(this.#dice);
     this.#undecided = [...request.properties];
     this.#maxSteps = request.maxSteps;
   }
@@ -103,7 +113,7 @@ export class RandomSearch {
       if (!this.#hasSmallWindow && this.steps > firstSmallWindowStep) {
         this.#hasSmallWindow = true;
         this.#runners = [];
-        this.#saved = new SavedDifferences(this.#dice);
+        this.#saved = new SavedStates(this.#dice);
       }
       try {
         const { runner, execution } = this.#runExecution();
@@ -120,22 +130,47 @@ export class RandomSearch {
     return stopReason;
   }
 
+  /** Returns the states after each move of one more execution, which may resume a saved state. */
+  sampleExecution(): RandomExecution {
+    const dice = this.#dice;
+    const resumes = this.#saved.size > 0 && dice.happens(sometimes);
+    const nemesis = this.#begin(resumes ? this.#saved : null);
+    const states = [
+      nemesis.execution,
+      ...nemesis.takeMoves(resumes ? dice.roll(4) : drawLength(dice)),
+    ];
+    return { runner: nemesis.runner, states };
+  }
+
+  /** Begins an execution in one of the saved states, or else in an initial state. */
+  #begin(saved: SavedStates | null): Nemesis {
+    this.executions += 1;
+    this.#difference = this.#rarity = undefined;
+    return (
+      saved?.pick().fork(this.#save) ?? new Nemesis(this.#pickRunner(), this.#dice, this.#save)
+    );
+  }
+
   /** Returns an execution that violates an invariant, or else the one that it has run. */
   #runExecution(): Nemesis {
     const dice = this.#dice;
-    this.executions += 1;
-    const resumes = this.#saved.size > 0 && dice.happens(90);
-    const nemesis = resumes
-      ? this.#saved.pick().fork(this.#save)
-      : new Nemesis(this.#pickRunner(), dice, this.#save);
+    const saved =
+      this.#precarious.size > 0 && dice.happens(sometimes) ? this.#precarious : this.#saved;
+    const resumes = saved.size > 0 && dice.happens(usually);
+    const nemesis = this.#begin(resumes ? saved : null);
     const last = nemesis.execution.history?.action;
-    if (last !== undefined && dice.happens(70)) {
-      const sender = last.kind === "deliver" && dice.happens(70) ? [last.message.from] : [];
+    const elected = this.#tryElections(nemesis);
+    if (elected !== null) return elected;
+    if (last !== undefined && dice.happens(rarely)) {
+      nemesis.commitWithout(nemesis.pending.find(isRare)?.to ?? last.member);
+    } else if (last !== undefined && dice.happens(usually)) {
+      const sender = last.kind === "deliver" && dice.happens(usually) ? [last.message.from] : [];
       nemesis.spread([...nemesis.pickGroup(last.member), ...sender]);
     }
     for (let left = resumes ? 1 + dice.roll(7) : drawLength(dice); ; left -= 1) {
       if (nemesis.execution.violated !== null) return nemesis;
       const violating = this.#tryElections(nemesis) ?? this.#tryStaleRead(nemesis);
+      this.#saveIfPrecarious(nemesis);
       if (violating !== null || left === 0) return violating ?? nemesis;
       nemesis.delayPending();
       const late = this.#tryLateMessages(nemesis);
@@ -155,26 +190,42 @@ export class RandomSearch {
     const { lean, base } = this.request.steps;
     this.steps += 1;
     const result = lean(node, input, rules);
+    const { commit, own = {}, log } = result.node;
+    this.#isRisky ||= node.role === "leader" && commit > node.commit;
+    if (result.sent.some(isRare)) this.#rarity = "rare message";
+    if (node.own && !isPlainDataEqual(node.own, own))
+      this.#rarity = Object.values(own).map(Boolean).join();
     const expected = base?.(node, input, rules) ?? result;
     if (result !== expected && listDifferences(result, expected).length > 0) {
       this.differingSteps += 1;
+      this.#isRisky ||= log !== node.log;
       this.#difference = [{ node, input, rules, result }, expected];
     }
     return result;
   };
 
   readonly #save = (nemesis: Nemesis): void => {
-    if (this.#difference !== undefined && nemesis.execution.violated === null)
-      this.#saved.add(nemesis, ...this.#difference);
+    if (nemesis.execution.violated === null) {
+      if (this.#difference !== undefined) this.#saved.addDifference(nemesis, ...this.#difference);
+      else if (this.#rarity !== undefined) this.#saved.add(nemesis, this.#rarity);
+      if (this.#isRisky) this.#saveIfPrecarious(nemesis);
+    }
     this.#checkContract(nemesis);
   };
+
+  #saveIfPrecarious(nemesis: Nemesis): void {
+    const broken = listBrokenInvariants(nemesis);
+    if (broken.length > 0)
+      this.#precarious.add(nemesis, broken.join(), findMostCommitted(nemesis.execution.nodes));
+  }
 
   /**
    * Repeats an execution with the checks of the contract if it has just reached a new statement or
    * kind of difference, and otherwise from time to time.
    */
   readonly #checkContract = ({ runner, execution }: Nemesis): void => {
-    this.#difference = undefined;
+    this.#difference = this.#rarity = undefined;
+    this.#isRisky = false;
     const { checked, lean } = this.request.steps;
     const last = this.#contractChecked;
     const [kinds, statements] = [this.#saved.size, getCurrentCoverage()?.statements ?? 0n];
@@ -218,8 +269,8 @@ export class RandomSearch {
       ({ commit, lead }) => lead && reads && commit < reads.clients.committed,
     );
     const leader = stale.find(({ role }) => role === "leader");
-    if (stale.length === 0 || !dice.happens(leader ? 45 : 15)) return null;
-    const { id, lead, term } = leader && dice.happens(80) ? leader : dice.pick(stale);
+    if (stale.length === 0 || !dice.happens(leader ? sometimes : rarely)) return null;
+    const { id, lead, term } = leader && dice.happens(usually) ? leader : dice.pick(stale);
     const trial = nemesis.fork(this.#checkContract);
     trial.delayPending();
     const old = [...trial.delayed, ...trial.delivered].filter(
@@ -228,6 +279,7 @@ export class RandomSearch {
     trial.act("read", id);
     if (id !== lead) trial.flush(({ type }) => type === "MsgReadIndex", 1);
     for (const message of old.slice(-8)) trial.deliver(message);
+    if (dice.happens(sometimes)) trial.pending.push(...trial.pending);
     // A member in a later term would depose the leader.
     trial.flush(
       ({ type, to }) =>
@@ -249,10 +301,12 @@ export class RandomSearch {
       const pair = [message.from, message.to];
       // A rare message often has its effect only through those that it causes.
       if (isRare(message)) trial.flush(() => true, 8);
-      else if (this.differingSteps > differingSteps && this.#dice.happens(50))
+      else if (this.differingSteps > differingSteps && this.#dice.happens(sometimes))
         trial.flush(({ from, to }) => pair.includes(from) && pair.includes(to), 8);
       if (trial.execution.violated !== null) return trial;
-      const elected = this.differingSteps > differingSteps ? this.#tryElections(trial) : null;
+      if (this.differingSteps === differingSteps) continue;
+      this.#saveIfPrecarious(trial);
+      const elected = this.#tryElections(trial);
       if (elected !== null) return elected;
     }
     return null;

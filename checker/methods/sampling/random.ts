@@ -6,10 +6,10 @@
  * some members. The bugs of Raft need several elections that each get only so far, and independent
  * faults rarely line up in that way. Every execution has its own mix of moves and faults (swarm
  * testing, Groce et al., 2012), because one often masks another: with frequent restarts, for
- * example, no delayed message survives.
+ * example, no leader lasts long.
  */
 
-import { countBy, remove } from "es-toolkit";
+import { countBy, difference, remove } from "es-toolkit";
 
 import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
@@ -19,7 +19,7 @@ import { votersOf } from "../../../model/raft/membership.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
 import { quorumSize, type NodeState, type RaftLog } from "../../../model/raft/node.ts";
 import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
-import { Dice } from "../dice.ts";
+import { Dice, rarely, sometimes, usually } from "../dice.ts";
 import { ScheduleRunner, type Execution, type ScheduleAction } from "./runner.ts";
 import { drawStart, type SamplingOptions } from "./starts.ts";
 
@@ -39,17 +39,8 @@ const moveWeights = {
 };
 type Move = keyof typeof moveWeights;
 
-/** The moves that begin with a request to one member, and how often that is a leader, in percent. */
-const leaderRates: Partial<Record<Move, number>> = {
-  timeout: 95,
-  tick: 30,
-  restart: 15,
-  propose: 90,
-  read: 55,
-  transfer: 95,
-  compact: 60,
-  change: 100,
-};
+/** The moves that rarely begin at a leader. All others usually do. */
+const followerMoves: readonly Move[] = ["tick", "restart"];
 
 /** Draws the moves of an execution, and its probabilities in percent. */
 function drawProfile({ budgets }: Scenario, dice: Dice) {
@@ -67,22 +58,24 @@ function drawProfile({ budgets }: Scenario, dice: Dice) {
   }
   return {
     moves,
-    reorder: dice.pick([0, 0, 30, 100]),
-    duplicate: dice.pick([0, 0, 30]),
+    /** A message of an earlier term on the same link, right after a delivery. */
+    echo: dice.pick([0, rarely, sometimes]),
+    reorder: dice.pick([0, 0, rarely, usually]),
+    duplicate: dice.pick([0, 0, rarely]),
     /** A tick of the receiver just before a delivery. */
-    tick: dice.pick([0, 0, 0, 25]),
+    tick: dice.pick([0, 0, 0, rarely]),
     /** A request to a member that has just received a message. */
-    interruption: dice.pick([0, 0, 5, 20]),
+    interruption: dice.pick([0, 0, 0, rarely]),
     /** The delay of a message of one of the `rareTypes`. */
-    ambush: dice.pick([0, 30, 60]),
+    ambush: dice.pick([0, rarely, sometimes]),
     /** A move that ends early, or in which one type of message is delayed. */
-    cut: dice.pick([10, 40, 70]),
+    cut: dice.pick([rarely, sometimes, usually]),
     /** A move that reaches every member. */
-    connected: dice.pick([10, 30, 70]),
+    connected: dice.pick([0, rarely, usually]),
     /** A compaction right after a commit. */
-    compaction: moves.includes("compact") ? dice.pick([0, 60]) : 0,
+    compaction: moves.includes("compact") ? dice.pick([0, sometimes]) : 0,
     /** A move whose election timeouts are random, rather than the shortest ones. */
-    randomTimeouts: dice.pick([0, 0, 100]),
+    randomTimeouts: dice.pick([0, 0, usually]),
   };
 }
 
@@ -149,6 +142,14 @@ export class Nemesis {
     return copy;
   }
 
+  /** Returns the state after each move. */
+  takeMoves(length: number): Execution[] {
+    return Array.from({ length }, () => {
+      this.move();
+      return this.execution;
+    });
+  }
+
   move(): void {
     const { dice, profile } = this;
     this.delayPending();
@@ -158,39 +159,43 @@ export class Nemesis {
     if (move === "elect") return this.#electSomeone();
     if (move === "contest") return this.#contestElection();
     if (move === "deliverLate") {
-      const rare = dice.happens(40) ? this.delayed.findLast(isRare) : undefined;
-      const member = rare?.to ?? this.#pickMember(40) ?? this.#pickMember(0)!;
+      const rare = dice.happens(sometimes) ? this.delayed.findLast(isRare) : undefined;
+      const member = rare?.to ?? this.#pickMember(sometimes) ?? this.#pickMember(0)!;
       this.#deliverLate(member);
-      if (dice.happens(60)) this.spread(this.pickGroup(member));
+      if (dice.happens(sometimes)) this.spread(this.pickGroup(member));
       return;
     }
-    const member = this.#pickMember(leaderRates[move]!);
+    const member = this.#pickMember(followerMoves.includes(move) ? rarely : usually);
     if (member === undefined) return this.#electSomeone();
     // A pending transfer blocks all other requests until it times out.
     for (let left = this.runner.rules.electionTick; left > 0; left -= 1)
-      if (this.#node(member).leadTransferee !== noNode && dice.happens(90))
+      if (this.#node(member).leadTransferee !== noNode && dice.happens(usually))
         this.act("tick", member);
     this.#request(move, member);
-    if (dice.happens(10)) return;
-    if (dice.happens(10)) this.#deliverLate(member);
+    if (dice.happens(rarely)) return;
+    if (dice.happens(rarely)) this.#deliverLate(member);
     this.spread([member, ...this.pickGroup(this.#node(member).lead || member)]);
   }
 
-  /** Picks the members that a move reaches: all, one peer, any subset, or a bare quorum. */
+  /** Picks the members that a move reaches: all, one peer, any subset, a bare quorum, or just too few. */
   pickGroup(member: NodeId): readonly NodeId[] {
     const { dice } = this;
     const { members } = this.runner.rules;
     if (dice.happens(this.profile.connected)) return members;
-    if (dice.happens(50)) return this.#pickQuorum(member, members);
-    if (dice.happens(50)) return [member, dice.pick(members)];
-    return members.filter((id) => id === member || dice.happens(50));
+    if (dice.happens(sometimes)) return this.#pickQuorum(member, members);
+    if (dice.happens(sometimes)) {
+      const voters = votersOf(this.#node(member), this.runner.rules);
+      return [...this.#pickQuorum(member, members).slice(0, -1), ...difference(members, voters)];
+    }
+    if (dice.happens(sometimes)) return [member, dice.pick(members)];
+    return members.filter((id) => id === member || dice.happens(sometimes));
   }
 
   /** Delivers the pending messages within a group, with the faults of the profile. */
   spread(group: readonly NodeId[]): void {
     const { dice, profile, pending } = this;
     const isCut = dice.happens(profile.cut);
-    const blockedType = isCut && dice.happens(50) ? dice.pick(blockableTypes) : null;
+    const blockedType = isCut && dice.happens(sometimes) ? dice.pick(blockableTypes) : null;
     let left = isCut && blockedType === null ? dice.roll(8) : maxMessages;
     while (left > 0 && pending.length > 0) {
       const message = dice.happens(profile.reorder) ? dice.take(pending) : pending.shift()!;
@@ -248,6 +253,17 @@ export class Nemesis {
     return false;
   }
 
+  /** Lets the others elect a leader and commit its entry, while all messages to a member are delayed. */
+  commitWithout(member: NodeId): void {
+    if (this.dice.happens(sometimes)) this.flush(({ to }) => to !== member);
+    const others = this.execution.nodes.filter(({ id }) => id !== member);
+    const eligible = others.filter((node) => this.listSupporters(node, others));
+    const node = this.dice.shuffle(eligible).find(({ role }) => role !== "leader");
+    if (node === undefined) return;
+    const quorum = this.#pickQuorum(node.id, this.listSupporters(node, others)!);
+    if (this.elect(node.id, quorum)) this.flush((message) => isWithin(quorum, message));
+  }
+
   deliver(message: Message): void {
     if (this.delivered.push(message) > maxMessages) this.delivered.splice(0, maxMessages / 4);
     this.#apply({ kind: "deliver", member: message.to, draw: this.#draw, message });
@@ -278,27 +294,28 @@ export class Nemesis {
     );
     const preferred = dice.pick([behind, behind, behind, eligible, nodes]);
     const node = dice.pick([preferred, eligible, nodes].find(({ length }) => length > 0)!);
-    const voters = (dice.happens(85) && this.listSupporters(node)) || members;
+    const voters = (dice.happens(usually) && this.listSupporters(node)) || members;
     let group = this.#pickQuorum(node.id, voters);
     // Mostly leave the old leader out, so that it does not learn of its successor.
     if (group.some((id) => this.#node(id).role === "leader"))
       group = this.#pickQuorum(node.id, voters);
-    if (!this.elect(node.id, dice.happens(10) ? members : group)) return;
-    if (dice.happens(25)) this.#deliverLate(node.id);
-    if (dice.happens(30)) this.#request(dice.pick(this.profile.moves), node.id);
-    if (dice.happens(75)) this.spread(dice.happens(40) ? group : this.pickGroup(node.id));
+    if (!this.elect(node.id, dice.happens(rarely) ? members : group)) return;
+    if (dice.happens(rarely)) this.#deliverLate(node.id);
+    if (dice.happens(rarely)) this.#request(dice.pick(this.profile.moves), node.id);
+    if (dice.happens(usually))
+      this.spread(dice.happens(sometimes) ? group : this.pickGroup(node.id));
   }
 
   /** Lets several members campaign at once, and delivers their votes in any order. */
   #contestElection(): void {
     const { dice, pending } = this;
     const { members } = this.runner.rules;
-    for (const id of members) if (dice.happens(85)) this.#expireLease(id);
+    for (const id of members) if (dice.happens(usually)) this.#expireLease(id);
     this.delayPending();
     for (let left = 1 + dice.roll(3); left > 0; left -= 1) this.act("timeout", dice.pick(members));
     for (let left = 10 + dice.roll(40); left > 0 && pending.length > 0; left -= 1) {
       const message = dice.take(pending);
-      if (isVote(message) && dice.happens(90)) this.#deliverWithFaults(message);
+      if (isVote(message) && dice.happens(usually)) this.#deliverWithFaults(message);
       else this.delayed.push(message);
     }
   }
@@ -307,14 +324,14 @@ export class Nemesis {
   #deliverLate(member: NodeId): void {
     const { dice } = this;
     const { term } = this.#node(member);
-    if (dice.happens(15)) {
+    if (dice.happens(rarely)) {
       const received = this.delivered.filter((m) => m.to === member && m.term <= term);
-      for (const message of received) if (dice.happens(50)) this.deliver(message);
+      for (const message of received) if (dice.happens(sometimes)) this.deliver(message);
       return;
     }
     const own = this.delayed.filter(({ to }) => to === member);
     if (own.length === 0) return;
-    const one = dice.pick(own.some(isRare) && dice.happens(60) ? own.filter(isRare) : own);
+    const one = dice.pick(own.some(isRare) && dice.happens(sometimes) ? own.filter(isRare) : own);
     const isReleased = dice.pick<(message: Message) => boolean>([
       (message) => message.term <= term,
       (message) => message.from === one.from,
@@ -333,6 +350,14 @@ export class Nemesis {
     this.deliver(message);
     if (this.#node(id).commit > commit && dice.happens(profile.compaction)) this.act("compact", id);
     if (dice.happens(profile.duplicate)) this.deliver(message);
+    if (dice.happens(profile.echo)) {
+      const earlier = dice
+        .pick([this.delayed, this.delivered])
+        .filter(
+          (m) => m.from === message.from && m.to === id && !isVote(m) && m.term < message.term,
+        );
+      if (earlier.length > 0) this.deliver(dice.pick(earlier));
+    }
     if (dice.happens(profile.interruption)) this.#request(dice.pick(profile.moves), id);
   }
 
@@ -351,13 +376,19 @@ export class Nemesis {
       }
       case "timeout":
         for (const { id: to, state } of this.#node(member).progress) {
-          if (state === "snapshot" && dice.happens(50))
-            this.#apply({ kind: "reportSnapshot", member, draw, to, hasFailed: dice.happens(50) });
+          if (state === "snapshot" && dice.happens(sometimes))
+            this.#apply({
+              kind: "reportSnapshot",
+              member,
+              draw,
+              to,
+              hasFailed: dice.happens(sometimes),
+            });
         }
         return this.act(kind, member);
       case "tick":
       case "propose": {
-        const most = kind === "tick" ? rules.electionTick : dice.happens(15) ? 6 : 1;
+        const most = kind === "tick" ? rules.electionTick : dice.happens(rarely) ? 6 : 1;
         for (let left = 1 + dice.roll(most); left > 0; left -= 1) this.act(kind, member);
         return;
       }
@@ -386,7 +417,9 @@ export class Nemesis {
     if (!dice.happens(leaderRate)) return dice.pick(this.runner.rules.members);
     const leaders = this.execution.nodes.filter(({ role }) => role === "leader");
     if (leaders.length < 2) return leaders[0]?.id;
-    return (dice.happens(60) ? leaders.sort((a, b) => b.term - a.term)[0]! : dice.pick(leaders)).id;
+    return (
+      dice.happens(sometimes) ? leaders.sort((a, b) => b.term - a.term)[0]! : dice.pick(leaders)
+    ).id;
   }
 
   #pickQuorum(member: NodeId, allowed: readonly NodeId[]): NodeId[] {
@@ -428,10 +461,6 @@ export function* generateExecutions(
   const dice = new Dice(options.seed);
   for (;;) {
     const nemesis = new Nemesis(new ScheduleRunner(drawStart(options, dice), step, []), dice);
-    const states = Array.from({ length: drawLength(dice) }, () => {
-      nemesis.move();
-      return nemesis.execution;
-    });
-    yield { runner: nemesis.runner, states };
+    yield { runner: nemesis.runner, states: nemesis.takeMoves(drawLength(dice)) };
   }
 }

@@ -36,7 +36,7 @@ import { isPlainDataEqual } from "../../variants/plain-data.ts";
 
 /**
  * One action of a schedule. On "timeout" the member ticks until it sends a message or changes its
- * role. On "restart" it crashes, which drops the messages in flight to it, and starts again. A lost
+ * role. On "restart" it crashes and starts again, and messages to it stay in flight. A lost
  * message is one that is never delivered. A "read" is a retry if the member has a pending read.
  */
 export type ScheduleAction = {
@@ -284,8 +284,6 @@ function findDeliverable(wanted: Message, history: History | null): Message | un
       if (message === wanted) return message;
       if (message.reject === reject) similar.push(message);
     }
-    if (action.member !== to) continue;
-    if (action.kind === "restart") break;
     if (action.kind === "deliver" && type === "MsgReadIndex") consumed.push(action.message);
   }
   return similar.findLast((message) => isPlainDataEqual(message, wanted)) ?? similar[0];

@@ -9,7 +9,7 @@ import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { VersionRules } from "../../../model/raft/rules.ts";
 import { listTermConstants } from "../../variants/load.ts";
 import type { Sampling } from "../method.ts";
-import type { Dice } from "../dice.ts";
+import { sometimes, type Dice } from "../dice.ts";
 import type { ScheduleStart } from "./runner.ts";
 
 /** The executions to sample, and the seed that selects the sample. */
@@ -58,7 +58,7 @@ export function drawStart(
     ...setup.scenario,
     term: drawNumber(),
     electionTick: dice.pick(electionTicks),
-    oneEntryPerAppend: dice.happens(50),
+    oneEntryPerAppend: dice.happens(sometimes),
   };
   if (sizes !== undefined) {
     const reads = Number(hasSafeReads(setup.variant.rules));
@@ -76,8 +76,10 @@ function drawCluster(empty: Scenario, last: number, dice: Dice): Scenario {
   const maxLag = dice.pick([0, 3, oneEntryPerAppend ? maxSlowLag : 2 * maxInitialEntries]);
   // Only the last member lags, so a majority has the committed entries.
   const lag = members > 2 ? dice.roll(maxLag + 1) : 0;
+  // If no entry is kept, the member that lags needs a snapshot.
+  const kept = dice.pick([0, maxInitialEntries]);
   const cluster = identities.map(({ node, name }) =>
-    createFollower(name, term + 1, node === members ? last - lag : last),
+    createFollower(name, term + 1, node === members ? last - lag : last, kept),
   );
   const description = "A cluster that the random search has drawn.";
   const ids = identities.map(({ node }) => node);
@@ -88,7 +90,7 @@ function drawCluster(empty: Scenario, last: number, dice: Dice): Scenario {
     description,
     ...(last > 0 && { cluster }),
   };
-  if (dice.happens(60)) return fixed;
+  if (dice.happens(sometimes)) return fixed;
   const voters = ids.slice(0, Math.max(2, members - dice.pick([0, 1, 2, 2])));
   return {
     ...fixed,
@@ -100,7 +102,12 @@ function drawCluster(empty: Scenario, last: number, dice: Dice): Scenario {
 }
 
 /** Describes a follower whose log ends at index `last`, if that is positive, and is committed. */
-const createFollower = (name: string, term: number, last: number): InitialMemberSpec => ({
+const createFollower = (
+  name: string,
+  term: number,
+  last: number,
+  kept: number,
+): InitialMemberSpec => ({
   name,
   condition: "up",
   role: "follower",
@@ -109,5 +116,5 @@ const createFollower = (name: string, term: number, last: number): InitialMember
   lead: 0,
   commit: Math.max(0, last),
   log: last > 0 ? [{ term, last }] : [],
-  compacted: Math.max(0, last - maxInitialEntries),
+  compacted: Math.max(0, last - kept),
 });

@@ -137,7 +137,11 @@ function allowFaults(
   const sent = sumBy(steps, ({ call }) => call?.result.sent.length ?? 0);
   return {
     variant,
-    scenario: { ...scenario, budgets: { ...zeroFaultBudgets, ...pickBy(needed, Boolean) } },
+    scenario: {
+      ...scenario,
+      budgets: { ...zeroFaultBudgets, ...pickBy(needed, Boolean) },
+      ...(steps.some(outlivesCrash) && { messagesOutliveCrashes: true }),
+    },
     searchConfig: overrideSearchConfig(searchConfig, {
       dup: count("duplicate"),
       capacity: searchConfig.bounds.capacity + sent,
@@ -147,6 +151,15 @@ function allowFaults(
 
 const findDeliveredMessage = ({ kind, call }: ModelStep): Message | undefined =>
   kind !== "reportSnapshot" && call?.input.kind === "deliver" ? call.input.message : undefined;
+
+/** Tests whether a step delivers a message that was sent before its receiver's last crash. */
+function outlivesCrash(step: ModelStep, position: number, steps: readonly ModelStep[]): boolean {
+  const message = findDeliveredMessage(step);
+  if (message === undefined) return false;
+  const sending = steps.findIndex(({ call }) => call?.result.sent.includes(message));
+  const since = steps.slice(sending, position);
+  return since.some(({ kind, member }) => kind === "crash" && member === step.member);
+}
 
 /**
  * Tests whether the step at `position` delivers a message that is delivered again before another

@@ -52,7 +52,8 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
     const findings = properties.map((property): Finding => {
       const trace = outcome.counterexamples.get(property);
       const gaps = listGaps(property, outcome);
-      const isSuspected = outcome.counterexamples.size === 0 && outcome.suspected.includes(property);
+      const isSuspected =
+        outcome.counterexamples.size === 0 && outcome.suspected.includes(property);
       return {
         property,
         violation: trace?.reason ?? null,

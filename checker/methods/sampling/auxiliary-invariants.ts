@@ -1,0 +1,52 @@
+/**
+ * Auxiliary invariants, on which the safety of etcd rests. A safe variant may break one, so they only
+ * guide the search: a state that breaks one is often a few moves away from a real violation.
+ */
+
+import { union } from "es-toolkit";
+
+import { lastIndex } from "../../../model/raft/log.ts";
+import { membershipAt, votersOf } from "../../../model/raft/membership.ts";
+import { quorumSize, type NodeState } from "../../../model/raft/node.ts";
+import { findLastCommonIndex, findMostCommitted, lacksCommittedEntry } from "./differences.ts";
+import type { Nemesis } from "./random.ts";
+
+/** Tests whether every quorum of some voters shares a member with every quorum of others. */
+const doQuorumsMeet = (a: readonly number[], b: readonly number[]): boolean =>
+  a === b || quorumSize(a.length) + quorumSize(b.length) > union(a, b).length;
+
+const isTrueMatch = (leader: NodeState, peer: NodeState, index: number): boolean =>
+  peer.term > leader.term || index <= findLastCommonIndex(leader, peer);
+
+const invariants = Object.entries<(node: NodeState, nemesis: Nemesis) => boolean>({
+  "a peer has the entries up to its match index": (leader, { execution: { nodes } }) =>
+    leader.progress.every(({ id, match }) => isTrueMatch(leader, nodes[id - 1]!, match)),
+  "a peer has the entries that it acknowledges": (leader, { delayed, execution: { nodes } }) =>
+    leader.role !== "leader" ||
+    delayed
+      .filter(({ type, reject, term }) => type === "MsgAppResp" && !reject && term === leader.term)
+      .every(({ from, index }) => isTrueMatch(leader, nodes[from - 1]!, index)),
+  "every quorum has the committed entries": (node, { execution: { nodes }, runner }) => {
+    if (node.role !== "leader") return true;
+    const voters = votersOf(node, runner.rules);
+    const lacking = voters.filter((id) => lacksCommittedEntry(nodes[id - 1]!, node));
+    return lacking.length < quorumSize(voters.length);
+  },
+  "a member that lacks a committed entry cannot be elected": (node, nemesis) =>
+    !lacksCommittedEntry(node, findMostCommitted(nemesis.execution.nodes)) ||
+    nemesis.listSupporters(node) === null,
+  "quorums before and after the pending changes meet": ({ log, applied }) =>
+    applied === undefined ||
+    doQuorumsMeet(membershipAt(log, applied)!.voters, membershipAt(log, lastIndex(log))!.voters),
+  "a quorum that can elect a member meets those of the latest voters": (node, nemesis) => {
+    const { rules } = nemesis.runner;
+    const latest = votersOf(findMostCommitted(nemesis.execution.nodes), rules);
+    return doQuorumsMeet(votersOf(node, rules), latest) || nemesis.listSupporters(node) === null;
+  },
+});
+
+/** Names the auxiliary invariants that the current state of an execution breaks. */
+export const listBrokenInvariants = (nemesis: Nemesis): string[] =>
+  invariants
+    .filter(([, holds]) => !nemesis.execution.nodes.every((node) => holds(node, nemesis)))
+    .map(([name]) => name);
