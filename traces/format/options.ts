@@ -108,6 +108,8 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
    * The same seed gives the same report. Default: 1.
    */
   readonly seed?: number;
+  /** Multiplies the size of every random sample. Default: 1. */
+  readonly effort?: number;
   /** The reductions to disable. By default, each is used wherever it is sound. */
   readonly noReduction?: readonly ReductionSwitch[];
 }
@@ -265,6 +267,10 @@ const boundOptions = {
   seed: defineCount(
     "seed of the random search on any network, and of RecoveryTime; default: 1",
     createIntegerSchema("an integer from 0 to 2147483647", 0, 2 ** 31 - 1),
+  ),
+  effort: defineCount(
+    "multiply the random samples by this; default: 1",
+    createIntegerSchema("an integer from 1 to 1000", 1, 1000),
   ),
   noReduction: {
     schema: listOf(stringEnum(...reductionSwitchNames), "reductions"),

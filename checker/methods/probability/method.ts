@@ -117,9 +117,8 @@ async function sampleBatches(
   const longestMs = Math.max(0, ...durationsMs);
   const needsAnotherBatch = (): boolean => {
     if (simulator.graph.size >= affordableStates) return batches.length < minBatches;
-    return (
-      batches.length < (isRarelyReached(batches, longestMs) ? maxBatches / effort : usualBatches)
-    );
+    const most = maxBatches / Math.min(1, effort);
+    return batches.length < (isRarelyReached(batches, longestMs) ? most : usualBatches);
   };
   let size = minBatchSize;
   try {

@@ -10,7 +10,6 @@ import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { isPromotable } from "../../../model/raft/membership.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import {
   eventuallyRecovers,
@@ -106,7 +105,7 @@ async function searchTraps(
     stopReason === null
       ? "a sample cannot show that a property holds"
       : `the search ${stopDescriptions[stopReason]}`;
-  const doubt = `${formatCountWithNoun(undecided, "attempt")} to recover ran out of time, and no exhaustive search decided whether there is a way out`;
+  const doubt = "an attempt to recover ran out of time, and no exhaustive search decided whether there is a way out";
   const finding = {
     property: eventuallyRecovers,
     violation: trace?.reason ?? null,
