@@ -4,8 +4,9 @@
  */
 
 import { becomeFollower, startElection } from "../../model/raft/election.ts";
-import { noNode } from "../../model/raft/ids.ts";
+import { noNode, type LogIndex } from "../../model/raft/ids.ts";
 import { runStepUnfrozen, type RaftHandlerContext } from "../../model/raft/inputs.ts";
+import { termAt as findTerm } from "../../model/raft/log.ts";
 import { createMessage, type MessageType } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
@@ -27,6 +28,10 @@ export function lastEntry({ log }: Pick<VariantNode, "log">): { term: number; in
   const { term, last } = log.runs.at(-1) ?? log.base;
   return { term, index: last };
 }
+
+/** Returns the term at an index, or 0 if that is before the last compacted entry or after the log. */
+export const termAt = ({ log }: Pick<VariantNode, "log">, index: number): number =>
+  findTerm(log as NodeState["log"], index as LogIndex);
 
 /** Returns the result of a step that does nothing. */
 export const ignore = <Own>(node: VariantNode<Own>): VariantStepResult<Own> => ({

@@ -49,17 +49,23 @@ export function instrumentStatements(
     if (ignoredLines.get(source)?.has(line) === true) ignored.push(node);
     if (needsProbe) found.push({ node, source, line });
   }
+  // A constant that stands in for a missing value, as in `i < first ? 0 : terms[i]`, need not run.
+  const isFallback = ({ start, end }: Node, other: Node): boolean =>
+    absentValue.test(code.slice(start, end)) && other.type !== "Literal";
   ancestor(parse(code, { ecmaVersion: "latest", locations: true }), {
     Statement(node, _state, ancestors) {
       // A probe must not come between a label and its loop, or before the block of a function.
       const isLabeled = ancestors.at(-2)?.type === "LabeledStatement";
       add(node, !isLabeled && !/^(Block|Empty|Function)/.test(node.type));
     },
-    ConditionalExpression: (node) => [node.consequent, node.alternate].forEach((arm) => add(arm)),
+    ConditionalExpression({ consequent, alternate }) {
+      add(consequent, !isFallback(consequent, alternate));
+      add(alternate, !isFallback(alternate, consequent));
+    },
     // The operand of `??` is a default value, such as the base of an empty log. esbuild lists the
     // exports after `0 &&`.
     LogicalExpression: ({ left, operator, right }) =>
-      add(right, operator !== "??" && left.type !== "Literal"),
+      add(right, operator !== "??" && left.type !== "Literal" && !isFallback(right, left)),
   });
 
   const statements: ModuleStatement[] = [];
@@ -80,6 +86,9 @@ export function instrumentStatements(
     .reduce((text, [at, inserted]) => text.slice(0, at) + inserted + text.slice(at), code);
   return { code: instrumented, statements };
 }
+
+/** Matches 0, -1, "", null and undefined, as esbuild prints them. */
+const absentValue = /^(0|-1|""|null|void 0)$/;
 
 const ignoreComment = /\/[/*]\s*(?:c8|v8|istanbul) ignore (next|start|stop)\b(?: (\d+))?/;
 

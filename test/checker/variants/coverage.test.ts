@@ -26,11 +26,13 @@ test("an operand that was always skipped counts as a statement that never ran", 
     "const isEarly = input.kind !== 'transferLeader' || (node.lead ?? 0);",
     "const lead = node.lead ?? 0, role = node.role === 'leader' ? 1 : node.lead ? 2 : 3;",
     "const isOdd = sent === null && isLate; // c8 ignore next",
+    "const term = node.term < 0 ? 0 : node.term, id = node.id || undefined;",
+    "const quorum = input.kind === 'readIndex' ? 1 : rules.members.length;",
   );
   const { checks } = await checkSmall(file, { members: 2 });
   assert.deepEqual(
     checks[0]!.unreached!.map(({ line }) => line),
-    [2, 3, 4],
+    [2, 3, 4, 8],
   );
 });
 

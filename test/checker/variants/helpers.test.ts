@@ -13,6 +13,7 @@ import {
   send,
   step,
   stepDown,
+  termAt,
   type VariantNode,
 } from "../../../checker/api.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
@@ -49,6 +50,12 @@ for (const variant of ["etcd-3.1.4", "etcd-3.4", "etcd-3.6"]) {
     assert.deepEqual(actual.events, expected.events.slice(1));
   });
 }
+
+test("termAt knows the terms from the last compacted entry to the end of the log", () => {
+  const log = { base: { term: 2, last: 4 }, runs: [{ term: 3, last: 6 }] };
+  const terms = [3, 4, 5, 6, 7].map((index) => termAt({ log }, index));
+  assert.deepEqual(terms, [0, 2, 3, 3, 0]);
+});
 
 test("send and lastEntry build etcd's vote request", () => {
   const { node, rules } = findMember("etcd-3.4", "follower");
