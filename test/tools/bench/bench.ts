@@ -1,11 +1,12 @@
 /**
  * Measures the wall time of the README's commands, and the CPU time and peak memory of typical
- * checks. Times vary with the machine and its load, so compare with a baseline measured in the same
+ * checks, and how often a default check detects a broken module.
+ * Times vary with the machine and its load, so compare with a baseline measured in the same
  * run. For the options, see `npm run bench -- --help`.
  */
 
 import { execSync, spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -167,6 +168,30 @@ function measure(checkout: string, args: string, maxCpuSeconds: number): string 
   return `${formatUsage(output[3])}, ${countStates(stdout)} states, ${outcome}`;
 }
 
+const cases = join(root, "test/checker/variants/cases");
+
+/** Each folder holds only broken modules. */
+const detectionRates = ["unsafe", "beyond-bound", "default-check", "rare", "stuck"].map(
+  (folder) => ({ name: `detection: ${folder}`, target: "95 %", folder }),
+);
+
+/** Runs the default check of each module with seeds 1 to 3, and counts the runs that find a violation. */
+function measureDetection(checkout: string, folder: string): string {
+  const runs = readdirSync(join(cases, folder)).flatMap((file) =>
+    ["1", "2", "3"].map((seed) => ({ file, seed })),
+  );
+  const missed = runs.filter(({ file, seed }) => {
+    const args = [...readCheckArguments(checkout), join(cases, folder, file), "--seed", seed];
+    args.push("--max-seconds", "1h", "--no-out", "--quiet");
+    return spawnSync(process.execPath, args, { cwd: checkout, stdio: "ignore" }).status !== 1;
+  });
+  const found = runs.length - missed.length;
+  return [
+    `${found} of ${runs.length} (${Math.floor((100 * found) / runs.length)} %)`,
+    ...missed.map(({ file, seed }) => `missed ${file} --seed ${seed}`),
+  ].join("; ");
+}
+
 function parseSeconds(text: string): number {
   if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError("Expected a positive integer.");
   return Number(text);
@@ -187,7 +212,8 @@ const { baseline, only, limit } = program
 const isSelected = (name: string): boolean => only?.test(name) ?? true;
 const selected = benchmarks.filter(({ name }) => isSelected(name));
 const commands = readmeCommands.filter(({ name }) => isSelected(name));
-if (selected.length + commands.length === 0 && !isSelected("REJOIN-T"))
+const rates = detectionRates.filter(({ name }) => isSelected(name));
+if (selected.length + commands.length + rates.length === 0 && !isSelected("REJOIN-T"))
   program.error(`--only ${only?.source}: no benchmark name matches`, { exitCode: 2 });
 
 const checkouts = new Map([["this checkout", root]]);
@@ -224,6 +250,9 @@ printTable("command (wall time)", commands, (checkout, { name, runs }) =>
 );
 printTable("benchmark (CPU time, peak memory)", selected, (checkout, { args }) =>
   measure(checkout, args, limit),
+);
+printTable("broken modules (runs that fail)", rates, (checkout, { folder }) =>
+  measureDetection(checkout, folder),
 );
 if (isSelected("REJOIN-T")) {
   const args = ["--import", "tsx", "test/tools/bench/spin.ts"];
