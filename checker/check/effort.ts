@@ -20,6 +20,7 @@ export function multiplySamples(question: Question, effort = 1): Question[] {
   return range(effort).map((i) => ({
     ...question,
     scope: { ...scope, seed: (scope.seed + i * seedStride) % 2 ** 31 },
+    ...(i > 0 && { unlessFailed: true }),
   }));
 }
 

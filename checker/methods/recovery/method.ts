@@ -18,10 +18,7 @@ import {
   type RecoveryProperty,
 } from "../../properties/recovery.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
-import {
-  searchWithFastSteps,
-  type VariantSteps,
-} from "../../variants/step-call.ts";
+import { searchWithFastSteps, type VariantSteps } from "../../variants/step-call.ts";
 import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import { selectProperties, type Method, type MethodOutcome, type Question } from "../method.ts";
 import { Dice } from "../dice.ts";
@@ -105,7 +102,8 @@ async function searchTraps(
     stopReason === null
       ? "a sample cannot show that a property holds"
       : `the search ${stopDescriptions[stopReason]}`;
-  const doubt = "an attempt to recover ran out of time, and no exhaustive search decided whether there is a way out";
+  const doubt =
+    "an attempt to recover ran out of time, and no exhaustive search decided whether there is a way out";
   const finding = {
     property: eventuallyRecovers,
     violation: trace?.reason ?? null,
@@ -115,7 +113,9 @@ async function searchTraps(
   };
   return {
     findings: [finding],
-    searches: [{ states: sample.steps, executions: sample.executions, seed: scope.seed, stopReason }],
+    searches: [
+      { states: sample.steps, executions: sample.executions, seed: scope.seed, stopReason },
+    ],
   };
 }
 

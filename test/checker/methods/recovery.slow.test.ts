@@ -11,6 +11,9 @@ import { checkRecovery } from "./recovery.support.ts";
 const stuck = "test/checker/variants/cases/stuck";
 const unreachableGoals = {
   [`${stuck}/learner-ignores-votes.variant.mjs`]: "elect",
+  [`${stuck}/no-commit-after-change.variant.mjs`]: "catchUp",
+  [`${stuck}/redislabs-49.variant.mjs`]: "catchUp",
+  [`${stuck}/sole-voter-keeps-answer.variant.mjs`]: "followerRead",
   [`${stuck}/no-resume.variant.mjs`]: "catchUp",
   [`${stuck}/one-read.variant.mjs`]: "read",
   [`${stuck}/patient.variant.ts`]: "elect",

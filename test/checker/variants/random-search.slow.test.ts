@@ -33,7 +33,10 @@ function resolveSample(path: string, effort = 1): Question<Property, "sample"> {
 
 const unsafe = readdirSync(findCase("default-check")).map((name) => `default-check/${name}`);
 
-for (const path of unsafe) {
+/** One module for each kind of guidance. `npm run bench` checks the whole folder. */
+const rare = ["commit-only-in-heartbeats", "ignored-snapshot-acks-log", "read-acks-counted"];
+
+for (const path of [...unsafe, ...rare.map((name) => `rare/${name}.variant.mjs`)]) {
   test(`${path} has a short counterexample that replays, and marks where it differs`, async () => {
     const { results, traces } = await check([resolveSample(path)], new Budget());
     assert.equal(computeCheckExitCode(results), 1);
@@ -45,6 +48,37 @@ for (const path of unsafe) {
     assert.ok(trace.steps.some(({ differs }) => differs !== undefined));
   });
 }
+
+test("a message can outlive the restart of its receiver, also in the replay", async () => {
+  const { traces } = await check([resolveSample("rare/openraft-511.variant.mjs", 3)], new Budget());
+  const trace = Object.values(traces)[0]!;
+  assert.match(JSON.stringify(trace), /"messagesOutliveCrashes":true/);
+  assert.ok(replay(trace).ok);
+});
+
+/** Answers only the question of a default check that the proof of safety is for. */
+function proveSafety(path: string, effort: number) {
+  const { scope, ...question } = resolveQuestions(findCase(path), {})[1]!;
+  assert.equal(scope.kind, "anyNetwork");
+  return check([{ ...question, scope: { ...scope, effort } }], new Budget());
+}
+
+test.for(["copycat-265", "ack-whole-log-3.6"])(
+  "a sample of the proof's scope confirms its suspicion of %s",
+  async (name) => {
+    const { results, traces } = await proveSafety(`rare/${name}.variant.mjs`, 1);
+    assert.equal(computeCheckExitCode(results), 1);
+    assert.ok(results.every(({ suspected }) => !suspected));
+    assert.ok(replay(Object.values(traces)[0]!).ok);
+  },
+);
+
+test("a suspicion that nothing confirms is not a pass", async () => {
+  const { results } = await proveSafety("suspected/ack-whole-log-3.5.variant.mjs", 0.05);
+  assert.equal(computeCheckExitCode(results), 3);
+  for (const { suspected, optional } of results) assert.notEqual(suspected, optional);
+  assert.match(results.find(({ suspected }) => suspected)!.reason!, /cannot rule out that a /);
+});
 
 async function findTwoLeaders(seed: number, sizes?: number[]) {
   const { scope, ...question } = resolveSample("default-check/forget-vote.variant.ts");
@@ -76,7 +110,11 @@ test("every invariant is evaluated on a counterexample", async () => {
 });
 
 for (const name of [
+  "ack-whole-log-with-term.variant.mjs",
   "batched-reads.variant.mjs",
+  "commit-by-vote.variant.mjs",
+  "empty-probes.variant.mjs",
+  "flexible-quorum.variant.mjs",
   "no-forwarding.variant.mjs",
   "no-read-when-silent.variant.ts",
   "re-elect.variant.ts",
