@@ -6,13 +6,32 @@ import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
 import { afterAll, describe, test } from "vitest";
 
-import type { ScenarioFile } from "../../../checker/api.ts";
+import type { ScenarioFile, UserProperty } from "../../../checker/api.ts";
 import { renderTracePage } from "../../../traces/render/html/page.tsx";
 import { check } from "../../support/api.ts";
 import { closeBrowser, openHtmlInBrowser } from "./browser.ts";
 import { generateIncidentCaseStudyFiles } from "../../traces/render/report.ts";
 
 const report = once(async () => generateIncidentCaseStudyFiles());
+
+/** The page of a counterexample with five members. */
+const renderFigure8 = once(async () => {
+  const property: UserProperty = {
+    name: "NotAllCommit",
+    description: "",
+    checkState: ({ members }) =>
+      members.every(({ commit }) => commit === 3) ? "all commit" : null,
+  };
+  const config = {
+    variant: "etcd-3.5",
+    scenario: "figure-8",
+    members: 5,
+    electionTick: 5,
+    proposals: 0,
+  };
+  const { traces } = await check(config, { properties: [property] });
+  return await renderTracePage(traces[property.name]!);
+});
 
 async function openReport(name: string, width: number): Promise<Page> {
   const html = (await report())[name];
@@ -170,6 +189,57 @@ describe("HTML report layout", () => {
       await page.close();
     });
   }
+
+  for (const width of [1366, 390]) {
+    test(`the selected step and its state are on the first screen at ${width} px`, async () => {
+      const options = { width, height: 768 };
+      const { page } = await openHtmlInBrowser(await renderFigure8(), options);
+      const locate = async (selector: string) =>
+        (await page.locator(selector).first().boundingBox())!;
+      await page.waitForFunction('document.querySelector(".timeline").scrollTop > 0');
+      const [diagram, row] = [await locate(".timeline"), await locate("[aria-current]")];
+      assert.ok(diagram.height > 250 && row.y > diagram.y && row.y < diagram.y + diagram.height);
+      const state = await locate(width > 1000 ? ".state" : ".logs tr:nth-child(2)");
+      assert.ok(state.y + state.height <= options.height);
+      assert.ok(state.y < (await locate(".step-panel .description")).y);
+      const areNamesWhole = await page.$$eval(".lane-heads b", (names) =>
+        names.map(({ scrollWidth, clientWidth }) => scrollWidth <= clientWidth),
+      );
+      assert.deepEqual(areNamesWhole, Array(5).fill(true));
+      await page.close();
+    });
+  }
+
+  test("logs are rows of entries, in which long runs and snapshots take one box", async () => {
+    // The last table has the initial state. A star stands for a committed entry.
+    const readLogs = (page: Page) =>
+      page
+        .locator(".logs")
+        .last()
+        .evaluate(({ rows }: HTMLTableElement) =>
+          [...rows].map(({ cells }) =>
+            [...cells]
+              .map((cell) => (cell.textContent || "-") + (cell.matches(".committed") ? "*" : ""))
+              .join(" "),
+          ),
+        );
+    assert.deepEqual(await readLogs((await openHtmlInBrowser(await renderFigure8())).page), [
+      "index 1 2 3 commit",
+      "mn-0 1* 2 4 1",
+      "mn-1 1* - - 1",
+      "sn-2 1* - - 1",
+      "mn-3 1* - - 1",
+      "sn-4 1* 3 - 1",
+    ]);
+    const { traces } = await check({ variant: "etcd-3.4" }, { properties: ["StepDowns:0"] });
+    const { page } = await openHtmlInBrowser(await renderTracePage(traces["StepDowns:0"]!));
+    assert.deepEqual(await readLogs(page), [
+      "index …2602517 …2603551 commit",
+      "mn-0 snapshot 151 151* 2603551",
+      "mn-1 snapshot 151 - 2602517",
+      "sn-2 snapshot 151 151* 2603551",
+    ]);
+  });
 
   test("the legend is visible at once, and has exactly the icons that the page uses", async () => {
     const page = await openReport("livelock.html", 1366);

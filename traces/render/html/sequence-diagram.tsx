@@ -24,7 +24,7 @@ export interface DiagramGeometry {
 
 /** Returns the dimensions of a diagram that leaves some of `width` pixels to the text beside it. */
 export function computeDiagramGeometry(members: number, width: number): DiagramGeometry {
-  const lane = clamp(Math.min(520, 0.62 * width - 100) / members, 28, 124);
+  const lane = clamp(Math.min(520, 0.62 * width - 100) / members, 32, 124);
   return { gutter: width < 600 ? 68 : 84, lane, band: lane < 60 ? 22 : 26 };
 }
 
