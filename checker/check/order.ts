@@ -91,8 +91,11 @@ function limitStates(method: Method, getMaxStates: (question: Question) => numbe
     gaps.length === 0 || (violation !== null && typeof largest !== "number");
   return {
     ...method,
+    // No proof decides a user's invariant, so it needs no first try.
     plan: (question) =>
-      getMaxStates(question) > 0 && !question.needsOnlyVerdicts ? method.plan(question) : [],
+      getMaxStates(question) > 0 && !question.needsOnlyVerdicts
+        ? method.plan(question).filter(([first]) => first?.kind !== "user")
+        : [],
     async run(question, budget, announce) {
       const factor = question.setup.variant.rules.module === undefined ? 1 : moduleFactor;
       const limit = Math.min(factor * getMaxStates(question), budget.limits.maxStates);

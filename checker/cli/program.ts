@@ -1,6 +1,7 @@
 /** Parses the command line. Each command is declared and run by its file in commands/. */
 
 import { Command, CommanderError, Help, Option, type Argument } from "commander";
+import { memoize } from "es-toolkit";
 
 import manifest from "../../package.json" with { type: "json" };
 import { addCheckCommand } from "./commands/check.ts";
@@ -61,6 +62,30 @@ function addJsonAlias(command: Command): void {
   command.on("option:json", () => command.setOptionValueWithSource("format", "json", "cli"));
 }
 
+/** npm keeps the options that precede `--`, and leaves only `npm_config_*` variables behind. */
+function rejectOptionsTakenByNpm(
+  command: Command,
+  args: readonly string[],
+  note: OutputStreams["err"],
+): void {
+  const { npm_lifecycle_script: script = "", npm_lifecycle_event: event, ...env } = process.env;
+  if (!/\bquorate\b|checker\/cli\//.test(script)) return;
+  if (env["npm_config_loglevel"] === "verbose") env["npm_config_verbose"] = "true";
+  const npm = event === "npx" ? "npm exec quorate" : `npm run -s ${event}`;
+  for (const option of command.options) {
+    const name = option.name().replace(/^no-/, "");
+    const value = env[`npm_config_${name.replaceAll("-", "_")}`];
+    const flag = value === "" ? `--no-${name}` : `--${name}`;
+    if (value === undefined || flag !== option.long) continue;
+    if (args.some((given) => given.split("=")[0] === flag)) continue;
+    const advice = `Put "--" before the arguments: ${npm} -- … ${option.flags}`;
+    // These may come from an .npmrc, for npm or node-gyp. None of them changes a verdict.
+    if (name === "jobs" && value !== "true") continue;
+    if (name === "json" || name === "verbose") note(`${flag} is set only for npm. ${advice}`);
+    else throw new UsageError(`npm did not pass ${flag} on. ${advice}`);
+  }
+}
+
 /**
  * Runs the command line and returns the exit code. A usage error is printed; any other error is
  * thrown.
@@ -86,7 +111,9 @@ export async function runCli(
     .addHelpText("after", examples)
     .showHelpAfterError('Run "quorate --help" for usage.');
   let exitCode = 0;
-  const context = { out, setExitCode: (code: number) => void (exitCode = code) };
+  const note = memoize((text: string) => err(`quorate: ${text}\n`));
+  quorate.hook("preSubcommand", (_, command) => rejectOptionsTakenByNpm(command, args, note));
+  const context = { out, note, setExitCode: (code: number) => void (exitCode = code) };
   for (const addCommand of commands) addCommand(quorate, context);
   quorate.commands.forEach(addJsonAlias);
   for (const command of quorate.commands)

@@ -135,6 +135,8 @@ export interface Finding extends Evidence {
    * then covers the executions with no collision.
    */
   readonly largestWithCollisions?: readonly number[];
+  /** For an undecided invariant, the bound on campaigns within which the search was complete. */
+  readonly searchedCampaigns?: number;
   readonly recovery?: RecoveryTimeEstimate;
   /** The counterexample, or an execution that attains `largest`. */
   readonly trace?: Trace;

@@ -51,8 +51,8 @@ export type ProgressProperty = Expectation & {
   readonly hasLassoSearch: boolean;
   /** Whether it holds, with a worst case of 0, if the initial leader is never challenged. */
   readonly followsFromUnchangedLeader: boolean;
-  /** The upper limit on the worst case. Without it, any finite value satisfies the property. */
-  readonly max?: number;
+  /** Returns the upper limit on the worst case. Without it, any finite value will do. */
+  readonly getLimit?: (tickMs: number) => number;
 };
 
 export type WorstCaseProperty = Extract<ProgressProperty, { unit: string }>;

@@ -66,10 +66,9 @@ function initialMembers(
   const membership = findInitialMembership(scenario, rules);
   if (scenario.cluster !== undefined)
     return createMembers(scenario.cluster, memberRules, membership);
-  const { member, hasNewLeader = false } = initialStatesByScenario[scenario.start];
+  const { member } = initialStatesByScenario[scenario.start];
   const specs = members.map((id) => member(id, scenario.term, rules));
-  const started = createMembers(specs, memberRules, membership);
-  return hasNewLeader ? started.map(resetLeaderProgress) : started;
+  return createMembers(specs, memberRules, membership);
 }
 
 /** Returns the membership before the first entry, or undefined if all members are always voters. */
@@ -80,20 +79,6 @@ function findInitialMembership(scenario: Scenario, rules: RaftRules): Membership
   const { voters = members, learners = members.filter((id) => !voters.includes(id)) } = scenario;
   return { voters, learners };
 }
-
-/** Resets a leader's progress so that it probes every peer from the second entry. */
-const resetLeaderProgress = (member: Member): Member => {
-  const { id, progress } = member.node;
-  const toProbing = (peer: PeerProgress): PeerProgress =>
-    peer.id === id
-      ? peer
-      : {
-          ...createReplicatingProgress(peer.id, noIndex, true),
-          next: asLogIndex(2),
-          state: "probe",
-        };
-  return { ...member, node: { ...member.node, progress: progress.map(toProbing) } };
-};
 
 /**
  * Creates the members. A leader replicates to each peer whose condition is "up" and whose log

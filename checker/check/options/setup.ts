@@ -149,9 +149,6 @@ function toVariant(given: string | VariantFile | RaftVariant): RaftVariant {
 export const resolveScenario = (given: string | ScenarioFile): Scenario =>
   typeof given === "string" ? findScenario(given) : parseScenarioDocument(given, "scenario");
 
-/** Turns CheckQuorum off in a built-in variant, as programs other than etcd may. */
-export const noCheckQuorumSuffix = "+no-check-quorum";
-
 /**
  * Resolves a variant or mutant name, an etcd version such as 3.5.9, a variant file or a variant
  * module.
@@ -161,13 +158,6 @@ export function resolveVariant(name: string): RaftVariant {
     return withLeaseReads(resolveVariant(name.slice(0, -leaseReadsSuffix.length)));
   const found = findBuiltInVariant(name);
   if (found !== null) return found;
-  const base = name.endsWith(noCheckQuorumSuffix)
-    ? findBuiltInVariant(name.slice(0, -noCheckQuorumSuffix.length))
-    : null;
-  if (base !== null) {
-    const description = `${base.description} CheckQuorum is off.`;
-    return { ...base, name, description, rules: { ...base.rules, checkQuorum: false } };
-  }
   if (isModuleOrLibraryVariantName(name))
     return loadModuleOrEtcdLibraryVariant(name, (base) => resolveVariant(base).rules);
   if (isJsonFile(name)) return readVariantFile(name);

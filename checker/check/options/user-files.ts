@@ -1,13 +1,15 @@
 /** Loads variants and scenarios from JSON files, and properties from modules. */
 
 import { readFileSync } from "node:fs";
+import { basename } from "node:path";
+
+import { isFunction } from "es-toolkit";
 
 import {
   etcdVariants,
   findReleaseVariant,
   latestKnownPatchVersions,
   leaseReadsSuffix,
-  withLeaseReads,
   type RaftVariant,
 } from "../../../model/cluster/variants.ts";
 import {
@@ -42,6 +44,7 @@ import {
   safetyProperties,
   type Property,
 } from "../../properties/properties.ts";
+import { findMisspelledValue } from "../../properties/strict-view.ts";
 import { adaptUserProperty, type UserProperty } from "../../properties/user-property.ts";
 import { compileModule, evaluateModule, isModulePath } from "../../variants/compile.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
@@ -76,16 +79,33 @@ export function readTextFile(path: string): string {
   }
 }
 
+/** Turns CheckQuorum off in a built-in variant, as programs other than etcd may. */
+export const noCheckQuorumSuffix = "+no-check-quorum";
+
+const rulesBySuffix: Readonly<Record<string, Partial<RaftVariant["rules"]>>> = {
+  "+prevote": { preVote: true },
+  "+no-prevote": { preVote: false },
+  "+no-tick-advance": { restartTicks: "none" },
+  [noCheckQuorumSuffix]: { checkQuorum: false },
+  [leaseReadsSuffix]: { readOnly: "leaseBased" },
+};
+
 /**
- * Looks up a built-in variant, a mutant or an etcd release. Returns null for any other name.
+ * Looks up a built-in variant, a mutant or an etcd release, with any suffixes. Returns null otherwise.
  *
  * @throws UsageError for a release that is newer than those whose rules are known.
  */
 export function findBuiltInVariant(name: string): RaftVariant | null {
-  if (name.endsWith(leaseReadsSuffix)) {
-    const base = findBuiltInVariant(name.slice(0, -leaseReadsSuffix.length));
-    return base && withLeaseReads(base);
-  }
+  const listed = findListedVariant(name);
+  const suffix = Object.keys(rulesBySuffix).find((known) => name.endsWith(known));
+  if (listed !== null || suffix === undefined) return listed;
+  const base = findBuiltInVariant(name.slice(0, -suffix.length));
+  if (base === null) return null;
+  const rules = { ...base.rules, ...rulesBySuffix[suffix] };
+  return { ...base, name: base.name + suffix, description: `${base.name} with ${suffix}.`, rules };
+}
+
+function findListedVariant(name: string): RaftVariant | null {
   const fullName = name.replace(/^v?(?=3\.\d)/, "etcd-");
   const listed = [...etcdVariants, ...mutantVariants].find((variant) => variant.name === fullName);
   if (listed !== undefined) {
@@ -124,8 +144,14 @@ function buildVariant(text: string, where: string): RaftVariant {
 
 function buildScenario(text: string, where: string): Scenario {
   const file = unwrapOrThrowUsageError(parseQuorateDocument("quorate-scenario", text), where);
-  const base = findBase(file.extends, builtInScenarios, "scenario", where);
-  rejectBuiltInName(file.name, builtInScenarios, "scenario", where);
+  const base = findBase(file.extends ?? "rejoin", builtInScenarios, "scenario", where);
+  // With its extension, the name of a file is never that of a built-in scenario.
+  const {
+    name = basename(where)
+      .replaceAll(/[^\w.-]/g, "_")
+      .slice(0, 200),
+  } = file;
+  rejectBuiltInName(name, builtInScenarios, "scenario", where);
   const size = file.members ?? file.cluster?.length ?? base.members;
   const names = listMemberNames(file.cluster, size, where);
   const cluster =
@@ -146,7 +172,7 @@ function buildScenario(text: string, where: string): Scenario {
   return {
     ...inherited,
     ...(file.properties && { properties: file.properties }),
-    name: file.name,
+    name,
     description: description ?? `${base.name}, changed by ${where}.`,
     members: size,
     term: term ?? highest,
@@ -466,12 +492,12 @@ export function resolveProperties(given: readonly string[]): Property[] {
 
 /** Loads a module's `property` or `properties` export. TypeScript types are not checked. */
 export function loadUserProperties(path: string): ReturnType<typeof adaptUserProperty>[] {
-  const { exports, locateError } = evaluateModule(path, compileModule(path).script);
+  const { exports, code, locateError } = evaluateModule(path, compileModule(path).script);
   const { property, properties } = exports;
   const found = [property, properties].flat().filter((value) => value !== undefined);
   if (found.length > 0)
     return found.map((value) =>
-      adaptUserProperty(validateUserProperty(value, path), path, locateError),
+      adaptUserProperty(validateUserProperty(value, path, code), path, locateError),
     );
   throw new UsageError(
     `${path}: the module does not export a property. Add "export const property = { name, description, checkState }".`,
@@ -481,12 +507,14 @@ export function loadUserProperties(path: string): ReturnType<typeof adaptUserPro
 /**
  * Checks that `value` is a valid user-defined property, and returns it.
  *
+ * @param code - The module that defines it, if any.
  * @throws UsageError, prefixed with `where`, if it is invalid.
  */
-export function validateUserProperty(value: unknown, where: string): UserProperty {
+export function validateUserProperty(value: unknown, where: string, code?: string): UserProperty {
   const problem =
     typeof value === "object" && value !== null
-      ? findShapeError(value)
+      ? (findShapeError(value) ??
+        findMisspelledValue(code ?? Object.values(value).filter(isFunction).join()))
       : "expected an object with name, description and checkState";
   if (problem === null) return value as UserProperty;
   throw new UsageError(`${where}: ${problem}.`);

@@ -30,6 +30,7 @@ import {
   collectRepeatedOption,
   createFormatOption,
   createIntegerParser,
+  listTimeoutNotes,
   type CommandContext,
 } from "./options.ts";
 import { formatCheckReport } from "../output/check-report.ts";
@@ -53,13 +54,25 @@ interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
   readonly quiet: boolean;
 }
 
-export function addCheckCommand(program: Command, { out, setExitCode }: CommandContext): void {
+/** The options that `--help` shows. */
+const commonOptions = [
+  ...["property", "scenario", "members", "heartbeat-interval", "election-timeout", "delay"],
+  ...["effort", "max-seconds", "out", "json", "verbose", "help-all"],
+];
+
+const examples = `
+Examples:
+  quorate check etcd-3.4 etcd-3.4+prevote
+  quorate check etcd-3.5 --scenario partition --property StepDowns:0
+  quorate check my-change.variant.ts`;
+
+export function addCheckCommand(program: Command, context: CommandContext): void {
   const command = program
     .command("check")
     .description("check safety, liveness and election rounds")
     .argument(
       "[variant...]",
-      'variant names (see "quorate list variants"), .json files or .ts/.mjs modules; each is a column of the report',
+      'variant names (see "quorate list variants"), .json files or .ts/.mjs modules',
       ["etcd-3.1.4"],
     )
     .option(
@@ -87,16 +100,25 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
     .option("--no-out", "do not save traces")
     .addOption(createFormatOption("text", "json", "junit", "github"))
     .option("--verbose", "print every invariant, counterexample, assumption and search", false)
+    .option("--help-all", "also show the options for faults, networks, bounds and CI")
+    .addHelpText("after", examples)
     .action(async (variants: string[], options: CheckCommandOptions) => {
-      setExitCode(await runCheckCommand(variants, options, out));
+      context.setExitCode(await runCheckCommand(variants, options, context));
     });
+  const fullHelp = command.configureHelp();
+  command.on("option:help-all", () => command.configureHelp(fullHelp).help());
+  command.configureHelp({
+    ...fullHelp,
+    visibleOptions: ({ options }) => options.filter((each) => commonOptions.includes(each.name())),
+    groupItems: (_all, visible) => new Map([["Common options:", visible]]),
+  });
 }
 
 /** Checks the variants, saves their traces, prints the report, and returns the exit code. */
 async function runCheckCommand(
   variants: readonly string[],
   options: CheckCommandOptions,
-  out: (text: string) => void,
+  { out, note }: CommandContext,
 ): Promise<number> {
   if (options.verbose && options.format !== "text") {
     throw new UsageError(
@@ -117,6 +139,7 @@ async function runCheckCommand(
   );
   const checks = variants.map((variant) => resolveQuestions(variant, modelOptions, properties));
   assertDistinctVariantNames(checks.map(([question]) => question!.setup.variant));
+  listTimeoutNotes(options.electionTimeout, checks[0]![0]!.setup.scenario).forEach(note);
   const names = checks.flat().flatMap((question) => question.properties.map(({ name }) => name));
   const expectations = parseExpectedVerdicts(options.expect, names);
 

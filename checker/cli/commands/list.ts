@@ -4,7 +4,13 @@ import type { Command } from "commander";
 
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import { mutantVariants } from "../../variants/mutants.ts";
-import { builtInScenarios } from "../../../model/cluster/scenarios.ts";
+import {
+  builtInScenarios,
+  initialStatesByScenario,
+  listScenarioMembers,
+  scenarioNames,
+  startsWithNewMember,
+} from "../../../model/cluster/scenarios.ts";
 import {
   optionalRuleDefinitions,
   requiredRuleDefinitions,
@@ -12,6 +18,11 @@ import {
 } from "../../../model/raft/rules.ts";
 import { reductionRegistry } from "../../../model/reductions/registry.ts";
 import { propertyCatalog, livenessGroupPropertyNames } from "../../properties/properties.ts";
+import type { ScenarioFile } from "../../../traces/format/documents.ts";
+import { nameMembers } from "../../../traces/format/member-names.ts";
+import { pickDefined } from "../../../traces/format/options.ts";
+import { serializeQuorateDocument } from "../../../traces/format/write.ts";
+import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
 import { wrapText } from "../../../traces/util/format.ts";
 import { UsageError } from "../../usage-error.ts";
 import { traceExporters } from "../../histories/export-trace.ts";
@@ -22,7 +33,44 @@ export function addListCommand(program: Command, { out }: CommandContext): void 
     .command("list")
     .description("list variants, scenarios and properties")
     .argument("[topic]")
-    .action((topic: string | undefined) => runListCommand(topic, out));
+    .argument("[name]", "a scenario to print as a file, to edit and pass to --scenario")
+    .action((topic: string | undefined, name: string | undefined) => {
+      if (name === undefined) runListCommand(topic, out);
+      else if (topic === "scenarios") out(serializeQuorateDocument(toScenarioFile(name)).trimEnd());
+      else throw new UsageError(`unexpected "${name}": only "list scenarios" takes a name.`);
+    });
+}
+
+/** Returns a file that spells out a built-in scenario. */
+function toScenarioFile(name: string): ScenarioFile {
+  const scenario = builtInScenarios.find((known) => known.name === name);
+  if (!scenario) throw new UsageError(formatUnknownNameError("scenario", name, scenarioNames));
+  const identities = listScenarioMembers(scenario);
+  const names = identities.map(({ name }) => name);
+  const members = identities.map(({ node }) => node);
+  const cluster = identities.map(({ name, node }) => {
+    const spec = initialStatesByScenario[scenario.start].member(node, scenario.term, { members });
+    const { progress, ...fields } = nameMembers(spec, identities);
+    const peers = progress?.map(({ member, ...peer }) => [member, peer] as const);
+    const lead = spec.condition === "up" ? fields.lead : null;
+    return { name, ...fields, lead, ...(peers && { progress: Object.fromEntries(peers) }) };
+  });
+  return {
+    format: "quorate-scenario",
+    version: 2,
+    extends: name,
+    ...pickDefined(scenario, [
+      "properties",
+      "electionTick",
+      "tickMs",
+      "oneEntryPerAppend",
+      "budgets",
+    ]),
+    targets: names.filter((_, i) => scenario.targets.includes(i + 1)),
+    ...(startsWithNewMember(scenario) && { voters: names.slice(0, -1), learners: [] }),
+    ...(scenario.steps && { changes: nameMembers(scenario.steps, identities) }),
+    cluster,
+  };
 }
 
 /** Variants that modify an etcd release with an option or a patch, such as etcd-3.1.4+prevote. */
@@ -87,5 +135,6 @@ function runListCommand(topic: string | undefined, out: (line: string) => void):
   const entries = topics[topic as keyof typeof topics];
   const width = 4 + Math.max(...entries.map(({ name }) => name.length));
   for (const { name, description } of entries) printRow(`  ${name}`, width, description);
+  if (topic === "scenarios") out('\n"quorate list scenarios NAME" prints one as a file to edit.');
   if (topic === "variants") out(`\n${combinationsHint}`);
 }

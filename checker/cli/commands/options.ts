@@ -2,12 +2,15 @@
 
 import { InvalidArgumentError, Option, type Command } from "commander";
 
+import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import { optionGroups, toFlagName, type OptionDefinition } from "../../../traces/format/options.ts";
 import { parseDurationMs } from "../../../traces/util/duration.ts";
 
 /** The callbacks through which a command prints its output and reports its exit code. */
 export interface CommandContext {
   readonly out: (text: string) => void;
+  /** Prints a remark on standard error at once, unless it has been printed before. */
+  readonly note: (text: string) => void;
   readonly setExitCode: (code: number) => void;
 }
 
@@ -122,3 +125,14 @@ export const addLogOptions = (command: Command): Command =>
       "election timeout in ticks, if the logs do not state it",
       createIntegerParser(2),
     );
+
+/** Lists what may surprise a user who gave the scenario's election timeout as a time. */
+export function listTimeoutNotes(givenMs: unknown, { electionTick, tickMs }: Scenario): string[] {
+  if (typeof givenMs !== "number") return [];
+  const timeout = `an election timeout of ${givenMs} ms`;
+  const notes: string[] = [];
+  if (givenMs !== electionTick * tickMs)
+    notes.push(`${timeout} is rounded down to ${electionTick} ticks of ${tickMs} ms.`);
+  if (electionTick < 5) notes.push(`etcd's server refuses ${timeout} (< 5 × ${tickMs} ms).`);
+  return notes;
+}

@@ -23,6 +23,7 @@ import {
   addQuietOption,
   createFormatOption,
   createIntegerParser,
+  listTimeoutNotes,
   type CommandContext,
 } from "./options.ts";
 import { nameBriefly } from "../output/bounds.ts";
@@ -43,7 +44,7 @@ interface SweepCommandOptions {
   readonly variant?: readonly string[];
 }
 
-export function addSweepCommand(program: Command, { out, setExitCode }: CommandContext): void {
+export function addSweepCommand(program: Command, context: CommandContext): void {
   addQuietOption(program.command("sweep"))
     .description("run a matrix of checks, on one machine or several")
     .argument("[plan]", "JSON file that lists the checks to run")
@@ -69,7 +70,7 @@ export function addSweepCommand(program: Command, { out, setExitCode }: CommandC
     )
     .action(async (path: string | undefined, options: SweepCommandOptions) => {
       if (options.worker === undefined && path !== undefined)
-        setExitCode(await runSweepCommand(path, options, out));
+        context.setExitCode(await runSweepCommand(path, options, context));
       else if (options.worker && path === undefined) await runWorkerCommand(options);
       else throw new UsageError("sweep: expected either a plan file or --worker.");
     });
@@ -104,13 +105,13 @@ async function runWorkerCommand(options: SweepCommandOptions): Promise<void> {
 async function runSweepCommand(
   path: string,
   options: SweepCommandOptions,
-  out: (text: string) => void,
+  { out, note }: CommandContext,
 ): Promise<number> {
   if (options.variant !== undefined)
     throw new UsageError("--variant has no effect without --worker. List variants in the plan.");
   if (options.jobs !== undefined && options.queue !== undefined)
     throw new UsageError("--jobs has no effect with a queue. Give it to each worker instead.");
-  const { found: report, hasUsageError } = await runSweepJobs(path, options);
+  const { found: report, hasUsageError } = await runSweepJobs(path, options, note);
   const formatters = {
     json: () => serializeQuorateDocument(report).trimEnd(),
     csv: () => formatCsvTable(buildSweepTable(report, true)),
@@ -131,8 +132,11 @@ async function runSweepCommand(
 async function runSweepJobs(
   path: string,
   { jobs = availableParallelism(), queue, store: directory, quiet }: SweepCommandOptions,
+  note: CommandContext["note"],
 ): Promise<{ found: SweepReport; hasUsageError: boolean }> {
   const { plan, cells } = readSweepPlan(path);
+  for (const { parameters, questions } of cells)
+    listTimeoutNotes(parameters.electionTimeout, questions[0]!.setup.scenario).forEach(note);
   const sourceVersion = getQuorateSourceHash();
   const store = openResultCache(directory, sourceVersion);
   const startMs = performance.now();

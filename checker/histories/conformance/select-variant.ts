@@ -13,7 +13,8 @@ import {
   rankLikelyVariants,
   type VariantValidation,
 } from "./validate.ts";
-import { noCheckQuorumSuffix, resolveVariant } from "../../check/options/setup.ts";
+import { resolveVariant } from "../../check/options/setup.ts";
+import { noCheckQuorumSuffix } from "../../check/options/user-files.ts";
 import { UsageError } from "../../usage-error.ts";
 import { assertNotVariantModule } from "../../variants/load.ts";
 import type { Budget } from "../../explore/budget.ts";

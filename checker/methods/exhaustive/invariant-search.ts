@@ -72,10 +72,13 @@ export const invariantSearch: Method<ClusterInvariant> = {
   },
 };
 
+/** The state limit of a search with a doubled bound, unless the user sets one. It takes seconds. */
+const maxStatesAfterDoubling = 150_000;
+
 /**
  * Checks a user's invariants for any number of campaigns. They can read the terms, so a livelock has
  * no finite search. The bound on campaigns is doubled until no execution reaches it, every invariant
- * is violated, or the budget is spent.
+ * is violated, or the search becomes too large.
  */
 async function searchWithGrowingBound(
   setup: ModelSetup,
@@ -85,17 +88,25 @@ async function searchWithGrowingBound(
 ): Promise<MethodOutcome> {
   const outcome = await searchInvariants(setup, properties, budget, announce);
   const [violated, open] = partition(outcome.findings, ({ violation }) => violation !== null);
-  const { stopReason, boundHits } = outcome.searches[0]!;
+  const { states, stopReason, boundHits } = outcome.searches[0]!;
   if (open.length === 0 || stopReason !== null || !boundHits?.["campaigns"]) return outcome;
   const bound = setup.searchConfig.bounds.maxCampaigns!;
   const searchConfig = overrideSearchConfig(setup.searchConfig, { maxCampaigns: 2 * bound });
   const rest = properties.filter((asked) => open.some(({ property }) => property === asked));
-  const larger = await searchWithGrowingBound({ ...setup, searchConfig }, rest, budget, announce);
-  const note = `no violation was found within ${bound} campaigns; add --max-campaigns ${bound} to check only that many`;
-  const findings = larger.findings.map((finding) =>
-    finding.gaps.length > 0 && !finding.notes?.length ? { ...finding, notes: [note] } : finding,
-  );
-  return { findings: [...violated, ...findings], searches: larger.searches };
+  const hasLimit = budget.limits.maxStates !== Infinity;
+  const share = hasLimit ? budget : budget.with({ maxStates: maxStatesAfterDoubling });
+  const larger =
+    2 * states > share.limits.maxStates
+      ? null
+      : await searchWithGrowingBound({ ...setup, searchConfig }, rest, share, announce);
+  const findings = open.map((finding): Finding => {
+    const next = larger?.findings.find(({ property }) => property === finding.property);
+    if (next && (next.gaps.length === 0 || next.searchedCampaigns !== undefined)) return next;
+    if (finding.gaps.length > 0) return finding;
+    const gap = `no violation within ${bound} campaigns, but more are possible`;
+    return { ...finding, gaps: [gap], searchedCampaigns: bound };
+  });
+  return { findings: [...violated, ...findings], searches: (larger ?? outcome).searches };
 }
 
 /** Checks invariants in one search, with the reductions that `setup` enables. */

@@ -144,7 +144,8 @@ const firstCheckpointStates = 50_000;
  * cases without a limit, which they cannot end early, but only bound if the time runs out.
  */
 function nextCheckpoint(states: number, properties: readonly ProgressProperty[]): number {
-  if (properties.every((each) => isWorstCase(each) && each.max === undefined)) return 8 * states;
+  if (properties.every((each) => isWorstCase(each) && each.getLimit === undefined))
+    return 8 * states;
   return states * (states < 500_000 ? 2 : 4);
 }
 
@@ -344,10 +345,11 @@ function toFinding(
   if (violation === null && gaps.length === 0) gaps = listTimeGaps(search);
   let summary = violation ?? gaps[0] ?? property.description;
   let reached = {};
+  const limit = property.getLimit?.(search.setup.scenario.tickMs);
   if (typeof largest === "number" && isWorstCase(property)) {
     reached = { count: largest, unit: property.unit };
     const amount = formatCountWithNoun(largest, property.unit);
-    if (largest > (property.max ?? Infinity)) violation = `an execution has ${amount}`;
+    if (largest > (limit ?? Infinity)) violation = `an execution has ${amount}`;
     summary = violation ?? `${gaps.length > 0 ? "at least" : "at most"} ${amount}`;
     if (largestWithCollisions !== undefined) summary += " with no collision";
   }

@@ -69,9 +69,9 @@ test("a user's invariant holds only within a bound on campaigns that the user ch
   assert.equal((await checkTermsBelow(20)).verdict, "violated");
   assert.equal((await checkTermsBelow(20, { maxCampaigns: 4 })).verdict, "holds");
   assert.equal((await checkTermsBelow(20, { preVote: true })).verdict, "holds");
-  const { verdict, notes } = await checkTermsBelow(1e6, { noReduction: ["term-normalization"] });
+  const { verdict, reason } = await checkTermsBelow(1e6, { noReduction: ["term-normalization"] });
   assert.equal(verdict, "unknown");
-  assert.match(notes!.join(), /no violation was found within \d\d+ campaigns/);
+  assert.match(reason!, /no violation within \d\d+ campaigns/);
 });
 
 test("the search without collisions finds the worst cases of the full search", async () => {

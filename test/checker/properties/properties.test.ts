@@ -72,8 +72,8 @@ test("every property in the catalog has a description and can be looked up by na
     assert.equal(findProgressProperty(name)?.name, name);
   assertFieldsEqual(findProgressProperty("TimeToStableLeader:7"), {
     expectation: "boundedTime",
-    max: 7,
   });
+  assert.equal(findProgressProperty("TimeToStableLeader:7")?.getLimit?.(300), 7);
   assert.deepEqual(
     safetyProperties.map(({ kind }) => kind),
     Array(10).fill("safety"),

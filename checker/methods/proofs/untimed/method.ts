@@ -54,6 +54,6 @@ function deriveFinding(property: Property, proof: UntimedProof): Finding | null 
     return proof.recurrentStates?.every(property.goal) === true ? holds : null;
   if (property.expectation !== "boundedCount") return null;
   const upperBound = proof.bounds.get(property.label) ?? Infinity;
-  if (upperBound === Infinity || upperBound > (property.max ?? Infinity)) return null;
+  if (upperBound === Infinity || property.getLimit !== undefined) return null;
   return upperBound === 0 ? { ...holds, largest: 0 } : { ...holds, upperBound };
 }

@@ -24,6 +24,8 @@ import { memoize } from "es-toolkit";
 import { overrideSearchConfig } from "../../../../model/cluster/config.ts";
 import { mayBeDamaged } from "../../../../model/cluster/damage.ts";
 import { createMember, type Member } from "../../../../model/cluster/member.ts";
+import { emptyMember } from "../../../../model/cluster/scenarios.ts";
+import { isJsonEqual } from "../../../../traces/util/json-diff.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { CanonicalStateRelabeling } from "../../../../model/cluster/system.ts";
 import { createNumbering } from "../../../../model/memoize.ts";
@@ -43,10 +45,13 @@ type Renumbering = (state: UntimedState) => UntimedState;
 export function avoidTermZero(setup: ModelSetup): ModelSetup {
   const { scenario, variant } = setup;
   const { module, preVote, preVoteGrantTerm } = variant.rules;
-  const isNew = scenario.start === "bootstrap" && !scenario.cluster && scenario.term === 0;
+  const { cluster, ...builtIn } = scenario;
+  const isUnedited = cluster?.every(({ name, ...spec }) => isJsonEqual(spec, emptyMember)) ?? true;
+  const isNew =
+    scenario.start === "bootstrap" && scenario.term === 0 && isUnedited && !scenario.voters;
   const maySendTermZero = module !== undefined || (preVote && preVoteGrantTerm !== "requests");
   if (!isNew || maySendTermZero || scenario.memberOverrides !== undefined) return setup;
-  return { ...setup, scenario: { ...scenario, term: 1 } };
+  return { ...setup, scenario: { ...builtIn, term: 1 } };
 }
 
 /** Returns a function that lists the one or two canonical forms of a state. It may throw {@link ProofFailure}. */

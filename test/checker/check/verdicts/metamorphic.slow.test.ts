@@ -292,7 +292,7 @@ relation(
     const { variant, scenario } = given.config;
     // Built-in initial states and the member-replacement scenarios assign roles by position, so
     // swapping two names there would change the model.
-    const maySwap = scenario.cluster !== undefined && !scenario.extends.startsWith("replace");
+    const maySwap = scenario.cluster !== undefined && !scenario.extends!.startsWith("replace");
     const targets = scenario.targets ?? memberNames;
     const config = { ...given.config, scenario: { ...scenario, targets } };
     let text = JSON.stringify({ ...config.scenario, name: "figure-8 copy" });
