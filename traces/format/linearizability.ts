@@ -2,6 +2,7 @@
 
 import Type from "typebox";
 
+import { logValidationReportSchema } from "./documents.ts";
 import {
   countSchema,
   createDocumentSchema,
@@ -86,7 +87,9 @@ export const linearizabilityReportSchema = createDocumentSchema(
   "The results of quorate validate: whether client histories are linearizable.",
   {
     histories: Type.Array(historyResultSchema),
-    /** The files in the given directories that are not client histories. */
+    /** The verdict on etcd's logs, if the command found some beside the histories. */
+    logs: Type.Optional(strictObject(logValidationReportSchema.properties)),
+    /** The files in the given directories that were not checked. */
     skipped: Type.Array(Type.String()),
     run: Type.Optional(runTimingsSchema),
   },

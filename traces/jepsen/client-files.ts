@@ -19,7 +19,14 @@ export interface ClassifiedFile extends StreamedLogFile {
   readonly isHistory: boolean;
   /** False if the file was found in a directory. */
   readonly isNamed: boolean;
+  /** What the file seems to be, if etcd's tests wrote it in a format that is not supported. */
+  readonly otherFormat: string | undefined;
 }
+
+const otherFormats = [
+  [/"ClientId":\s*\d+,\s*"Input"/, "a report of etcd's robustness tests"],
+  [/"tag":\s*"trace",\s*"event"/, "a trace for TLA+ validation"],
+] as const;
 
 /** How much of a file is searched for an event. jepsen.log begins with the setup of the test. */
 const headBytes = 1 << 20;
@@ -34,8 +41,10 @@ export async function classifyFiles(
     const sourceName = typeof source === "string" ? source : source.name;
     try {
       for await (const { name, head, chunks } of openSource(source)) {
-        const isHistory = selectEventParser(await decodeHead(head)) !== null;
-        files.push({ name, chunks, isHistory, isNamed: name === sourceName });
+        const text = await decodeHead(head);
+        const isHistory = selectEventParser(text) !== null;
+        const otherFormat = otherFormats.find(([pattern]) => pattern.test(text))?.[1];
+        files.push({ name, chunks, isHistory, otherFormat, isNamed: name === sourceName });
       }
     } catch (error) {
       const { path = sourceName } = error as NodeJS.ErrnoException;

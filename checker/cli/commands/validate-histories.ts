@@ -2,6 +2,7 @@
 
 import { basename } from "node:path";
 
+import type { LogValidationReport } from "../../../traces/format/documents.ts";
 import type { LinearizabilityResult } from "../../../traces/format/linearizability.ts";
 import {
   hashForFileName,
@@ -47,7 +48,7 @@ interface HistoryOptions extends HistoryReadingOptions {
 /**
  * Checks each history within its own limits, and with `--out` draws its timeline.
  *
- * @returns The exit code: 1 if a history is not linearizable, or else 3 if one is undecided.
+ * @returns The exit code: 1 if a history or `logs` fails its check, or else 3 if one is undecided.
  * @throws UsageError if a history is malformed or a timeline cannot be saved, but only after the
  *   other results have been printed.
  */
@@ -55,6 +56,7 @@ export async function validateClientHistories(
   files: readonly ClassifiedFile[],
   options: HistoryOptions,
   out: (text: string) => void,
+  logs?: LogValidationReport,
 ): Promise<number> {
   const skipped = files.filter(isSkippedFile).map(({ name }) => name);
   const startMs = Date.now();
@@ -62,17 +64,25 @@ export async function validateClientHistories(
   const errors: string[] = [];
   const count = (verdict: LinearizabilityResult["verdict"]): number =>
     histories.filter((result) => result.verdict === verdict).length;
+  const hasFailed = () => count("not-linearizable") > 0 || logs?.verdict === "nonconforming";
   function formatJson(): string {
     const run = { seconds: (Date.now() - startMs) / 1000 };
     const format = "quorate-linearizability";
-    return serializeQuorateDocument({ format, version: 2, histories, skipped, run }).trimEnd();
+    return serializeQuorateDocument({
+      format,
+      version: 2,
+      histories,
+      ...(logs && { logs }),
+      skipped,
+      run,
+    }).trimEnd();
   }
   for (const file of files) {
     if (isSkippedFile(file)) continue;
     const startSearch = startCommandClock(options);
     setPartialReport(() => ({
       text: options.format === "json" && histories.length > 0 ? formatJson() : "",
-      exitCode: count("not-linearizable") > 0 ? 1 : 3,
+      exitCode: hasFailed() ? 1 : 3,
     }));
     const history = await readClientHistory(file, options);
     if (!history.ok) {
@@ -93,15 +103,19 @@ export async function validateClientHistories(
     const counts = `${count("linearizable")} linearizable, ${count("not-linearizable")} not linearizable, ${count("unknown")} unknown`;
     out(`${histories.length} histories: ${counts}.`);
   }
-  if (options.format === "text" && skipped.length > 0) {
-    const names = formatList(skipped.map((path) => abbreviate(basename(path))));
-    const note = `skipped ${formatCountWithNoun(skipped.length, "file")} without a client history`;
-    out(formatReportNote(`${note}: ${names}`));
-  }
+  if (options.format === "text")
+    for (const note of listSkipNotes(files.filter(isSkippedFile))) out(formatReportNote(note));
   const more = errors.length > 1 ? ` There were errors in ${errors.length} files.` : "";
   if (errors.length > 0) throw new UsageError(errors[0]! + more);
-  if (count("not-linearizable") > 0) return 1;
-  return count("unknown") > 0 ? 3 : 0;
+  if (hasFailed()) return 1;
+  return count("unknown") > 0 || (logs && logs.verdict !== "conforming") ? 3 : 0;
+}
+
+/** Returns a note that names the files that were not checked, if there are any. */
+export function listSkipNotes(files: readonly ClassifiedFile[]): string[] {
+  const names = formatList(files.map(({ name }) => abbreviate(basename(name))));
+  const note = `skipped ${formatCountWithNoun(files.length, "file")} without Raft lines or a Jepsen history: ${names}`;
+  return files.length === 0 ? [] : [note];
 }
 
 /** Saves the HTML timeline under a name that is unique to the history, and returns its path. */

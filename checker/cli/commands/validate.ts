@@ -4,7 +4,6 @@ import { Option, type Command } from "commander";
 
 import { dataTypeNames } from "../../../traces/format/linearizability.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
-import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
 import {
@@ -55,65 +54,66 @@ export function addValidateLogsCommand(
     )
     .addOption(createFormatOption("text", "json"))
     .action(async (paths: string[], options: ValidateLogsCommandOptions, command: Command) => {
-      const startSearches = startCommandClock(options);
-      const { classifyFiles } = await import("../../../traces/jepsen/client-files.ts");
-      const files = unwrapOrThrowUsageError(await classifyFiles(paths));
-      if (files.some(({ isHistory }) => isHistory)) {
-        rejectOptions(command, logOptions, "applies to etcd's logs, not to a client history.");
-        const { validateClientHistories } = await import("./validate-histories.ts");
-        setExitCode(await validateClientHistories(files, options, out));
-      } else {
-        rejectOptions(
-          command,
-          historyOptions,
-          `applies to a client history, not to etcd's logs. "quorate incident" finds their traces.`,
-        );
-        setExitCode(await runValidateLogsCommand(files, options, out, startSearches));
-      }
+      const given = command.options.flatMap((option) =>
+        command.getOptionValueSource(option.attributeName()) === "cli" ? option.long! : [],
+      );
+      setExitCode(await runValidateLogsCommand(paths, options, out, given));
     });
 }
 
 const logOptions = ["--variant", "--member", "--election-tick"];
 const historyOptions = ["--data-type", "--independent", "--initial-value", "--out", "--max-states"];
 
-function rejectOptions(command: Command, flags: readonly string[], problem: string): void {
-  const given = command.options.find(
-    (option) =>
-      flags.includes(option.long!) &&
-      command.getOptionValueSource(option.attributeName()) === "cli",
-  );
-  if (given !== undefined) throw new UsageError(`${given.long} ${problem}`);
-}
-
 const exitCodes = { conforming: 0, nonconforming: 1, unknown: 3, unsupported: 3 } as const;
 
 /**
- * Checks logs against a variant, and prints the report.
+ * Checks all logs and histories among the files, and prints the reports.
  *
- * @returns The exit code: 0 if the logs conform, 1 if they do not, and 3 if that is unknown.
+ * @returns The exit code: 1 if any check fails, or else 3 if one is undecided.
  */
 export async function runValidateLogsCommand(
-  paths: readonly LogSource[],
+  paths: readonly string[],
   options: ValidateLogsCommandOptions,
   out: (text: string) => void,
-  startSearches = startCommandClock(options),
+  givenFlags: readonly string[] = [],
 ): Promise<number> {
+  const startSearches = startCommandClock(options);
+  const { classifyFiles } = await import("../../../traces/jepsen/client-files.ts");
   const { parseMemberAlias } = await import("../../../traces/logs/ingest/members.ts");
   const { readHistoryFromFiles } = await import("../../../traces/logs/ingest/read-files.ts");
-  const { validateLogsAgainstVariants } =
+  const { hasLinesToValidate, validateLogsAgainstVariants } =
     await import("../../histories/conformance/select-variant.ts");
+  const { listSkipNotes, validateClientHistories } = await import("./validate-histories.ts");
+  const files = unwrapOrThrowUsageError(await classifyFiles(paths));
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
-  const history = unwrapOrThrowUsageError(await readHistoryFromFiles(paths, { members }));
-  const startMs = Date.now();
+  const others = files.filter(({ isHistory }) => !isHistory);
+  const read = await readHistoryFromFiles(others, { members });
+  const logs = read.ok && hasLinesToValidate(read.value) ? read.value.sources : [];
+  const rest = files.filter(({ name }) => !logs.some(({ file }) => file === name));
+  const [hasLogs, hasHistories] = [logs.length > 0, others.length < files.length];
+  for (const { name, otherFormat, isNamed } of rest)
+    if (otherFormat !== undefined && (isNamed || !(hasLogs || hasHistories)))
+      throw new UsageError(
+        `${name}: ${otherFormat} cannot be checked. Expected a log of etcd or a Jepsen history.`,
+      );
+  for (const flag of givenFlags) {
+    if (!hasHistories && historyOptions.includes(flag))
+      throw new UsageError(
+        `${flag} applies to a client history, not to etcd's logs. "quorate incident" finds their traces.`,
+      );
+    if (hasHistories && !hasLogs && logOptions.includes(flag))
+      throw new UsageError(`${flag} applies to etcd's logs, not to a client history.`);
+  }
+  if (hasHistories && !hasLogs) return validateClientHistories(rest, options, out);
+
+  const [history, startMs] = [unwrapOrThrowUsageError(read), Date.now()];
   const budget = startSearches(defaultMaxSeconds);
   setPartialReport(() => ({ text: "", exitCode: exitCodes.unknown }));
-
   const validation = await validateLogsAgainstVariants(history, options, budget);
-  const run = { seconds: (Date.now() - startMs) / 1000 };
-  out(
-    options.format === "json"
-      ? serializeQuorateDocument({ ...validation, run }).trimEnd()
-      : formatValidationReport(validation),
-  );
-  return exitCodes[validation.verdict];
+  const notes = [...(validation.notes ?? []), ...listSkipNotes(hasHistories ? [] : rest)];
+  const report = { ...validation, notes, run: { seconds: (Date.now() - startMs) / 1000 } };
+  if (options.format === "text") out(formatValidationReport(report) + (hasHistories ? "\n" : ""));
+  if (hasHistories) return validateClientHistories(rest, options, out, report);
+  if (options.format === "json") out(serializeQuorateDocument(report).trimEnd());
+  return exitCodes[report.verdict];
 }

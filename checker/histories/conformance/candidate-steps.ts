@@ -36,14 +36,14 @@ export interface CandidateStepPrecondition {
   readonly termBelow?: number;
   readonly roles?: readonly Role[];
   readonly vote?: NodeId;
-  readonly lead?: NodeId;
+  readonly lead?: NodeId | undefined;
   readonly hasLead?: boolean;
   /** The position of the last entry in the Raft log. */
-  readonly end?: RaftLogPosition;
+  readonly end?: RaftLogPosition | undefined;
   /** The commit index, which is logged at a restart and when a snapshot is restored. */
   readonly commit?: number;
   /** The membership loaded at a restart, or logged during the same step. */
-  readonly membership?: Membership;
+  readonly membership?: Membership | undefined;
   /** The membership that results from a change that is yet to be applied. */
   readonly pendingMembership?: Membership;
   /** Whether a membership change is committed but the server has not applied it. */
@@ -54,7 +54,7 @@ export interface CandidateStepPrecondition {
    */
   readonly elapsed?: number;
   /** The vote responses received so far, excluding the response from `responder`. */
-  readonly voteCounts?: { readonly granted: number; readonly rejected: number };
+  readonly voteCounts?: { readonly granted: number; readonly rejected: number } | undefined;
   /** The member whose vote response the step delivers. */
   readonly responder?: NodeId;
   /** Whether the candidate is one vote short of a quorum. */
@@ -96,7 +96,11 @@ export function listCandidateStepsForLogLine(
   const evidence = collectEvidence(takeStepLines(lines, lineIndex).slice(0, maxLines), context);
   const term = inferTermAt(lines, lineIndex);
   const termOverride = term === undefined && !termlessKinds.has(line.kind) ? { term } : {};
-  const candidates = listStepsForLine(line, term ?? 0, evidence, context);
+  const from = context.nodeOf(getStringLogField(line, "from"));
+  const isPreVote = getStringLogField(line, "type").startsWith("MsgPreVote");
+  const peers = context.rules.members.filter((id) => id !== context.self);
+  const step = { ...context, ...evidence, line, term: term ?? 0, from, isPreVote, peers };
+  const candidates = [stepsByLineKind[line.kind]?.(step) ?? []].flat();
   return candidates.map(({ precondition, input }) => ({
     precondition: { ...evidence.precondition, ...precondition, ...termOverride },
     input,
@@ -185,23 +189,10 @@ function takeStepLines(
  */
 const maxLinesPerStep = 16;
 
-interface StepEvidence {
-  /** The constraints that the step's lines place on the preceding state. */
-  readonly precondition: CandidateStepPrecondition;
-  readonly lead: LogLineToReproduce | undefined;
-  /** The member's response to a vote request. */
-  readonly voteResponse: LogLineToReproduce | undefined;
-  readonly tally: LogLineToReproduce | undefined;
-  readonly restart: LogLineToReproduce | undefined;
-  readonly follower: LogLineToReproduce | undefined;
-  readonly snapshot: LogLineToReproduce | undefined;
-  readonly configuration: Membership | undefined;
-}
+type StepEvidence = ReturnType<typeof collectEvidence>;
 
-function collectEvidence(
-  step: readonly LogLineToReproduce[],
-  { nodeOf }: LogLineMatchContext,
-): StepEvidence {
+/** Picks out the telling lines of a step, and the constraints that they place on the state before it. */
+function collectEvidence(step: readonly LogLineToReproduce[], { nodeOf }: LogLineMatchContext) {
   const find = (...kinds: readonly string[]): LogLineToReproduce | undefined =>
     step.find(({ kind }) => kinds.includes(kind));
   const lead = find("electedLeader", "changedLeader", "lostLeader");
@@ -209,18 +200,12 @@ function collectEvidence(
   const lineWithLogEnd = find("sentVoteRequest") ?? voteResponse;
   const leadField = lead?.kind === "lostLeader" ? "lead" : "from";
   const configurationLine = find("switchedConfiguration");
+  const end = lineWithLogEnd && {
+    term: getNumericLogField(lineWithLogEnd, "logTerm"),
+    index: getNumericLogField(lineWithLogEnd, "index"),
+  };
   return {
-    precondition: {
-      ...(lead === undefined ? {} : { lead: nodeOf(getStringLogField(lead, leadField)) }),
-      ...(lineWithLogEnd === undefined
-        ? {}
-        : {
-            end: {
-              term: getNumericLogField(lineWithLogEnd, "logTerm"),
-              index: getNumericLogField(lineWithLogEnd, "index"),
-            },
-          }),
-    },
+    precondition: { lead: lead && nodeOf(getStringLogField(lead, leadField)), end },
     lead,
     voteResponse,
     // Search only the first two lines, because a later tally belongs to a campaign that this step
@@ -229,188 +214,120 @@ function collectEvidence(
     restart: find("newRaft"),
     follower: find("becameFollower"),
     snapshot: find("restoringSnapshot", "restoredSnapshot", "tookSnapshot"),
-    configuration:
-      configurationLine === undefined ? undefined : parseMembershipLine(configurationLine, nodeOf),
+    configuration: configurationLine && parseMembershipLine(configurationLine, nodeOf),
   };
 }
 
-function listStepsForLine(
-  line: LogLineToReproduce,
-  term: number,
-  evidence: StepEvidence,
-  context: LogLineMatchContext,
-): readonly CandidateStep[] {
-  const { self, nodeOf } = context;
-  const from = nodeOf(getStringLogField(line, "from"));
-  const isPreVote = getStringLogField(line, "type").startsWith("MsgPreVote");
-  if (line.kind === "switchedConfiguration") return listConfigurationSteps(line, evidence, context);
-  if (termlessKinds.has(line.kind)) return [createSnapshotStep(line, evidence, context)];
-  switch (line.kind) {
-    case "startingElection":
-    case "becamePreCandidate":
-      return [createTimeoutStep(term, context)];
-    case "changeNotApplied": {
-      const { precondition, input } = createTimeoutStep(term, context);
-      return [{ precondition: { ...precondition, hasUnappliedChange: true }, input }];
-    }
-    case "becameCandidate":
-      return listCandidacySteps(term, context);
-    case "sentVoteRequest":
-      return isPreVote ? [createTimeoutStep(term, context)] : listCandidacySteps(term, context);
-    case "receivedVote":
-    case "receivedVoteRejection":
-      if (from === self)
-        return isPreVote ? [createTimeoutStep(term, context)] : listCandidacySteps(term, context);
-      return listVoteResponseSteps(
-        from,
-        line.kind === "receivedVote",
-        evidence.tally,
-        term,
-        isPreVote,
-        context,
-      );
-    case "tally":
-      return [
-        ...listDecidingVoteSteps(evidence.tally, term, isPreVote, context),
-        // Since etcd 3.6, the candidate's own vote also prints a tally.
-        ...(isPreVote ? [createTimeoutStep(term, context)] : listCandidacySteps(term, context)),
-      ];
-    case "becameLeader":
-      return listDecidingVoteSteps(evidence.tally, term, false, context);
-    case "higherTerm":
-    case "lowerTerm":
-      return listTermMismatchSteps(line, evidence, context);
-    case "leaseNotExpired":
-    case "castVote":
-    case "rejectedVote":
-      return listVoteRequestSteps(line, context);
-    case "quorumNotActive":
-      return [createQuorumLossStep(term, context)];
-    case "newRaft":
-      return [createRestartStep(line, evidence, context)];
-    case "becameFollower":
-      return listBecomeFollowerSteps(line, evidence, context);
-    case "electedLeader":
-    case "changedLeader":
-    case "lostLeader":
-      return listLeaderChangeSteps(line, evidence, context);
-    case "startedElectionForTransfer":
-      return [
-        {
-          precondition: { term, roles: ["follower"] },
-          input: createDelivery(context, "MsgTimeoutNow", from, term),
-        },
-      ];
-    default:
-      return [];
-  }
+/** What the lines show about a step. `term`, `from` and `isPreVote` are those of its first line. */
+interface LoggedStep extends StepEvidence, LogLineMatchContext {
+  readonly line: LogLineToReproduce;
+  readonly term: number;
+  readonly from: NodeId;
+  readonly isPreVote: boolean;
+  readonly peers: readonly NodeId[];
 }
+
+const stepsByLineKind: Record<string, (step: LoggedStep) => CandidateStep | CandidateStep[]> = {
+  startingElection: createTimeoutStep,
+  becamePreCandidate: createTimeoutStep,
+  changeNotApplied: (step) => constrain(createTimeoutStep(step), { hasUnappliedChange: true }),
+  becameCandidate: listCampaignSteps,
+  sentVoteRequest: listCampaignSteps,
+  receivedVote: (step) => listVoteResponseSteps(step, true),
+  receivedVoteRejection: (step) => listVoteResponseSteps(step, false),
+  // Since etcd 3.6, the candidate's own vote also prints a tally.
+  tally: (step) => [...listDecidingVoteSteps(step), ...listCampaignSteps(step)],
+  becameLeader: listDecidingVoteSteps,
+  higherTerm: listTermMismatchSteps,
+  lowerTerm: listTermMismatchSteps,
+  leaseNotExpired: listVoteRequestSteps,
+  castVote: listVoteRequestSteps,
+  rejectedVote: listVoteRequestSteps,
+  quorumNotActive: createQuorumLossStep,
+  newRaft: createRestartStep,
+  becameFollower: listBecomeFollowerSteps,
+  electedLeader: listNewLeaderSteps,
+  changedLeader: listNewLeaderSteps,
+  lostLeader: listLostLeaderSteps,
+  switchedConfiguration: listConfigurationSteps,
+  restoringSnapshot: createSnapshotStep,
+  restoredSnapshot: createSnapshotStep,
+  tookSnapshot: createSnapshotStep,
+  startedElectionForTransfer: (step) => ({
+    precondition: { term: step.term, roles: ["follower"] },
+    input: createDelivery(step, "MsgTimeoutNow", step.from, step.term),
+  }),
+};
+
+const constrain = (step: CandidateStep, further: CandidateStepPrecondition): CandidateStep => ({
+  ...step,
+  precondition: { ...step.precondition, ...further },
+});
 
 const expiringTick: CandidateStepInput = { kind: "tick", fires: true, draws: "open" };
 
 /** Returns the step in which the election timeout expires. */
-const createTimeoutStep = (term: number, { rules }: LogLineMatchContext): CandidateStep => ({
-  precondition: { term, roles: nonLeaderRoles, elapsed: rules.electionTick - 1 },
-  input: expiringTick,
-});
+function createTimeoutStep({ term, rules }: LoggedStep): CandidateStep {
+  const precondition = { term, roles: nonLeaderRoles, elapsed: rules.electionTick - 1 };
+  return { precondition, input: expiringTick };
+}
 
-/**
- * Lists the steps that make the member a candidate in `term`: a timeout, or a successful pre-vote.
- */
-const listCandidacySteps = (
-  term: number,
-  context: LogLineMatchContext,
-): readonly CandidateStep[] => [
-  createTimeoutStep(term - 1, context),
-  ...listDecidingVoteSteps(undefined, term - 1, true, context),
-];
+/** Lists the steps that begin a campaign: a timeout or, for a real vote, a successful pre-vote. */
+function listCampaignSteps(step: LoggedStep): CandidateStep[] {
+  if (step.isPreVote) return [createTimeoutStep(step)];
+  const before = { ...step, term: step.term - 1, isPreVote: true, tally: undefined };
+  return [createTimeoutStep(before), ...listDecidingVoteSteps(before)];
+}
 
 /** Returns the step in which a leader's quorum check fails. */
-const createQuorumLossStep = (term: number, { rules }: LogLineMatchContext): CandidateStep => ({
-  precondition: { term, roles: ["leader"], elapsed: rules.electionTick - 1, hasNoActivePeer: true },
-  input: expiringTick,
-});
+function createQuorumLossStep(step: LoggedStep): CandidateStep {
+  return constrain(createTimeoutStep(step), { roles: ["leader"], hasNoActivePeer: true });
+}
 
-/** Lists the steps that deliver a vote response from a known sender. */
-function listVoteResponseSteps(
-  from: NodeId,
-  isGranted: boolean,
-  tally: LogLineToReproduce | undefined,
-  term: number,
-  isPreVote: boolean,
-  context: LogLineMatchContext,
-): readonly CandidateStep[] {
-  const voteCounts =
-    tally === undefined
-      ? {}
-      : {
-          voteCounts: {
-            granted: getNumericLogField(tally, "granted") - (isGranted ? 1 : 0),
-            rejected: getNumericLogField(tally, "rejected") - (isGranted ? 0 : 1),
-          },
-        };
+/** Lists the steps that count a vote response from a known sender. */
+function listVoteResponseSteps(step: LoggedStep, isGranted: boolean): CandidateStep[] {
+  const { self, from, tally, term, isPreVote } = step;
+  if (from === self) return listCampaignSteps(step);
+  const voteCounts = tally && {
+    granted: getNumericLogField(tally, "granted") - (isGranted ? 1 : 0),
+    rejected: getNumericLogField(tally, "rejected") - (isGranted ? 0 : 1),
+  };
   const type = isPreVote ? "MsgPreVoteResp" : "MsgVoteResp";
   const role: Role = isPreVote ? "preCandidate" : "candidate";
   // A granted pre-vote carries the request's term or, before etcd 3.3, the voter's own term.
   const offsets = isPreVote && isGranted ? [1, 0] : [0];
   return offsets.map((offset) => ({
-    precondition: { term, ...voteCounts, roles: [role], responder: from },
-    input: createDelivery(context, type, from, term + offset, { reject: !isGranted }),
+    precondition: { term, voteCounts, roles: [role], responder: from },
+    input: createDelivery(step, type, from, term + offset, { reject: !isGranted }),
   }));
 }
 
 /** Lists the steps in which a vote response from an unknown sender decides the campaign. */
-function listDecidingVoteSteps(
-  tally: LogLineToReproduce | undefined,
-  term: number,
-  isPreVote: boolean,
-  context: LogLineMatchContext,
-): readonly CandidateStep[] {
-  const { self, rules } = context;
-  return rules.members
-    .filter((from) => from !== self)
-    .flatMap((from) =>
-      [true, false].flatMap((isGranted) =>
-        listVoteResponseSteps(from, isGranted, tally, term, isPreVote, context),
-      ),
-    )
-    .filter(
-      ({ precondition }) =>
-        (precondition.voteCounts?.granted ?? 1) >= 1 &&
-        (precondition.voteCounts?.rejected ?? 0) >= 0,
-    )
-    .map(({ precondition, input }) => ({
-      precondition: { needsOneMoreVote: true, ...precondition },
-      input,
-    }));
+function listDecidingVoteSteps(step: LoggedStep): CandidateStep[] {
+  const isPossible = ({ precondition: { voteCounts } }: CandidateStep): boolean =>
+    voteCounts === undefined || (voteCounts.granted >= 1 && voteCounts.rejected >= 0);
+  return step.peers
+    .map((from) => ({ ...step, from }))
+    .flatMap((vote) => [true, false].flatMap((isGranted) => listVoteResponseSteps(vote, isGranted)))
+    .filter(isPossible)
+    .map((candidate) => constrain(candidate, { needsOneMoreVote: true }));
 }
 
-function listTermMismatchSteps(
-  line: LogLineToReproduce,
-  { voteResponse }: StepEvidence,
-  context: LogLineMatchContext,
-): readonly CandidateStep[] {
-  const { nodeOf } = context;
+function listTermMismatchSteps(step: LoggedStep): CandidateStep[] {
+  const { line, from, term, voteResponse } = step;
   const type = getStringLogField(line, "type") as MessageType;
-  const from = nodeOf(getStringLogField(line, "from"));
-  const messageTerm = getNumericLogField(line, "messageTerm");
-  const precondition = { term: getNumericLogField(line, "term") };
   const isRequest = type === "MsgVote" || type === "MsgPreVote";
   // A granted pre-vote never raises the receiver's term, so a MsgPreVoteResp must be a rejection.
-  const requestFields =
+  const plain =
     isRequest && voteResponse !== undefined
       ? parseRequestFields(voteResponse)
       : { reject: type === "MsgPreVoteResp" };
-  const candidates = [
-    { precondition, input: createDelivery(context, type, from, messageTerm, requestFields) },
-  ];
-  if (type !== "MsgVote") return candidates;
   // A vote request for a leadership transfer bypasses the lease.
-  const transfer = { ...requestFields, context: "CampaignTransfer" };
-  return [
-    ...candidates,
-    { precondition, input: createDelivery(context, type, from, messageTerm, transfer) },
-  ];
+  const transfers = type === "MsgVote" ? [{ ...plain, context: "CampaignTransfer" }] : [];
+  return [plain, ...transfers].map((fields) => ({
+    precondition: { term },
+    input: createDelivery(step, type, from, getNumericLogField(line, "messageTerm"), fields),
+  }));
 }
 
 const parseRequestFields = (line: LogLineToReproduce): Partial<Message> => ({
@@ -419,105 +336,64 @@ const parseRequestFields = (line: LogLineToReproduce): Partial<Message> => ({
 });
 
 /** Lists the steps that deliver a vote or pre-vote request. */
-function listVoteRequestSteps(
-  line: LogLineToReproduce,
-  context: LogLineMatchContext,
-): readonly CandidateStep[] {
-  const { nodeOf, rules } = context;
+function listVoteRequestSteps(step: LoggedStep): CandidateStep[] {
+  const { line, term, from, nodeOf, rules } = step;
   const type = getStringLogField(line, "type") as MessageType;
-  const term = getNumericLogField(line, "term");
-  const from = nodeOf(getStringLogField(line, "from"));
   const vote = nodeOf(getStringLogField(line, "vote"));
-  const deliverRequest = (messageTerm: number): CandidateStepInput =>
-    createDelivery(context, type, from, messageTerm, parseRequestFields(line));
+  const deliver = (messageTerm: number): CandidateStep => ({
+    precondition: { term, vote },
+    input: createDelivery(step, type, from, messageTerm, parseRequestFields(line)),
+  });
   if (line.kind === "leaseNotExpired") {
     const elapsed = rules.electionTick - getNumericLogField(line, "remaining");
-    return [
-      { precondition: { term, vote, hasLead: true, elapsed }, input: deliverRequest(term + 1) },
-    ];
+    return [constrain(deliver(term + 1), { hasLead: true, elapsed })];
   }
-  if (type === "MsgPreVote") {
-    const terms = [term + 1, term, ...(line.kind === "rejectedVote" ? [term - 1] : [])];
-    return terms.map((messageTerm) => ({
-      precondition: { term, vote },
-      input: deliverRequest(messageTerm),
-    }));
-  }
-  const inSameTerm = { precondition: { term, vote }, input: deliverRequest(term) };
-  if (vote !== noNode) return [inSameTerm];
-  return [
-    inSameTerm,
-    { precondition: { termBelow: term }, input: deliverRequest(term) },
-    // A member that knows the leader rejects the request even if it has not voted.
-    { ...inSameTerm, precondition: { term, vote, hasLead: true } },
-  ];
+  if (type === "MsgPreVote")
+    return [term + 1, term, ...(line.kind === "rejectedVote" ? [term - 1] : [])].map(deliver);
+  if (vote !== noNode) return [deliver(term)];
+  const fromEarlierTerm = { ...deliver(term), precondition: { termBelow: term } };
+  // A member that knows the leader rejects the request even if it has not voted.
+  return [deliver(term), fromEarlierTerm, constrain(deliver(term), { hasLead: true })];
 }
 
 /** Lists the steps that switch the configuration: a restart, a snapshot or a membership change. */
-function listConfigurationSteps(
-  line: LogLineToReproduce,
-  evidence: StepEvidence,
-  context: LogLineMatchContext,
-): readonly CandidateStep[] {
-  const { restart, follower, configuration: membership } = evidence;
+function listConfigurationSteps(step: LoggedStep): CandidateStep[] {
+  const { line, restart, follower, configuration: membership } = step;
   if (membership === undefined) return [];
-  if (restart !== undefined) return [createRestartStep(restart, evidence, context)];
-  const term = follower === undefined ? {} : { term: getNumericLogField(follower, "term") };
-  const start: CandidateStep = {
-    precondition: { membership, ...term },
-    input: createRestartStep(line, evidence, context).input,
-  };
+  if (restart !== undefined) return [createRestartStep(step)];
+  const term = follower && getNumericLogField(follower, "term");
+  const start = { ...createRestartStep(step), precondition: { membership, term } };
   const change: CandidateStep = {
     precondition: { pendingMembership: membership },
     input: { kind: "tick", fires: false, draws: "open" },
   };
-  return [
-    change,
-    createSnapshotStep(line, evidence, context),
-    ...(line.beginsProcess ? [start] : []),
-  ];
+  return [change, createSnapshotStep(step), ...(line.beginsProcess ? [start] : [])];
 }
 
-/**
- * Returns the step that delivers a snapshot. The term in the log line is the term of the snapshot's
- * last entry.
- */
-function createSnapshotStep(
-  line: LogLineToReproduce,
-  evidence: StepEvidence,
-  context: LogLineMatchContext,
-): CandidateStep {
-  const { configuration, snapshot = line, lead } = evidence;
-  const [index, logTerm] = [
-    getNumericLogField(snapshot, "index") as LogIndex,
-    getNumericLogField(snapshot, "term") as Term,
-  ];
-  const { self, rules, nodeOf } = context;
-  const [peer = noNode] = rules.members.filter((id) => id !== self);
-  const sender = lead === undefined ? peer : nodeOf(getStringLogField(lead, "lead"));
+/** Returns the step that delivers a snapshot. Its lines give the term of its last entry. */
+function createSnapshotStep(step: LoggedStep): CandidateStep {
+  const { line, configuration, snapshot = line, lead, peers, nodeOf } = step;
+  const index = getNumericLogField(snapshot, "index") as LogIndex;
+  const logTerm = getNumericLogField(snapshot, "term") as Term;
+  const sender = lead ? nodeOf(getStringLogField(lead, "lead")) : (peers[0] ?? noNode);
   const membership = configuration === undefined ? {} : { membership: configuration };
   return {
     precondition:
       line.kind === "restoringSnapshot" ? { commit: getNumericLogField(line, "commit") } : {},
-    input: createDelivery(context, "MsgSnap", sender, 0, { index, logTerm, ...membership }),
+    input: createDelivery(step, "MsgSnap", sender, 0, { index, logTerm, ...membership }),
   };
 }
 
-function createRestartStep(
-  line: LogLineToReproduce,
-  { configuration }: StepEvidence,
-  { rules }: LogLineMatchContext,
-): CandidateStep {
+function createRestartStep({
+  line,
+  restart = line,
+  configuration,
+  rules,
+}: LoggedStep): CandidateStep {
+  const read = (name: string): number => getNumericLogField(restart, name);
+  const end = { term: read("lastTerm"), index: read("lastIndex") };
   return {
-    precondition: {
-      term: getNumericLogField(line, "term"),
-      end: {
-        term: getNumericLogField(line, "lastTerm"),
-        index: getNumericLogField(line, "lastIndex"),
-      },
-      commit: getNumericLogField(line, "commit"),
-      ...(configuration === undefined ? {} : { membership: configuration }),
-    },
+    precondition: { term: read("term"), end, commit: read("commit"), membership: configuration },
     input: { kind: "restart", advance: countImmediateRestartTicks(rules), draws: "open" },
   };
 }
@@ -526,75 +402,45 @@ function createRestartStep(
  * Lists the steps that begin with "became follower": a restart, a lost campaign, a failed quorum
  * check, or a message whose receipt is not in the log.
  */
-function listBecomeFollowerSteps(
-  line: LogLineToReproduce,
-  evidence: StepEvidence,
-  context: LogLineMatchContext,
-): readonly CandidateStep[] {
-  const term = getNumericLogField(line, "term");
-  const { restart, lead, voteResponse } = evidence;
-  if (restart !== undefined) return [createRestartStep(restart, evidence, context)];
-  const { self, rules, nodeOf } = context;
-  const leader =
-    lead?.kind === "lostLeader"
-      ? noNode
-      : nodeOf(lead === undefined ? "" : getStringLogField(lead, "lead"));
-  const [peer = noNode] = rules.members.filter((id) => id !== self);
-  const candidate =
-    voteResponse === undefined ? peer : nodeOf(getStringLogField(voteResponse, "from"));
-  const requestFields = voteResponse === undefined ? {} : parseRequestFields(voteResponse);
-  const heartbeat = createDelivery(
-    context,
-    "MsgHeartbeat",
-    leader === noNode ? peer : leader,
-    term,
-  );
-  const rejection = createDelivery(context, "MsgVoteResp", peer, term, { reject: true });
-  const higherTermInputs = [
-    heartbeat,
-    createDelivery(context, "MsgVote", candidate, term, requestFields),
-    rejection,
-  ];
-  const lostCampaign = {
-    term,
-    roles: ["candidate"],
-    voteCounts: { granted: 1, rejected: 1 },
-  } as const;
+function listBecomeFollowerSteps(step: LoggedStep): CandidateStep[] {
+  const { line, term, restart, lead, voteResponse, nodeOf } = step;
+  if (restart !== undefined) return [createRestartStep(step)];
+  const [peer = noNode] = step.peers;
+  const leader = nodeOf(lead && lead.kind !== "lostLeader" ? getStringLogField(lead, "lead") : "");
+  const candidate = voteResponse ? nodeOf(getStringLogField(voteResponse, "from")) : peer;
+  const requestFields = voteResponse && parseRequestFields(voteResponse);
+  const heartbeat = createDelivery(step, "MsgHeartbeat", leader === noNode ? peer : leader, term);
+  const request = createDelivery(step, "MsgVote", candidate, term, requestFields);
+  const rejection = createDelivery(step, "MsgVoteResp", peer, term, { reject: true });
+  const voteCounts = { granted: 1, rejected: 1 };
+  const inEarlierTerm = { termBelow: term };
   return [
-    ...(line.beginsProcess
-      ? [{ precondition: { term }, input: createRestartStep(line, evidence, context).input }]
-      : []),
+    ...(line.beginsProcess ? [{ ...createRestartStep(step), precondition: { term } }] : []),
     { precondition: { term, roles: candidateRoles }, input: heartbeat },
-    { precondition: { ...lostCampaign, responder: peer }, input: rejection },
-    createQuorumLossStep(term, context),
-    ...higherTermInputs.map((input) => ({ precondition: { termBelow: term }, input })),
+    { precondition: { term, roles: ["candidate"], voteCounts, responder: peer }, input: rejection },
+    createQuorumLossStep(step),
+    ...[heartbeat, request, rejection].map((input) => ({ precondition: inEarlierTerm, input })),
   ];
 }
 
-/**
- * Lists the steps that can change the member's leader. These steps are needed when no preceding
- * line shows the cause of the change.
- */
-function listLeaderChangeSteps(
-  line: LogLineToReproduce,
-  evidence: StepEvidence,
-  context: LogLineMatchContext,
-): readonly CandidateStep[] {
-  const { self, nodeOf } = context;
-  const term = getNumericLogField(line, "term");
+/** Lists the steps that lose the leader, for when no preceding line shows the cause. */
+function listLostLeaderSteps(step: LoggedStep): CandidateStep[] {
+  const { line, term, peers, nodeOf } = step;
+  const peer = peers.find((id) => id !== nodeOf(getStringLogField(line, "lead"))) ?? noNode;
+  return [
+    createTimeoutStep({ ...step, term: term - 1 }),
+    createTimeoutStep(step),
+    createQuorumLossStep(step),
+    { precondition: { termBelow: term }, input: createDelivery(step, "MsgVote", peer, term) },
+  ];
+}
+
+/** Lists the steps that bring a new leader, for when no preceding line shows the cause. */
+function listNewLeaderSteps(step: LoggedStep): CandidateStep[] {
+  const { line, term, self, nodeOf } = step;
   const lead = nodeOf(getStringLogField(line, "lead"));
-  if (line.kind === "lostLeader") {
-    const [peer = noNode] = context.rules.members.filter((id) => id !== self && id !== lead);
-    const voteRequest = createDelivery(context, "MsgVote", peer, term);
-    const campaigns = [createTimeoutStep(term - 1, context), createTimeoutStep(term, context)];
-    return [
-      ...campaigns,
-      createQuorumLossStep(term, context),
-      { precondition: { termBelow: term }, input: voteRequest },
-    ];
-  }
-  if (lead === self) return listDecidingVoteSteps(evidence.tally, term, false, context);
-  const input = createDelivery(context, "MsgHeartbeat", lead, term);
+  if (lead === self) return listDecidingVoteSteps(step);
+  const input = createDelivery(step, "MsgHeartbeat", lead, term);
   return [
     { precondition: { term, roles: nonLeaderRoles }, input },
     { precondition: { termBelow: term }, input },

@@ -149,6 +149,7 @@ export function matchMemberLogAgainstModel(
         continue;
       }
       for (const candidate of candidates) {
+        if (searchNode.isUnpersisted && candidate.input.kind !== "restart") continue;
         steps += 1;
         const result = tryStep(searchNode, candidate, i, lines, context);
         if ("reason" in result) {
@@ -293,7 +294,7 @@ const stateKeyOf = ({ node, knowledge }: InferredMemberState): string => {
  * Runs a candidate step on the model and compares its output with the lines from `lineIndex` on.
  */
 function tryStep(
-  { state, lastStep, isUnpersisted }: SearchNode,
+  { state, lastStep }: SearchNode,
   { precondition, input }: CandidateStep,
   lineIndex: number,
   lines: readonly LogLineToReproduce[],
@@ -301,35 +302,24 @@ function tryStep(
 ): MatchedStep | RejectedCandidateStep {
   const { rules, logsLeaders, allowsAnyGap } = context;
   const isRestart = input.kind === "restart";
-  const rejection = {
-    input,
-    node: state.node,
-    from: lineIndex,
-    to: lineIndex,
-    mismatchedEvent: null,
-  };
-  if (isUnpersisted === true && !isRestart)
-    return { ...rejection, reason: "only a restart can undo an unpersisted step" };
+  const place = { from: lineIndex, to: lineIndex, mismatchedEvent: null };
+  const reject = (reason: string) => ({ ...place, input, node: state.node, reason });
   const isNewProcess = lines[lineIndex]?.beginsProcess === true && !isRestart;
   const from = isNewProcess ? resetVolatileState(state) : state;
   const prepared = advanceToSatisfyPrecondition(from, precondition, isRestart, rules, logsLeaders);
-  if (typeof prepared === "string") return { ...rejection, reason: prepared };
+  if (typeof prepared === "string") return reject(prepared);
   const { node } = prepared;
   const fullInput = completeInput(input, node);
   const result = stepNode(node, fullInput, rules, precondition.hasUnappliedChange);
-  if (result.panic !== null) return { ...rejection, reason: `the library panics: ${result.panic}` };
+  if (result.panic !== null) return reject(`the library panics: ${result.panic}`);
   const match = matchEventsToLines(result.events, lines, lineIndex, context);
-  const mismatch = {
-    input: fullInput,
-    node,
-    from: lineIndex,
-    to: match.agreementEnd,
-    reason: null,
-    mismatchedEvent: match.mismatchedEvent,
-  };
-  const { missingKinds } = match;
+  const { to, agreementEnd, mismatchedEvent, missingKinds } = match;
+  const attempt = { input: fullInput, node, from: lineIndex, reason: null };
+  const mismatch = { ...attempt, to: agreementEnd, mismatchedEvent };
   const hasLongGap = missingKinds.length > maxMissingLinesPerStep && !allowsAnyGap;
-  if (hasLongGap || match.to === lineIndex) return mismatch;
+  if (hasLongGap || to === lineIndex) return mismatch;
+  if (!allowsAnyGap && prepared.missing > maxMissingLines(lines.length))
+    return reject(`no line shows the change that this ${from.node.role} would need first`);
   const isKnown = result.node.term !== node.term || isRestart;
   const membership = precondition.pendingMembership ?? result.node.log.base.membership;
   // A crash can lose a recent commit index, so keep the old value as the lower bound. Only a
@@ -340,15 +330,8 @@ function tryStep(
     knowledge: isKnown ? "complete" : prepared.knowledge,
     missing: prepared.missing + missingKinds.length,
   };
-  const nearMiss = match.mismatchedEvent === null ? null : mismatch;
-  return {
-    from: lineIndex,
-    to: match.to,
-    state: after,
-    previous: lastStep,
-    nearMiss,
-    missingKinds,
-  };
+  const nearMiss = mismatchedEvent === null ? null : mismatch;
+  return { from: lineIndex, to, state: after, previous: lastStep, nearMiss, missingKinds };
 }
 
 /** Resets the volatile state for a process whose startup lines are not in the log. */

@@ -5,6 +5,7 @@ import { maxBy } from "es-toolkit";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { LogValidationReport } from "../../../traces/format/documents.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
+import { listMembersSeenInLogs } from "./expected-lines.ts";
 import { findInvariantViolationsInLogs, serverLogInvariantDescriptions } from "./log-invariants.ts";
 import { toComparableVersion } from "../../../traces/logs/history/versions.ts";
 import {
@@ -45,7 +46,7 @@ export async function validateLogsAgainstVariants(
   let likely = variant === "auto" ? rankLikelyVariants(history) : [variant];
   let found = maxBy(await validateEach(likely), scoreValidation)!;
   const violations = listViolations(history);
-  if (found.lines.raft === 0 && violations.length === 0) {
+  if (!hasLinesToValidate(history)) {
     throw new UsageError(
       "the logs do not contain any Raft lines about terms, votes or leaders, so there is nothing to validate. " +
         "Provide info-level logs that include a restart or an election.",
@@ -86,6 +87,11 @@ export async function validateLogsAgainstVariants(
     notes: [...stopNotes, ...(found.notes ?? [])],
   };
 }
+
+/** Tests whether logs have a line that the model or an invariant can judge. */
+export const hasLinesToValidate = (history: LogHistory): boolean =>
+  listMembersSeenInLogs(history).some(({ lines }) => lines?.[0] !== undefined) ||
+  listViolations(history).length > 0;
 
 const listViolations = (history: LogHistory): LogValidationReport["violations"] =>
   findInvariantViolationsInLogs(history).map(({ check, message, evidence }) => ({

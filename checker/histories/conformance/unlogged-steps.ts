@@ -6,6 +6,8 @@
  */
 
 import { noNode, type LogIndex, type NodeId, type Term } from "../../../model/raft/ids.ts";
+import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
+import { membershipOf } from "../../../model/raft/membership.ts";
 import type {
   ReceivedVote,
   Membership,
@@ -99,17 +101,15 @@ export function advanceToSatisfyPrecondition(
     logsLeaders,
   );
   if (typeof inferred === "string") return inferred;
-  const currentMembership = inferred.node.log.base.membership ?? {
-    voters: rules.members,
-    learners: [],
-  };
   const targetMembership =
     precondition.pendingMembership ??
-    (precondition.hasUnappliedChange === true ? currentMembership : undefined);
+    (precondition.hasUnappliedChange === true ? membershipOf(inferred.node, rules) : undefined);
   const pending =
     targetMembership === undefined ? null : withPendingConfChange(inferred.node, targetMembership);
   const changed = inferred.changed || pending?.isKnown === false;
-  const isMissing = changed && atTerm.knowledge === "complete";
+  // Only a line makes a member anything but a follower, so that role is known even if little else is.
+  const leavesRole = atTerm.node.role !== "follower" && inferred.node.role !== atTerm.node.role;
+  const isMissing = leavesRole || (changed && atTerm.knowledge === "complete");
   return {
     node: withTimers(pending?.node ?? inferred.node, precondition, rules),
     knowledge: isMissing ? "afterMissingLine" : atTerm.knowledge,
@@ -166,7 +166,7 @@ function inferLog(
   { end, commit }: CandidateStepPrecondition,
   isRestart: boolean,
 ): Pick<NodeState, "log" | "commit"> | string {
-  const currentEnd = logEndOf(node);
+  const currentEnd = { term: lastTerm(node.log), index: lastIndex(node.log) };
   if (end === undefined) {
     if (commit === undefined) return { log: node.log, commit: node.commit };
     const last = { term: currentEnd.term, index: Math.max(currentEnd.index, commit) };
@@ -184,11 +184,6 @@ function inferLog(
   return { log: createLogEndingAt(end, commit ?? end.index), commit: knownCommit as LogIndex };
 }
 
-const logEndOf = ({ log }: NodeState): RaftLogPosition => {
-  const { term, last } = log.runs.at(-1) ?? log.base;
-  return { term, index: last };
-};
-
 /**
  * Creates a Raft log with the given last entry. No validated line depends on the earlier entries.
  */
@@ -198,16 +193,14 @@ function createLogEndingAt({ term, index }: RaftLogPosition, commit: number): No
   return { base: { term: term as Term, last: baseIndex }, runs: baseIndex < index ? [run] : [] };
 }
 
-type InferredLoggedFields = { readonly node: NodeState; readonly changed: boolean };
-
 /** Infers the role, vote, leader and received votes. etcd logs every change to these fields. */
 function inferLoggedFields(
   { node, knowledge }: InferredMemberState,
   precondition: CandidateStepPrecondition,
   rules: RaftRules,
   logsLeaders: boolean,
-): InferredLoggedFields | string {
-  const role = inferRole(node, knowledge, precondition);
+): { readonly node: NodeState; readonly changed: boolean } | string {
+  const role = inferRole(node, knowledge, precondition, rules);
   if (role === null)
     return `the member is a ${node.role} in term ${node.term}, not a ${precondition.roles?.[0] ?? ""}`;
   const vote =
@@ -228,8 +221,6 @@ function inferLoggedFields(
   return { node: { ...node, role, vote, lead, votes }, changed };
 }
 
-const leaderRoles: readonly Role[] = ["leader"];
-
 /**
  * The roles that a member can reach from each role without changing its term. "candidate" is never
  * among them, because becoming a candidate starts a new term.
@@ -245,13 +236,15 @@ const nextRolesInTerm: Readonly<Record<Role, readonly Role[]>> = {
 function inferRole(
   { role, vote, id }: NodeState,
   knowledge: StateKnowledge,
-  precondition: CandidateStepPrecondition,
+  { roles: given, lead, hasLead = (lead ?? noNode) !== noNode }: CandidateStepPrecondition,
+  { preCandidateKeeps }: RaftRules,
 ): Role | null {
-  // Only a leader records itself as the leader.
-  let rolesForLead: readonly Role[] = [role];
-  if (precondition.lead !== undefined)
-    rolesForLead = precondition.lead === id ? leaderRoles : nonLeaderRoles;
-  const roles = precondition.roles ?? rolesForLead;
+  // Only a leader records itself as the leader, and a member that campaigns forgets its leader.
+  let rolesForLead: readonly Role[] = [role, "follower"];
+  if (lead !== undefined) rolesForLead = lead === id ? ["leader"] : nonLeaderRoles;
+  const forgetsLead = (other: Role): boolean =>
+    other === "candidate" || (other === "preCandidate" && preCandidateKeeps === "neither");
+  const roles = (given ?? rolesForLead).filter((other) => !hasLead || !forgetsLead(other));
   if (roles.includes(role)) return role;
   const mayLead = knowledge !== "complete" && (vote === noNode || vote === id);
   const isPossible = (next: Role): boolean =>
@@ -317,19 +310,19 @@ function inferVotes(
 function withTimers(
   node: NodeState,
   precondition: CandidateStepPrecondition,
-  { electionTick, members }: RaftRules,
+  rules: RaftRules,
 ): NodeState {
-  const { voters, learners } = node.log.base.membership ?? { voters: members, learners: [] };
+  const { electionTick } = rules;
+  const { voters, learners } = membershipOf(node, rules);
   const { elapsed, hasNoActivePeer } = precondition;
   const withTimeout = { ...node, timeout: electionTick, timeoutOpen: true };
   if (node.role !== "leader") {
     return { ...withTimeout, electionElapsed: elapsed ?? electionTick, progress: [] };
   }
-  const { index } = logEndOf(node);
+  const match = lastIndex(node.log);
   const progress = [...voters, ...learners]
     .toSorted((a, b) => a - b)
     .map((id): PeerProgress => {
-      const match = index as LogIndex;
       const next = (match + 1) as LogIndex;
       const recentActive = id === node.id || hasNoActivePeer !== true;
       return { id, match, next, state: "replicate", paused: false, recentActive, inflights: [] };

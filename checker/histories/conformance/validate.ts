@@ -3,9 +3,9 @@
  * can produce each member's log and the logs together violate no invariant of Raft.
  */
 
-import { minBy, sumBy } from "es-toolkit";
+import { difference, minBy, sumBy } from "es-toolkit";
 
-import type { RaftRules, VersionRules } from "../../../model/raft/rules.ts";
+import type { VersionRules } from "../../../model/raft/rules.ts";
 import type { LogValidationReport } from "../../../traces/format/documents.ts";
 import {
   estimateClockSkew,
@@ -26,6 +26,7 @@ import { leaderChangeKinds } from "./candidate-steps.ts";
 import {
   matchMemberLogAgainstModel,
   maxMissingLines,
+  type LogMatchContext,
   type MemberLogMatchResult,
 } from "./match-member.ts";
 import {
@@ -58,31 +59,27 @@ export type VariantValidation = Omit<LogValidationReport, "otherConformingVarian
  */
 export function validateHistory(
   history: LogHistory,
-  { variant, electionTick, allowsAnyGap = false }: ValidationTarget,
+  target: ValidationTarget,
   budget: Budget,
 ): VariantValidation {
+  const { variant, electionTick, allowsAnyGap = false } = target;
   const members = listMembersSeenInLogs(history).map((member) => ({
     ...member,
     lines: member.lines && hoistOwnVotes(member.lines),
   }));
-  const rules: RaftRules = {
-    ...variant.rules,
-    members: members.map(({ node }) => node),
-    electionTick,
-    heartbeatTick: 1,
-    maxInflight: 256,
-    oneEntryPerAppend: false,
-  };
-  const loggedKinds = new Set(members.flatMap(({ lines }) => lines ?? []).map(({ kind }) => kind));
   const isServerLog = history.members.some(({ server }) => server.length > 0);
-  const logsLeaders = isServerLog || [...leaderChangeKinds].some((kind) => loggedKinds.has(kind));
-  const context = { rules, members, budget, logsLeaders, allowsAnyGap };
-  const results = members
-    .filter(({ lines }) => lines !== null)
-    .map((member) => ({ member, match: matchMemberLogAgainstModel(member, context) }));
+  const logsLeaders = isServerLog || listKinds(members).some((kind) => leaderChangeKinds.has(kind));
+  const context = {
+    rules: createRules(members, target),
+    members,
+    budget,
+    logsLeaders,
+    allowsAnyGap,
+  };
+  const results = matchMembers(context);
   const clocks = estimateClockSkew(history);
   const first = findFirstMismatch(results, clocks);
-  const gaps = classifyGaps(results, loggedKinds);
+  const gaps = classifyGaps(results);
   const isIncomplete = results.some(({ match }) => match.outcome === "unknown");
   const verdictWithoutMismatch =
     isIncomplete || (allowsAnyGap && !gaps.isExplained) ? "unknown" : "conforming";
@@ -100,6 +97,8 @@ export function validateHistory(
     notes.push(
       'there are no "raft.node:" lines, as is usual for users of RawNode, so changes of leader were not checked',
     );
+  for (const name of history.otherClusterMembers ?? [])
+    notes.push(`${name} belongs to another cluster, so its log was not checked`);
   return {
     format: "quorate-validation",
     version: 2,
@@ -126,6 +125,34 @@ export function validateHistory(
     notes: [...notes, ...describeClockErrors(clocks, history)],
   };
 }
+
+/** Returns an example of a kind of line that the members must have printed, but that no log has. */
+export function findFilteredLine(
+  members: readonly MemberSeenInLogs[],
+  target: ValidationTarget,
+  budget: Budget,
+): string | null {
+  if (difference(Object.keys(lineExamples), listKinds(members)).length === 0) return null;
+  const context = { rules: createRules(members, target), members, budget };
+  return classifyGaps(matchMembers({ ...context, logsLeaders: true, allowsAnyGap: true })).example;
+}
+
+const createRules = (members: readonly MemberSeenInLogs[], target: ValidationTarget) => ({
+  ...target.variant.rules,
+  members: members.map(({ node }) => node),
+  electionTick: target.electionTick,
+  heartbeatTick: 1,
+  maxInflight: 256,
+  oneEntryPerAppend: false,
+});
+
+const listKinds = (members: readonly MemberSeenInLogs[]): string[] =>
+  members.flatMap(({ lines }) => lines ?? []).map(({ kind }) => kind);
+
+const matchMembers = (context: LogMatchContext): MemberResult[] =>
+  context.members
+    .filter(({ lines }) => lines !== null)
+    .map((member) => ({ member, match: matchMemberLogAgainstModel(member, context) }));
 
 /**
  * Lists the received votes and pre-votes that lack a "cast" line, although the voter's log spans
@@ -161,10 +188,8 @@ function listUnmatchedVotes(members: readonly MemberSeenInLogs[]): LogLineToRepr
  * Tests whether a filter explains the missing lines. It does if all but a few of them are of kinds
  * that never occur in the logs. `example` describes one such kind.
  */
-function classifyGaps(
-  results: readonly MemberResult[],
-  loggedKinds: ReadonlySet<string>,
-): { isExplained: boolean; example: string | null } {
+function classifyGaps(results: readonly MemberResult[]) {
+  const loggedKinds = new Set(listKinds(results.map(({ member }) => member)));
   const kinds: string[] = [];
   for (const { match } of results)
     for (let step = match.lastStep; step !== null; step = step.previous)
