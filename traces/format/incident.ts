@@ -33,7 +33,9 @@ export interface LogStatement {
 const cause = strictObject({
   ...statementFields,
   kind: stringEnum(
+    "fatalError",
     "quorumDown",
+    "quorumUnreachable",
     "transfer",
     "higherTerm",
     "leaderDown",
@@ -53,8 +55,8 @@ export type OutageCause = InferReadonly<typeof cause>;
 const outageEvent = strictObject({ ...statementFields, time: textOrNull });
 export type OutageEvent = InferReadonly<typeof outageEvent>;
 
-/** The `count` lines with one message that etcd logged as a warning or error. */
-const warning = strictObject({ ...statementFields, count });
+/** `count` warnings or errors with one message. It is `routine` if any lost peer or shutdown causes it. */
+const warning = strictObject({ ...statementFields, count, routine: flag });
 export type LoggedWarning = InferReadonly<typeof warning>;
 
 /** A period without a stable leader. Its length has an error of up to two election timeouts. */

@@ -102,7 +102,8 @@ export async function runIncidentCommand(
   // Other commands need no log parser, so these modules are loaded on demand.
   const { parseMemberAlias } = await import("../../../traces/logs/ingest/members.ts");
   const { readHistoryFromFiles } = await import("../../../traces/logs/ingest/read-files.ts");
-  const { checkIncident, describeIncident } = await import("../../histories/incident/incident.ts");
+  const { checkIncident, describeIncident, mayHaveTable } =
+    await import("../../histories/incident/incident.ts");
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const sources = paths.length > 0 ? paths : [readDefaultLog()];
   const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
@@ -122,7 +123,8 @@ export async function runIncidentCommand(
     setPartialReport(() => ({ text: formatRemainder(report), exitCode }));
   }
   showProgress(described);
-  if (options.format === "text") out(formatLogFindings(buildIncidentReport(described, null)));
+  if (options.format === "text")
+    out(formatLogFindings(buildIncidentReport(described, null), mayHaveTable(described)));
   const budget = startSearches(defaultMaxSeconds);
   const analysis = await runOnTwoThreads(budget, (runners, quietBudget) =>
     checkIncident(described, options, runners, quietBudget, showProgress),

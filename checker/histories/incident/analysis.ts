@@ -12,19 +12,15 @@ import {
   type LeaderOutage,
   type LeaderTenure,
 } from "./leadership.ts";
-import { findMemberDowntimes, type MemberDowntime } from "./lifecycle.ts";
-import {
-  collectLogObservations,
-  type LogObservations,
-} from "../../../traces/logs/history/observations.ts";
+import { findMemberDowntimes, type LogEvidence } from "./lifecycle.ts";
+import { collectLogObservations } from "../../../traces/logs/history/observations.ts";
+import { deriveThresholds } from "./thresholds.ts";
 import { formatLocalDate, formatTimeOfDay } from "../../../traces/logs/history/timestamps.ts";
 
 /**
  * The observations from the logs, together with the downtimes, leaders and outages inferred from them.
  */
-export interface LogAnalysis extends LogObservations {
-  /** The downtimes of all members, sorted by start time. */
-  readonly downtimes: readonly MemberDowntime[];
+export interface LogAnalysis extends LogEvidence {
   readonly tenures: readonly LeaderTenure[];
   readonly outages: readonly LeaderOutage[];
   readonly leader: FinalLeaderStatus;
@@ -34,18 +30,18 @@ export interface LogAnalysis extends LogObservations {
 
 /** Infers the downtimes, leader tenures, outages and final leader of a history. */
 export function analyzeLogHistory(history: LogHistory): LogAnalysis {
-  const observations = collectLogObservations(history);
-  const downtimes = findMemberDowntimes(observations);
-  const tenures = findLeaderTenures(observations, downtimes);
+  const logged = collectLogObservations(history);
+  const observations = { ...logged, ...deriveThresholds(logged.electionMs) };
+  const logs = { ...observations, downtimes: findMemberDowntimes(observations) };
+  const tenures = findLeaderTenures(logs);
   const names = new Map(
     [...history.absent, ...history.members].map(({ id, name }) => [id, name ?? id]),
   );
   return {
-    ...observations,
-    downtimes,
+    ...logs,
     tenures,
-    outages: findLeaderOutages(observations, downtimes, tenures),
-    leader: findFinalLeader(observations, downtimes, tenures),
+    outages: findLeaderOutages(logs, tenures),
+    leader: findFinalLeader(logs, tenures),
     formatNames: (ids) => formatList(ids.map((id) => sanitizeToSingleLine(names.get(id) ?? id))),
   };
 }
@@ -60,7 +56,7 @@ export const sanitizeToSingleLine = (text: string): string =>
 /**
  * Returns the first line at or after a time, or the last line of the logs if there is no such line.
  */
-export const findLogEventAtOrAfter = ({ order }: LogObservations, timeMs: number): HistoryEvent =>
+export const findLogEventAtOrAfter = ({ order }: LogEvidence, timeMs: number): HistoryEvent =>
   sliceByTime(order.all, timeMs, timeMs)[0] ??
   findFirstAfterTime(order.all, timeMs) ??
   order.all.at(-1)!;
@@ -76,7 +72,7 @@ const maxSpanWithoutDatesMs = 12 * 3_600_000;
  * has no timestamp.
  */
 export function formatLogTimeOfDay(
-  observations: LogObservations,
+  observations: LogEvidence,
   timeMs: number,
   anchorMs = timeMs,
 ): string | null {

@@ -18,8 +18,9 @@ import {
   intervalsOverlap,
   sliceByTime,
 } from "../../../traces/logs/history/intervals.ts";
-import { leavesNoQuorum, type LeaderOutage } from "./leadership.ts";
-import { findClosedConnection, findStall, type MemberDowntime } from "./lifecycle.ts";
+import { findCutOffMembers, leavesNoQuorum } from "./contact.ts";
+import type { LeaderOutage } from "./leadership.ts";
+import { findClosedConnection, findStall, listMembers, type MemberDowntime } from "./lifecycle.ts";
 import type { LoggedElectionEvent } from "../../../traces/logs/history/member-summary.ts";
 import {
   filterElectionEventsByKind,
@@ -42,9 +43,6 @@ interface Statement {
   readonly lines: readonly HistoryEvent[];
 }
 
-/** Members notice a failure within this many election timeouts. */
-const onsetTimeouts = 3;
-
 /** The maximum number of lines that a statement cites. The first ones and the last are kept. */
 const maxCitedLines = 8;
 
@@ -54,8 +52,8 @@ export function describeOutageCourse(
   analysis: LogAnalysis,
 ): { readonly cause: OutageCause; readonly events: readonly OutageEvent[] } {
   const { startMs, endMs } = outage;
-  const { electionMs, formatNames } = analysis;
-  const extended = { startMs: startMs - onsetTimeouts * electionMs, endMs };
+  const { failoverMs, formatNames } = analysis;
+  const extended = { startMs: startMs - failoverMs, endMs };
   const context: OutageContext = {
     analysis,
     outage,
@@ -114,10 +112,12 @@ type Cause = Statement & Pick<OutageCause, "kind" | "members" | "clause">;
 function findCause(context: OutageContext): Cause {
   const leader = context.outage.previous?.leader;
   const found =
+    findFailedStart(context) ??
     findQuorumDown(context) ??
+    findQuorumUnreachable(context) ??
     findWitnessDown(context) ??
     (leader === undefined
-      ? findFirstLeaderDown(context)
+      ? null
       : (findTransfer(leader, context) ??
         findLeaderStalled(leader, context) ??
         findHigherTerm(leader, context) ??
@@ -133,8 +133,29 @@ function findCause(context: OutageContext): Cause {
   return { kind: "unknown", members: [], clause: null, message, lines };
 }
 
+/** Tests whether the logs show no leader because fatal errors ended too many members. */
+function findFailedStart({ outage, downtimes, analysis }: OutageContext): Cause | null {
+  const lines = downtimes.flatMap(({ exit, exitLine }) =>
+    exit === "crashed" ? (exitLine ?? []) : [],
+  );
+  const members = uniq(lines.map(({ member }) => member.id));
+  const isDecisive =
+    members.length === analysis.summaries.size || leavesNoQuorum(members, analysis);
+  if (outage.previous !== null || lines[0] === undefined || !isDecisive) return null;
+  const message = `${analysis.formatNames(members)} ${exitPhrases.crashed}${lines.length > 1 ? ", first" : ":"} "${citeLine(lines[0], analysis).message}".`;
+  return { kind: "fatalError", members, clause: "a fatal error", message, lines };
+}
+
+function findQuorumUnreachable({ outage, nameOf }: OutageContext): Cause | null {
+  const line = outage.unheardRequest;
+  if (line === undefined) return null;
+  const clause = "the members lost contact";
+  const message = `From a campaign of ${nameOf(line.member.id)} on, no quorum of members heard each other.`;
+  return { kind: "quorumUnreachable", members: [], clause, message, lines: [line] };
+}
+
 function findQuorumDown({ outage, downtimes, analysis }: OutageContext): Cause | null {
-  const onsetEndMs = Math.min(outage.endMs, outage.startMs + onsetTimeouts * analysis.electionMs);
+  const onsetEndMs = Math.min(outage.endMs, outage.startMs + analysis.failoverMs);
   // A member that shuts down takes part until its last line. One that vanishes may be down from then.
   const periods = downtimes
     .filter(({ startMs, exit }) => startMs <= onsetEndMs && exit !== "removed")
@@ -232,7 +253,7 @@ function findTransfer(leader: string, context: OutageContext): Cause | null {
   );
   const transfer = uniq([
     // The line that starts the target's campaign may follow the first line of the outage.
-    ...events.filter(({ timeMs }) => timeMs <= outage.startMs + analysis.electionMs / 10),
+    ...events.filter(({ timeMs }) => timeMs <= outage.startMs + analysis.roundTripMs),
     ...late.filter(({ timeMs }) => timeMs < (deposed?.timeMs ?? -Infinity)),
   ]).filter(isTransferEvent);
   // Without the target's log, the transfer is known to have worked if its vote request arrived.
@@ -293,16 +314,18 @@ function findHigherTerm(leader: string, context: OutageContext): Cause | null {
   );
   if (deposed?.by == null) return null;
   const sender = deposed.by.from;
-  // The sender raised its term by campaigning alone. Without that line, it may instead have the
+  const cutOff = findCutOffMembers(sender, deposed.timeMs, analysis);
+  const members = cutOff.length > 0 ? cutOff : [sender];
+  // One of them raised the term by campaigning. Without that line, the sender may instead have the
   // term of a successor whose election is missing from the logs.
-  const ownCampaign = filterElectionEventsByKind(
-    "campaign",
-    sliceByTime(analysis.summaries.get(sender)?.electionEvents ?? [], -Infinity, deposed.timeMs),
-  ).findLast(({ term }) => term === deposed.newTerm);
+  const ownCampaign = filterElectionEventsByKind("campaign", analysis.electionEvents).findLast(
+    ({ member, term, timeMs }) =>
+      members.includes(member) && term === deposed.newTerm && timeMs <= deposed.timeMs,
+  );
   // A leader that was paused or cut off learns of a successor that was elected without it.
   const { next } = outage;
   const isSuccessorKnownAtOnce =
-    next?.term === deposed.newTerm && next.startMs < deposed.timeMs + analysis.electionMs / 10;
+    next?.term === deposed.newTerm && next.startMs < deposed.timeMs + analysis.roundTripMs;
   if (
     isLeaderMessageType(deposed.by.type) ||
     (isSuccessorKnownAtOnce && ownCampaign === undefined && deposed.by.type !== "MsgVote")
@@ -319,41 +342,20 @@ function findHigherTerm(leader: string, context: OutageContext): Cause | null {
     ({ member, endMs }) => member === sender && endMs <= deposed.timeMs,
   );
   const staleRejection = filterElectionEventsByKind("rejected", events).find(
-    ({ candidate, hasStaleLog }) => candidate === sender && hasStaleLog,
+    ({ candidate, hasStaleLog }) => members.includes(candidate) && hasStaleLog,
   );
   const terms = `a higher term (${deposed.newTerm} > ${deposed.term})`;
-  const hasRejoined = hasRestarted || wasCutOff(sender, deposed.timeMs, analysis);
-  const name = nameOf(sender);
+  const hasRejoined = hasRestarted || cutOff.length > 0;
+  const name = analysis.formatNames(members);
   return {
     kind: "higherTerm",
-    members: [sender],
+    members,
     clause: hasRejoined ? `${name} rejoined` : `${name} deposed the leader`,
     message: hasRejoined
       ? `${name} rejoined with ${terms}${staleRejection === undefined ? "" : " and a stale log"}.`
       : `${name} sent the leader a message with ${terms}.`,
     lines: linesOf([ownCampaign, deposed, staleRejection].filter((event) => event !== undefined)),
   };
-}
-
-/**
- * Tests whether a member was cut off before a time: it had lost its leader and campaigned, and for
- * half an election timeout it neither heard a peer nor was heard, although it was not stalled.
- */
-function wasCutOff(member: string, timeMs: number, analysis: LogAnalysis): boolean {
-  const { summaries, electionMs } = analysis;
-  const own = summaries.get(member);
-  const contacts = [...summaries].flatMap(([id, { contacts }]) =>
-    [...contacts].flatMap(([peer, lines]) => ((id === member) === (peer === member) ? [] : lines)),
-  );
-  const loss = own?.leaderless.findLast(({ startMs }) => startMs <= timeMs);
-  return (loss?.campaigns ?? []).some(({ timeMs: startMs }) => {
-    const silence = { startMs, endMs: startMs + electionMs / 2 };
-    return (
-      silence.endMs < timeMs &&
-      !contacts.some((contact) => containsTime(silence, contact.timeMs)) &&
-      findStall(member, startMs - electionMs / 4, analysis) === undefined
-    );
-  });
 }
 
 function findLeaderDown(leader: string, context: OutageContext): Cause | null {
@@ -375,26 +377,13 @@ function findLeaderDown(leader: string, context: OutageContext): Cause | null {
   };
 }
 
-/** Tests whether the first leader in the logs went down before it was stable. */
-function findFirstLeaderDown(context: OutageContext): Cause | null {
-  const { events, outage } = context;
-  const [first] = filterElectionEventsByKind("elected", events);
-  if (first === undefined || first.term === outage.next?.term) return null;
-  const downtimes = context.downtimes.filter(({ startMs }) => startMs > first.timeMs);
-  return findLeaderDown(first.member, {
-    ...context,
-    downtimes,
-    outage: { ...outage, startMs: first.timeMs },
-  });
-}
-
 function findLeaderOutOfContact(leader: string, context: OutageContext): Cause | null {
   const { outage, analysis, downtimes, nameOf } = context;
   const name = nameOf(leader);
   const onset = sliceByTime(
     analysis.electionEvents,
     outage.startMs,
-    outage.startMs + onsetTimeouts * analysis.electionMs,
+    outage.startMs + analysis.failoverMs,
   );
   const stepDown = onset.find(({ kind, member }) => kind === "lostQuorum" && member === leader);
   // A member that has just restarted was not listening, and may campaign before a full timeout.
@@ -408,11 +397,14 @@ function findLeaderOutOfContact(leader: string, context: OutageContext): Cause |
       campaign.member !== leader && campaign.by === "timeout" && !hasJustRestarted(campaign),
   );
   if (stepDown !== undefined) {
+    const side = findCutOffMembers(leader, stepDown.timeMs + analysis.failoverMs, analysis);
+    const isSplit = side.length > 1 && !side.includes(outage.next?.leader ?? leader);
+    const split = `${analysis.formatNames(side)} were cut off from the others`;
     return {
       kind: "leaderLostQuorum",
-      members: [leader],
-      clause: `${name} lost contact with its quorum`,
-      message: `The leader, ${name}, kept running but no longer heard from a quorum.`,
+      members: isSplit ? side : [leader],
+      clause: isSplit ? split : `${name} lost contact with its quorum`,
+      message: `The leader, ${name}, kept running but no longer heard from a quorum${isSplit ? `: ${split}` : ""}.`,
       lines: [stepDown.event],
     };
   }
@@ -445,19 +437,15 @@ function findDisconnection(
   member: string,
   { outage, analysis }: OutageContext,
 ): HistoryEvent | undefined {
-  const onsetMs = onsetTimeouts * analysis.electionMs;
-  const endMs = Math.min(outage.endMs, outage.startMs + onsetMs);
-  return findClosedConnection(member, { startMs: outage.startMs - onsetMs, endMs }, analysis);
+  const { failoverMs } = analysis;
+  const endMs = Math.min(outage.endMs, outage.startMs + failoverMs);
+  return findClosedConnection(member, { startMs: outage.startMs - failoverMs, endMs }, analysis);
 }
 
 /* The events. */
 
 const eventFinders: readonly ((context: OutageContext) => Statement[])[] = [
-  ({ downtimes, analysis }) =>
-    downtimes.map((downtime) => ({
-      message: describeExit(downtime, analysis),
-      lines: listDowntimeLines(downtime),
-    })),
+  describeExits,
   describeDisconnections,
   describeStepDowns,
   describeIgnoredVotes,
@@ -466,13 +454,15 @@ const eventFinders: readonly ((context: OutageContext) => Statement[])[] = [
   describeElections,
 ];
 
-function describeExit(downtime: MemberDowntime, analysis: LogAnalysis): string {
-  const { member, exit, exitLine } = downtime;
-  if (exitLine === null)
-    return `${analysis.formatNames([member])} restarted; no line shows its exit.`;
-  const message = describeDowntime(downtime, false, analysis);
-  if (exit !== "unlogged") return message;
-  return `${message} ${analysis.formatNames([exitLine.member.id])} saw its connection close.`;
+function describeExits({ downtimes, analysis, nameOf }: OutageContext): Statement[] {
+  return downtimes.map((downtime) => {
+    const { member, exit, exitLine } = downtime;
+    let message = describeDowntime(downtime, false, analysis);
+    if (exitLine === null) message = `${nameOf(member)} restarted; no line shows its exit.`;
+    else if (exit === "unlogged")
+      message += ` ${nameOf(exitLine.member.id)} saw its connection close.`;
+    return { message, lines: listDowntimeLines(downtime) };
+  });
 }
 
 /** Describes closed connections, which are the only sign that a member without a log went down. */
@@ -572,7 +562,7 @@ function describeRejectedVotes({
     campaigns.some(
       (next) =>
         (next.term ?? 0) > (term ?? Infinity) &&
-        next.timeMs < timeMs + analysis.electionMs / 10 &&
+        next.timeMs < timeMs + analysis.roundTripMs &&
         ("candidate" in next ? next.candidate : next.member) === candidate,
     );
   const groups = groupToMap(
@@ -589,12 +579,7 @@ function describeRejectedVotes({
       const message = `${nameOf(candidate)} had already lost ${elections} when its requests reached ${analysis.formatNames(voters)}.`;
       return { message, lines };
     }
-    const down = downtimes.filter((downtime) => containsTime(downtime, timeMs));
-    const isLost = leavesNoQuorum(
-      [...voters, ...down.map(({ member }) => member)],
-      analysis,
-      timeMs,
-    );
+    const isLost = leavesNoQuorum([...voters, ...listMembers(downtimes, timeMs)], analysis, timeMs);
     if (hasStaleLog && !isPreVote && isLost) {
       let message = `${nameOf(candidate)} lost ${elections} because of its stale log`;
       if (lines.every((line) => followsNewTerm(line, analysis)))

@@ -7,7 +7,7 @@ import { formatCountWithNoun, formatDuration, formatList } from "../../../traces
 import { describeOutageCourse } from "./causes.ts";
 import { citeLine, describeDowntime, listDowntimeLines, replaceIdsWithNames } from "./citations.ts";
 import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
-import { isIntervalOngoing, type TimeInterval } from "../../../traces/logs/history/intervals.ts";
+import { isIntervalOngoing } from "../../../traces/logs/history/intervals.ts";
 import {
   findInvariantViolationsInLogs,
   serverLogInvariantDescriptions,
@@ -127,13 +127,17 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): LoggedOuta
   const course = describeOutageCourse(outage, analysis);
   // Without a known cause, the outage may have begun before any line shows it.
   const qualifier = course.cause.clause === null ? "at least " : qualifiers[course.cause.kind];
-  const length = !isMeasured
-    ? null
-    : formatLength(measured, resolutionMs, analysis.electionMs, qualifier);
+  // If no member starts again, the logs end with the exits and not with the outage.
+  const isFinal = course.cause.kind === "fatalError" && analysis.downtimes.every(isIntervalOngoing);
+  const length =
+    isMeasured && !isFinal
+      ? formatLength(measured, resolutionMs, analysis.maxTimeoutMs, qualifier)
+      : null;
 
   let message = describeSubject(outage, analysis).replace(/^no /, "No ");
   if (length !== null) message += ` for ${length}`;
-  if (from !== null && hasUnknownStart(measured, analysis.electionMs)) message += ` (until ${to})`;
+  if (from !== null && hasUnknownStart(measured, analysis.maxTimeoutMs))
+    message += ` (until ${to})`;
   else if (from !== null) message += from === to ? ` (at ${from})` : ` (${from} to ${to})`;
   return {
     message: `${message}.`,
@@ -161,8 +165,8 @@ export function describeSubject(outage: LeaderOutage, analysis: LogAnalysis): st
 
 const hasUnknownStart = (
   { durationMs, maxDurationMs }: OutageLength,
-  electionMs: number,
-): boolean => maxDurationMs !== null && maxDurationMs - durationMs > 2 * electionMs;
+  maxErrorMs: number,
+): boolean => maxDurationMs !== null && maxDurationMs - durationMs > maxErrorMs;
 
 /**
  * With these causes, no line shows when the leader failed. A follower campaigns after one to two
@@ -170,6 +174,7 @@ const hasUnknownStart = (
  */
 const qualifiers: Partial<Record<LoggedOutage["cause"]["kind"], string>> = {
   leaderSilent: "at least ",
+  quorumUnreachable: "at least ",
   leaderLostQuorum: "about ",
 };
 
@@ -177,13 +182,13 @@ const qualifiers: Partial<Record<LoggedOutage["cause"]["kind"], string>> = {
 function formatLength(
   length: OutageLength,
   resolutionMs: number,
-  electionMs: number,
+  maxErrorMs: number,
   qualifier = "",
 ): string | null {
   const { durationMs, maxDurationMs } = length;
   const format = (ms: number): string =>
     formatDuration(ms).replace(resolutionMs < 1000 ? "" : ".0", "");
-  if (hasUnknownStart(length, electionMs))
+  if (hasUnknownStart(length, maxErrorMs))
     return `between ${format(durationMs)} and ${format(maxDurationMs!)}`;
   if (durationMs < resolutionMs)
     return maxDurationMs === null ? null : `less than ${format(resolutionMs)}`;
@@ -192,20 +197,13 @@ function formatLength(
 
 /** Returns the members whose logs show that they had no leader for the length of the outage. */
 function listWitnesses(outage: LeaderOutage, analysis: LogAnalysis): string[] {
-  const { startMs } = outage;
-  const period = { startMs, endMs: startMs + measureOutage(outage, analysis).durationMs };
-  return outage.witnesses.filter((id) => coversPeriod(id, period, analysis));
-}
-
-/** A log covers a period if it misses at most this many election timeouts at either end. */
-const coverageSlackTimeouts = 10;
-
-function coversPeriod(member: string, period: TimeInterval, analysis: LogAnalysis): boolean {
-  const { events } = analysis.summaries.get(member)!;
-  const slackMs = coverageSlackTimeouts * analysis.electionMs;
-  return (
-    events[0]!.timeMs <= period.startMs + slackMs && events.at(-1)!.timeMs >= period.endMs - slackMs
-  );
+  const { summaries, staleLogMs } = analysis;
+  const endMs = outage.startMs + measureOutage(outage, analysis).durationMs;
+  return outage.witnesses.filter((id) => {
+    const { events } = summaries.get(id)!;
+    const beginsInTime = events[0]!.timeMs <= outage.startMs + staleLogMs;
+    return beginsInTime && events.at(-1)!.timeMs >= endMs - staleLogMs;
+  });
 }
 
 /** Smaller clock offsets can be an effect of timestamps with a resolution of one second. */

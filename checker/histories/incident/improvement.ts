@@ -379,7 +379,7 @@ function describeBounds(scenario: ScenarioFile, delay = 0): string {
   const delayed =
     delay <= 0 ? "" : ` or delays up to ${delay * tickMs!} ms (votes split finitely often)`;
   return (
-    `${cluster.length} members${down > 0 ? `, ${down} of them down` : ""}, ` +
+    `${cluster.length} members${down > 0 ? `, ${down} of them down or silent` : ""}, ` +
     `no further faults or writes, ` +
     `instant messages${delayed}, ` +
     `times simulated at ${defaultLatencyMs} ms latency, ` +
@@ -406,6 +406,7 @@ function concludeFromLogs({ scenario, outage, rounds, isStateKnown }: Improvemen
     return doesNotHelp(
       `no leader can be elected while ${size - running} of ${size} members are down or cut off.`,
     );
+  if (kind === "quorumUnreachable") return doesNotHelp("no quorum of members was in contact.");
   if (kind === "transfer") return doesNotHelp("a leadership transfer skips the pre-vote.");
   if (rounds === 1 && outage.clusterWide && kind !== "higherTerm" && kind !== "unknown")
     return doesNotHelp("the cluster needed an election, and the first one succeeded.");

@@ -163,6 +163,9 @@ export async function checkIncident(
   return addModel(checked);
 }
 
+/** Tests whether the logs leave room for a comparison with PreVote. */
+export const mayHaveTable = ({ logs }: IncidentAnalysis) => !inferPreVote(logs.history.members);
+
 /** Counts the campaigns of an outage. The terms also show those of members without a log. */
 function countRounds(outage: LeaderOutage, logs: LogAnalysis): number | null {
   const { previous, next } = outage;

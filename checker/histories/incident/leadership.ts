@@ -7,7 +7,7 @@ import {
   causalOrderTimeIncrementMs,
   type HistoryEvent,
 } from "../../../traces/logs/history/causal-order.ts";
-import { findClosedConnection, findStall, type MemberDowntime } from "./lifecycle.ts";
+import { findClosedConnection, findStall, listMembers, type LogEvidence } from "./lifecycle.ts";
 import {
   compareByStartTime,
   containsTime,
@@ -26,10 +26,9 @@ import {
   filterElectionEventsByKind,
   beginsWithFirstStart,
   isTransferEvent,
-  type LogObservations,
 } from "../../../traces/logs/history/observations.ts";
 import { toComparableVersion } from "../../../traces/logs/history/versions.ts";
-import { quorumSize } from "../../../model/raft/node.ts";
+import { findMinority, leavesNoQuorum } from "./contact.ts";
 
 /**
  * A period in which a leader could serve. It ends when the leader fails, not when the other members
@@ -59,6 +58,8 @@ export interface LeaderOutage extends TimeInterval {
    * are missing could have had a leader.
    */
   readonly isClusterWide: boolean;
+  /** The first vote request that reached no quorum, if that interrupted an earlier outage. */
+  readonly unheardRequest?: HistoryEvent;
 }
 
 /**
@@ -70,25 +71,14 @@ export interface FinalLeaderStatus {
   readonly term: number | null;
 }
 
-/** A leader that has lost its quorum steps down after one to two election timeouts (CheckQuorum). */
-const meanStepDownTimeouts = 1.5;
-/** An outage is over once a new leader has lasted for this many election timeouts. */
-const stableLeaderTimeouts = 2;
-
-/** If the first election succeeds, it ends within this many election timeouts of the failure. */
-const maxFailoverTimeouts = 3;
-
 /** A new etcd cluster starts in term 1, so no leader precedes one of this term. */
 const firstLeaderTerm = 2;
 
 /** Returns the leader tenures in chronological order. They do not overlap. */
-export function findLeaderTenures(
-  observations: LogObservations,
-  downtimes: readonly MemberDowntime[],
-): LeaderTenure[] {
+export function findLeaderTenures(logs: LogEvidence): LeaderTenure[] {
   const starts: LeaderTenure[] = [];
-  for (const claim of observations.claims) {
-    if (!beginsTenure(claim, starts, observations)) continue;
+  for (const claim of logs.claims) {
+    if (!beginsTenure(claim, starts, logs)) continue;
     const { leader, term, event, kind } = claim;
     let startMs = event.timeMs;
     if (kind === "initial")
@@ -96,36 +86,23 @@ export function findLeaderTenures(
     starts.push({ leader, term, first: event, startMs, endMs: Infinity });
   }
   return starts.map((tenure, i) => {
-    const endMs = findTenureEnd(
-      { ...tenure, endMs: starts[i + 1]?.startMs ?? Infinity },
-      observations,
-      downtimes,
-    );
-    return {
-      ...tenure,
-      startMs: findServiceStart({ ...tenure, endMs }, observations),
-      endMs: Math.max(tenure.startMs, endMs),
-    };
+    const untilNext = { ...tenure, endMs: starts[i + 1]?.startMs ?? Infinity };
+    const endMs = findTenureEnd(untilNext, logs);
+    const startMs = findServiceStart({ ...tenure, endMs }, logs);
+    return { ...tenure, startMs, endMs: Math.max(tenure.startMs, endMs) };
   });
 }
 
 /** Returns when a leader began to serve, which is once its followers had accepted it. */
 function findServiceStart(
   { leader, startMs, endMs, first }: LeaderTenure,
-  { electionEvents, electionMs }: LogObservations,
+  { electionEvents, roundTripMs }: LogEvidence,
 ): number {
   if (startMs === -Infinity || first.member.id !== leader) return startMs;
-  const window = {
-    startMs,
-    endMs: Math.min(
-      endMs,
-      startMs + Math.max(electionMs / 10, (first.line.timestamp?.resolutionMs ?? 0) * 0.6),
-    ),
-  };
-  const accepted = filterElectionEventsByKind(
-    "follows",
-    sliceByTime(electionEvents, window.startMs, window.endMs),
-  ).findLast(({ lead }) => lead === leader);
+  const waitMs = Math.max(roundTripMs, (first.line.timestamp?.resolutionMs ?? 0) * 0.6);
+  const accepted = sliceByTime(electionEvents, startMs, Math.min(endMs, startMs + waitMs)).findLast(
+    (event) => event.kind === "follows" && event.lead === leader,
+  );
   return accepted?.event.timeMs ?? startMs;
 }
 
@@ -133,18 +110,18 @@ function findServiceStart(
 function beginsTenure(
   { leader, term, event, kind }: LoggedLeaderClaim,
   earlier: readonly LeaderTenure[],
-  observations: LogObservations,
+  logs: LogEvidence,
 ): boolean {
   const current = earlier.at(-1);
   if (current === undefined) return true;
   // A member that restarted from a snapshot or from old data can be elected in a lower term.
-  const start = observations.summaries
+  const start = logs.summaries
     .get(leader)
     ?.leaderless.findLast(({ isStart, startMs }) => isStart && startMs < event.timeMs);
   if (
     kind === "elected" &&
     start !== undefined &&
-    start.startMs > current.startMs + observations.electionMs
+    start.startMs > current.startMs + logs.electionMs
   )
     return true;
   if (term !== null && current.term !== null)
@@ -153,31 +130,27 @@ function beginsTenure(
 }
 
 /** Returns when a tenure ended. On entry, `tenure.endMs` is the start of the next tenure. */
-function findTenureEnd(
-  tenure: LeaderTenure,
-  observations: LogObservations,
-  downtimes: readonly MemberDowntime[],
-): number {
-  const { electionMs, summaries } = observations;
+function findTenureEnd(tenure: LeaderTenure, logs: LogEvidence): number {
+  const { meanStepDownMs, reactionMs, summaries } = logs;
   const { leader } = tenure;
-  const losses = observations.leaderless.filter(
+  const losses = logs.leaderless.filter(
     ({ startMs }) => startMs > tenure.startMs && startMs <= tenure.endMs,
   );
   const stepDown = losses.find(({ member }) => member === leader);
   let endMs = stepDown?.startMs ?? tenure.endMs;
-  const lostQuorum = sliceByTime(observations.electionEvents, endMs, endMs).some(
+  const lostQuorum = sliceByTime(logs.electionEvents, endMs, endMs).some(
     ({ kind }) => kind === "lostQuorum",
   );
-  if (lostQuorum) endMs -= meanStepDownTimeouts * electionMs;
+  if (lostQuorum) endMs -= meanStepDownMs;
 
   // Use the exit time, because a leader that is shutting down keeps serving while it tries to
   // transfer leadership.
   const exitMs =
-    downtimes.find(({ member, startMs }) => member === leader && startMs >= tenure.startMs)
+    logs.downtimes.find(({ member, startMs }) => member === leader && startMs >= tenure.startMs)
       ?.exitMs ?? Infinity;
   const noticed = { ...tenure, endMs: stepDown?.startMs ?? tenure.endMs };
-  const silenceMs = findSilence(noticed, losses, observations, downtimes) ?? Infinity;
-  endMs = Math.min(endMs, silenceMs < exitMs - electionMs / 2 ? silenceMs : exitMs);
+  const silenceMs = findSilence(noticed, losses, logs) ?? Infinity;
+  endMs = Math.min(endMs, silenceMs < exitMs - reactionMs ? silenceMs : exitMs);
   // A leader that a message deposed was still reachable, so one follower's timeout proves nothing.
   if (stepDown !== undefined && !stepDown.isStart && !lostQuorum) return endMs;
 
@@ -185,15 +158,15 @@ function findTenureEnd(
   const lastSignMs =
     findLastUpToTime(summaries.get(leader)?.events ?? [], endMs - (stepDown?.isStart ? 1 : 0))
       ?.timeMs ?? -Infinity;
-  const timeout = findTimeoutAfterFailure(tenure, losses, lastSignMs, electionMs);
+  const timeout = findTimeoutAfterFailure(tenure, losses, lastSignMs, logs);
   if (timeout !== undefined) {
-    if (timeout.startMs > endMs + electionMs / 2) return endMs;
-    return Math.min(endMs, inferFailureTime(tenure, timeout, observations));
+    if (timeout.startMs > endMs + reactionMs) return endMs;
+    return Math.min(endMs, inferFailureTime(tenure, timeout, logs));
   }
   if (endMs < tenure.endMs || endMs === Infinity) return endMs;
-  const restarts = listBlindRestarts(tenure, endMs, observations);
+  const restarts = listBlindRestarts(tenure, endMs, logs);
   if (restarts.length > 0) return Math.max(lastSignMs, ...restarts.map(({ startMs }) => startMs));
-  return findDisconnectionTime(tenure, endMs, observations);
+  return findDisconnectionTime(tenure, endMs, logs);
 }
 
 /**
@@ -204,30 +177,28 @@ function findTenureEnd(
 function findSilence(
   { leader, endMs }: LeaderTenure,
   losses: readonly MemberLeaderlessInterval[],
-  observations: LogObservations,
-  downtimes: readonly MemberDowntime[],
+  logs: LogEvidence,
 ): number | undefined {
-  const { electionMs, electionEvents } = observations;
+  const { electionMs, roundTripMs, failoverMs, electionEvents } = logs;
   const lasting = losses.filter(
     ({ startMs, isStart, lostLeader, ...loss }) =>
       !isStart &&
       startMs <= endMs &&
       (lostLeader ?? leader) === leader &&
       (loss.endMs >= endMs || (loss.next !== null && loss.next.leader !== leader)) &&
-      !sliceByTime(electionEvents, startMs - electionMs, startMs + electionMs / 10).some(
+      !sliceByTime(electionEvents, startMs - electionMs, startMs + roundTripMs).some(
         isTransferEvent,
       ),
   );
   for (const { startMs } of lasting) {
-    const stall = findStall(leader, startMs - electionMs, observations);
-    const isRecent = stall !== undefined && stall.timeMs > endMs - maxFailoverTimeouts * electionMs;
+    const stall = findStall(leader, startMs - electionMs, logs);
+    const isRecent = stall !== undefined && stall.timeMs > endMs - failoverMs;
     if (isRecent) return stall.timeMs - stall.line.event.durationMs;
   }
   const deserters = lasting.filter(({ member }) => member !== leader);
   const decisive = deserters.find(({ startMs }, i) => {
-    const down = downtimes.filter((downtime) => containsTime(downtime, startMs));
-    const unavailable = [...down, ...deserters.slice(0, i + 1)].map(({ member }) => member);
-    return leavesNoQuorum(unavailable, observations, startMs);
+    const gone = deserters.slice(0, i + 1).map(({ member }) => member);
+    return leavesNoQuorum([...listMembers(logs.downtimes, startMs), ...gone], logs, startMs);
   });
   const hasTimedOut = deserters.some(
     ({ campaigns, first }) => campaigns[0] === first && first.ms !== null,
@@ -240,17 +211,17 @@ function findTimeoutAfterFailure(
   tenure: LeaderTenure,
   losses: readonly MemberLeaderlessInterval[],
   lastSignMs: number,
-  electionMs: number,
+  { reactionMs, maxTimeoutMs, failoverMs }: LogEvidence,
 ): MemberLeaderlessInterval | undefined {
   const { leader } = tenure;
   return losses.find((loss) => {
-    if (loss.member === leader || loss.isStart || loss.startMs < lastSignMs - 2 * electionMs)
+    if (loss.member === leader || loss.isStart || loss.startMs < lastSignMs - maxTimeoutMs)
       return false;
     // A member that is cut off, such as the previous leader, may never have followed this one.
     if ((loss.lostLeader ?? leader) !== leader) return false;
     // Because of clock skew, the loss of the previous leader may be timestamped after this
     // election.
-    if (loss.startMs < tenure.startMs + electionMs / 2 && loss.lostLeader !== leader) return false;
+    if (loss.startMs < tenure.startMs + reactionMs && loss.lostLeader !== leader) return false;
     if (loss.endMs === loss.startMs && loss.next !== null) return false;
     // A follower was partitioned itself if it returns to the same leader, or if another follower
     // keeps that leader for longer than any election timeout.
@@ -261,7 +232,7 @@ function findTimeoutAfterFailure(
         other.member !== leader &&
         !other.isStart &&
         other.lostLeader === leader &&
-        other.startMs > loss.startMs + 3 * electionMs,
+        other.startMs > loss.startMs + failoverMs,
     );
   });
 }
@@ -270,25 +241,25 @@ function findTimeoutAfterFailure(
 function inferFailureTime(
   tenure: LeaderTenure,
   { startMs, campaigns, first }: MemberLeaderlessInterval,
-  observations: LogObservations,
+  logs: LogEvidence,
 ): number {
-  const lastHeardMs = startMs - observations.electionMs;
-  const transfers = observations.raftEvents("startedElectionForTransfer");
+  const lastHeardMs = startMs - logs.electionMs;
+  const transfers = logs.raftEvents("startedElectionForTransfer");
   const hasWaited =
     campaigns[0] === first && sliceByTime(transfers, lastHeardMs, startMs).length === 0;
-  return hasWaited ? lastHeardMs : findDisconnectionTime(tenure, startMs, observations);
+  return hasWaited ? lastHeardMs : findDisconnectionTime(tenure, startMs, logs);
 }
 
 /** A leader whose log is missing was last heard when its connection closed. */
 function findDisconnectionTime(
   { leader, startMs }: LeaderTenure,
   noticedMs: number,
-  observations: LogObservations,
+  logs: LogEvidence,
 ): number {
-  if (observations.summaries.has(leader)) return noticedMs;
-  const earliestMs = noticedMs - maxFailoverTimeouts * observations.electionMs;
+  if (logs.summaries.has(leader)) return noticedMs;
+  const earliestMs = noticedMs - logs.failoverMs;
   const period = { startMs: Math.max(startMs, earliestMs), endMs: noticedMs };
-  return findClosedConnection(leader, period, observations)?.timeMs ?? noticedMs;
+  return findClosedConnection(leader, period, logs)?.timeMs ?? noticedMs;
 }
 
 /**
@@ -299,26 +270,26 @@ function findDisconnectionTime(
 function listBlindRestarts(
   { leader, startMs }: LeaderTenure,
   endMs: number,
-  { summaries, electionMs }: LogObservations,
+  { summaries, reactionMs }: LogEvidence,
 ): MemberLeaderlessInterval[] {
   const restarts: MemberLeaderlessInterval[] = [];
   for (const [member, { leaderless }] of summaries) {
     if (member === leader) continue;
     const last = leaderless.findLast((interval) => interval.startMs <= endMs);
     if (!last?.isStart || last.startMs <= startMs || last.next?.leader === leader) return [];
-    if (last.endMs < endMs - electionMs / 2) return [];
+    if (last.endMs < endMs - reactionMs) return [];
     restarts.push(last);
   }
   return restarts;
 }
 
 /** Cuts out of a tenure each stall of an election timeout or more that the leader reports. */
-function splitAtStalls(tenure: LeaderTenure, observations: LogObservations): LeaderTenure[] {
+function splitAtStalls(tenure: LeaderTenure, logs: LogEvidence): LeaderTenure[] {
   const parts = [tenure];
-  for (const stall of observations.serverEvents("stalled")) {
+  for (const stall of logs.serverEvents("stalled")) {
     const { member, ms, timeMs, line } = stall;
     const isOwn = member.id === tenure.leader && ms !== null && containsTime(tenure, timeMs);
-    if (!isOwn || line.event.durationMs < observations.electionMs) continue;
+    if (!isOwn || line.event.durationMs < logs.electionMs) continue;
     const last = parts.pop()!;
     const endMs = Math.max(last.startMs, timeMs - line.event.durationMs);
     parts.push({ ...last, endMs }, { ...tenure, first: stall, startMs: timeMs });
@@ -326,48 +297,101 @@ function splitAtStalls(tenure: LeaderTenure, observations: LogObservations): Lea
   return parts;
 }
 
-/** Returns the gaps between the periods in which a leader served stably, in order. */
+/** Returns the gaps between the periods in which a leader served, in order: one for each fault. */
 export function findLeaderOutages(
-  observations: LogObservations,
-  downtimes: readonly MemberDowntime[],
+  logs: LogEvidence,
   tenures: readonly LeaderTenure[],
 ): LeaderOutage[] {
-  const { electionMs } = observations;
-  const firstLoss = observations.leaderless.find(({ endedSilently }) => !endedSilently);
-  const isBootstrap =
+  const firstLoss = logs.leaderless.find(({ endedSilently }) => !endedSilently);
+  const isNewCluster =
     firstLoss !== undefined && firstLoss.isStart && beginsWithFirstStart(firstLoss.first.member);
   const outages: LeaderOutage[] = [];
   let previous: LeaderTenure | null = null;
-  for (const next of [...tenures.flatMap((tenure) => splitAtStalls(tenure, observations)), null]) {
+  for (const next of [...tenures.flatMap((tenure) => splitAtStalls(tenure, logs)), null]) {
     const startMs: number = previous?.endMs ?? firstLoss?.startMs ?? Infinity;
     const endMs = next?.startMs ?? Infinity;
     const isGap =
       startMs !== Infinity &&
       startMs <= (previous === null && next !== null ? Math.min(endMs, next.first.timeMs) : endMs);
-    if (
-      isGap &&
-      next !== null &&
-      next.endMs - next.startMs < stableLeaderTimeouts * electionMs &&
-      (previous !== null || !isBootstrap)
-    )
-      continue;
-    if (isGap)
-      outages.push(
-        describeOutage(
-          {
-            startMs,
-            endMs,
-            previous,
-            next,
-            isBootstrap: previous === null && (isBootstrap || next?.term === firstLeaderTerm),
-          },
-          observations,
-          downtimes,
-        ),
-      );
+    if (isGap) {
+      const isFirstElection = previous === null && isNewCluster;
+      const isBrief = next !== null && next.endMs - next.startMs < logs.maxTimeoutMs;
+      if (isBrief && !isFirstElection && !endsByNewFault(next, previous, logs)) continue;
+      const isBootstrap = previous === null && (isNewCluster || next?.term === firstLeaderTerm);
+      const gap = { startMs, endMs, previous, next, isBootstrap };
+      outages.push(describeOutage(gap, logs));
+    }
     previous = next;
   }
-  return addMemberOutages(outages, observations, downtimes, tenures);
+  return addMemberOutages(outages, logs, tenures).flatMap((outage) =>
+    splitAtQuorumLoss(outage, logs),
+  );
+}
+
+/** Returns the member whose higher term ended a tenure, unless the leader had asked for that. */
+function findDeposer({ leader, endMs }: LeaderTenure, logs: LogEvidence) {
+  const events = sliceByTime(logs.electionEvents, endMs - logs.reactionMs, endMs);
+  if (events.some(isTransferEvent)) return undefined;
+  return filterElectionEventsByKind("deposed", events).findLast(({ member }) => member === leader)
+    ?.by?.from;
+}
+
+/**
+ * Tests whether the logs show that a tenure fell to another fault than `previous` did. Stalls and fatal
+ * errors recur, and any outage leaves higher terms behind, except in a member that was away before.
+ */
+function endsByNewFault(
+  tenure: LeaderTenure,
+  previous: LeaderTenure | null,
+  logs: LogEvidence,
+): boolean {
+  const { leader, endMs, first } = tenure;
+  const down = logs.downtimes.find((any) => any.member === leader && containsTime(any, endMs));
+  if (down !== undefined) return down.exit !== "crashed" || leader !== previous?.leader;
+  if (first.member.id !== leader) return findClosedConnection(leader, tenure, logs) !== undefined;
+  if (previous === null || previous.term === tenure.term) return false;
+  const deposer = findDeposer(tenure, logs);
+  if (deposer === undefined)
+    return ![previous, tenure].every((own) => findStall(own.leader, own.endMs, logs));
+  const away = listMembers(
+    [...logs.leaderless, ...logs.downtimes],
+    previous.endMs - logs.electionMs,
+  );
+  return away.includes(deposer) && findDeposer(previous, logs) === undefined;
+}
+
+/** Begins a new outage where a second fault takes the quorum before any leader is elected. */
+function splitAtQuorumLoss(outage: LeaderOutage, logs: LogEvidence): LeaderOutage[] {
+  const { startMs, endMs, previous } = outage;
+  const { electionMs, failoverMs } = logs;
+  const isQuorumDown = (ms: number) => leavesNoQuorum(listMembers(logs.downtimes, ms), logs, ms);
+  // No election can be held sooner, so exits until then count as one fault.
+  const onsetMs = startMs + electionMs;
+  if (previous === null || !outage.isClusterWide || isQuorumDown(onsetMs)) return [outage];
+  const splitAt = (ms: number, evidence = {}): LeaderOutage[] => [
+    { ...outage, endMs: ms - causalOrderTimeIncrementMs / 2, next: null },
+    { ...outage, startMs: ms, earliestStartMs: ms, ...evidence },
+  ];
+  const exit = logs.downtimes.find(
+    ({ earliestStartMs, exitLine, exitMs }) =>
+      exitLine !== null && earliestStartMs > onsetMs && exitMs < endMs && isQuorumDown(exitMs),
+  );
+  if (exit !== undefined) return splitAt(exit.exitMs);
+
+  const lastMs = Math.min(endMs, logs.lastMs) - failoverMs;
+  const requests = sliceByTime(logs.raftEvents("sentVoteRequest"), startMs, lastMs);
+  const unheardRequest = requests.find(({ timeMs }) => {
+    const period = { startMs: timeMs, endMs: timeMs + failoverMs };
+    return [...logs.summaries.keys()].every((id) => findMinority(id, period, logs).length > 0);
+  });
+  if (unheardRequest === undefined || !logs.hasAllLogs(startMs)) return [outage];
+  // The loss of contact is a new fault only if the members had contact when the outage began.
+  const hasExited = listMembers(logs.downtimes, startMs).includes(previous.leader);
+  const hadContact =
+    unheardRequest !== requests[0] ||
+    findDeposer(previous, logs) !== undefined ||
+    (hasExited && listMembers(logs.leaderless, startMs).length === 0);
+  return hadContact ? splitAt(unheardRequest.timeMs, { unheardRequest }) : [outage];
 }
 
 /**
@@ -377,33 +401,31 @@ export function findLeaderOutages(
  */
 function addMemberOutages(
   gaps: readonly LeaderOutage[],
-  observations: LogObservations,
-  downtimes: readonly MemberDowntime[],
+  logs: LogEvidence,
   tenures: readonly LeaderTenure[],
 ): LeaderOutage[] {
-  const { leaderless, summaries, electionMs, hasAllLogs } = observations;
+  const { leaderless, summaries, electionMs, reactionMs, failoverMs, hasAllLogs } = logs;
   const periods = leaderless.flatMap((loss) => {
-    const down = downtimes.find(({ restartLine }) => restartLine === loss.first);
+    const down = logs.downtimes.find(({ restartLine }) => restartLine === loss.first);
     if (loss.endedSilently || (loss.isStart ? down === undefined : loss.campaigns.length === 0))
       return [];
     const waitedMs = loss.campaigns[0] === loss.first ? electionMs : 0;
     const startMs = down?.startMs ?? loss.startMs - waitedMs;
     return { ...loss, startMs, earliestStartMs: down?.earliestStartMs ?? startMs };
   });
-  const slackMs = maxFailoverTimeouts * electionMs;
   const covers = (outer: TimeInterval, inner: TimeInterval): boolean =>
-    outer.startMs - slackMs <= inner.startMs && inner.endMs <= outer.endMs + slackMs;
+    outer.startMs - failoverMs <= inner.startMs && inner.endMs <= outer.endMs + failoverMs;
   let outages = [...gaps];
   for (const period of periods) {
     const { member, startMs, endMs, earliestStartMs, next } = period;
     if (hasAllLogs(startMs) && period.isStart) continue;
     const overlapping = outages.filter((outage) => intervalsOverlap(outage, period));
     if (overlapping.some((outage) => outage.isClusterWide || covers(outage, period))) continue;
-    const onsetMs = Math.min(endMs, startMs + electionMs / 2);
-    const unavailable = [...periods, ...downtimes]
+    const onsetMs = Math.min(endMs, startMs + reactionMs);
+    const unavailable = [...periods, ...logs.downtimes]
       .filter((other) => covers(other, period) && containsTime(other, onsetMs))
       .map((other) => other.member);
-    const isClusterWide = !period.isStart && leavesNoQuorum(unavailable, observations, startMs);
+    const isClusterWide = !period.isStart && leavesNoQuorum(unavailable, logs, startMs);
     const isUnknown =
       !hasAllLogs(startMs) && [...summaries.keys()].every((id) => unavailable.includes(id));
     if (!isClusterWide && !isUnknown) continue;
@@ -424,45 +446,40 @@ function addMemberOutages(
 
 function describeOutage(
   gap: Pick<LeaderOutage, "startMs" | "endMs" | "previous" | "next" | "isBootstrap">,
-  observations: LogObservations,
-  downtimes: readonly MemberDowntime[],
+  logs: LogEvidence,
 ): LeaderOutage {
-  const { electionMs, leaderless } = observations;
+  const { staleLogMs, leaderless } = logs;
   const { next, startMs } = gap;
-  const listLeaderless = (period: TimeInterval): string[] =>
-    leaderless
-      .filter((interval) => !interval.endedSilently && intervalsOverlap(interval, period))
-      .map(({ member }) => member);
+  const losses = leaderless.filter(({ endedSilently }) => !endedSilently);
   // No other member can have led if the logs show every election, or if the leader kept its term.
   const hasNoOtherLeader =
     next !== null &&
     next.first.member.id === next.leader &&
-    (observations.hasAllLogs(gap.endMs) || next.term === gap.previous?.term);
+    (logs.hasAllLogs(gap.endMs) || next.term === gap.previous?.term);
   // Count only members that had no leader near the start of the outage. If members had no leader at
   // different times, a quorum may still have existed throughout.
-  const onset = { startMs, endMs: Math.min(gap.endMs, startMs + staleLogTimeouts * electionMs) };
+  const onsetMs = Math.min(gap.endMs, startMs + staleLogMs);
   const unavailable = [
-    ...listLeaderless(onset),
-    ...downtimes.filter((downtime) => intervalsOverlap(downtime, gap)).map(({ member }) => member),
+    ...listMembers(losses, startMs, onsetMs),
+    ...listMembers(logs.downtimes, startMs, gap.endMs),
   ];
   return {
     ...gap,
-    earliestStartMs: findEarliestStart(gap, observations, downtimes),
-    witnesses: [...new Set(listLeaderless(gap))],
-    isClusterWide: hasNoOtherLeader || leavesNoQuorum(unavailable, observations, onset.endMs),
+    earliestStartMs: findEarliestStart(gap, logs),
+    witnesses: [...new Set(listMembers(losses, startMs, gap.endMs))],
+    isClusterWide: hasNoOtherLeader || leavesNoQuorum(unavailable, logs, onsetMs),
   };
 }
 
 /** Returns the earliest time at which the previous leader may have stopped serving. */
 function findEarliestStart(
   gap: Pick<LeaderOutage, "startMs" | "endMs" | "previous">,
-  observations: LogObservations,
-  downtimes: readonly MemberDowntime[],
+  logs: LogEvidence,
 ): number {
-  const { summaries, leaderless } = observations;
+  const { summaries, leaderless } = logs;
   const { previous, startMs } = gap;
   if (previous === null) return -Infinity;
-  const downtime = downtimes.find(
+  const downtime = logs.downtimes.find(
     ({ member, earliestStartMs, endMs }) =>
       member === previous.leader && earliestStartMs <= startMs && startMs <= endMs,
   );
@@ -471,9 +488,9 @@ function findEarliestStart(
     const leaderLines = summaries.get(previous.leader)?.events ?? [];
     if (findFirstAfterTime(leaderLines, startMs - causalOrderTimeIncrementMs) !== undefined)
       return startMs;
-    const exits = listBlindRestarts(previous, startMs, observations).map(
+    const exits = listBlindRestarts(previous, startMs, logs).map(
       ({ member, startMs: restartMs }) =>
-        downtimes.findLast((down) => down.member === member && down.startMs <= restartMs)
+        logs.downtimes.findLast((down) => down.member === member && down.startMs <= restartMs)
           ?.earliestStartMs ?? -Infinity,
     );
     return Math.max(previous.startMs, Math.min(startMs, ...exits));
@@ -492,44 +509,22 @@ function findEarliestStart(
   return wasNoticed ? startMs : downtime.earliestStartMs;
 }
 
-/**
- * Returns true if the voters other than `unavailable` are too few to elect a leader at the given
- * time.
- */
-export function leavesNoQuorum(
-  unavailable: readonly string[],
-  { history, listVoters }: LogObservations,
-  timeMs = Infinity,
-): boolean {
-  const voters = listVoters(timeMs);
-  const size = voters?.length ?? history.clusterSize;
-  const lost = new Set(unavailable.filter((id) => voters?.includes(id) ?? true));
-  return size !== null && size - lost.size < quorumSize(size);
-}
-
-/**
- * A log that ends this many election timeouts before the others is not used to determine the final
- * state.
- */
-const staleLogTimeouts = 10;
-
 /** Determines which member, if any, is the leader at the time of the last log line. */
 export function findFinalLeader(
-  observations: LogObservations,
-  downtimes: readonly MemberDowntime[],
+  logs: LogEvidence,
   tenures: readonly LeaderTenure[],
 ): FinalLeaderStatus {
-  const { summaries, leaderless, lastMs, electionMs, raftEvents } = observations;
-  const down = downtimes.filter(isIntervalOngoing);
+  const { summaries, leaderless, lastMs, maxTimeoutMs, staleLogMs, raftEvents } = logs;
+  const down = logs.downtimes.filter(isIntervalOngoing);
   const unavailable = down.map(({ member }) => member);
   // A leader that has just lost its quorum has not stepped down yet, but no longer counts as
   // leader.
   const hasJustLostQuorum =
-    leavesNoQuorum(unavailable, observations) &&
-    down.some(({ startMs }) => startMs > lastMs - 2 * electionMs);
+    leavesNoQuorum(unavailable, logs) &&
+    down.some(({ startMs }) => startMs > lastMs - maxTimeoutMs);
   for (const { member } of leaderless.filter(isIntervalOngoing)) {
     const lastLineMs = summaries.get(member)!.events.at(-1)!.timeMs;
-    if (lastLineMs > lastMs - staleLogTimeouts * electionMs) unavailable.push(member);
+    if (lastLineMs > lastMs - staleLogMs) unavailable.push(member);
   }
   const last = tenures.at(-1);
   const hasFollower = [...summaries.keys()].some((id) => !unavailable.includes(id));
@@ -541,6 +536,6 @@ export function findFinalLeader(
     ({ member, line }) => line.parsed.fields.from !== member.id,
   );
   const mayBeElecting = vote !== undefined && vote.timeMs >= lastMs - 1 && down.length === 0;
-  const isLeaderless = !mayBeElecting && leavesNoQuorum(unavailable, observations);
+  const isLeaderless = !mayBeElecting && leavesNoQuorum(unavailable, logs);
   return { state: isLeaderless ? "none" : "unknown", member: null, term: null };
 }

@@ -17,10 +17,8 @@ import {
 } from "../../../traces/logs/history/intervals.ts";
 import type { MemberLogSummary } from "../../../traces/logs/history/member-summary.ts";
 import { findRemovedMember } from "../../../traces/logs/history/membership.ts";
-import {
-  beginsWithFirstStart,
-  type LogObservations,
-} from "../../../traces/logs/history/observations.ts";
+import { beginsWithFirstStart } from "../../../traces/logs/history/observations.ts";
+import type { TimedObservations } from "./thresholds.ts";
 
 /**
  * How a process ended. It is "unlogged" if the member's log does not show that, as after SIGKILL.
@@ -45,15 +43,24 @@ export interface MemberDowntime extends TimeInterval {
   readonly restartLine: HistoryEvent | null;
 }
 
+/** What the logs state, and the downtimes that follow from it, sorted by start time. */
+export type LogEvidence = TimedObservations & { readonly downtimes: readonly MemberDowntime[] };
+
 /** Returns the downtimes of all members that have a log, sorted by start time. */
-export const findMemberDowntimes = (observations: LogObservations): MemberDowntime[] =>
+export const findMemberDowntimes = (observations: TimedObservations): MemberDowntime[] =>
   [...observations.summaries.values()]
     .flatMap((summary) => findDowntimesOfMember(summary, observations))
     .sort(compareByStartTime);
 
+export type MemberInterval = TimeInterval & { readonly member: string };
+
+/** Lists the members whose intervals, such as downtimes, touch an instant or a period. */
+export const listMembers = (all: readonly MemberInterval[], fromMs: number, toMs = fromMs) =>
+  all.flatMap(({ member, startMs, endMs }) => (startMs <= toMs && fromMs <= endMs ? member : []));
+
 function findDowntimesOfMember(
   { member, events }: MemberLogSummary,
-  observations: LogObservations,
+  observations: TimedObservations,
 ): MemberDowntime[] {
   const processes = [...groupToMap(events, ({ line }) => line.process).values()];
   // If the log begins with a restart, the previous process is known to exist but has no lines.
@@ -123,21 +130,18 @@ function showsExistingData({ line }: HistoryEvent): boolean {
   return line.event.kind === "started" && line.event.mode === "restart";
 }
 
-/**
- * Returns the longest stall that a member reports for the election timeout from `startMs`. A stall
- * may miss a quarter of it at either end, since the last heartbeat precedes the stall.
- */
+/** Returns the longest stall that a member reports for the election timeout from `startMs`. */
 export function findStall(
   member: string,
   startMs: number,
-  { serverEvents, electionMs }: LogObservations,
+  { serverEvents, electionMs, heartbeatGapMs }: TimedObservations,
 ): ServerHistoryEvent<"stalled"> | undefined {
   const covering = serverEvents("stalled").filter(
     ({ member: { id }, timeMs, line: { event } }) =>
       id === member &&
-      event.durationMs >= 0.75 * electionMs &&
-      timeMs - event.durationMs <= startMs + 0.25 * electionMs &&
-      timeMs >= startMs + 0.75 * electionMs,
+      event.durationMs >= electionMs - heartbeatGapMs &&
+      timeMs - event.durationMs <= startMs + heartbeatGapMs &&
+      timeMs >= startMs + electionMs - heartbeatGapMs,
   );
   return maxBy(covering, ({ line }) => line.event.durationMs);
 }
@@ -152,7 +156,7 @@ const maxProbeAgeMs = 6000;
 export function findClosedConnection(
   member: string,
   silence: TimeInterval,
-  { order, summaries, serverEvents }: LogObservations,
+  { order, summaries, serverEvents }: TimedObservations,
 ): HistoryEvent | undefined {
   // Running members close their connections to a member that they remove.
   const removed = new Set(serverEvents("removed").map(findRemovedMember));

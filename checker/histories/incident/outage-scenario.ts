@@ -14,7 +14,8 @@ import type { TraceMemberState } from "../../../traces/format/model-schema.ts";
 import { readScenario } from "../../../traces/format/record.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import { findLastUpToTime, sliceByTime } from "../../../traces/logs/history/intervals.ts";
-import { leavesNoQuorum, type LeaderOutage } from "./leadership.ts";
+import { findMinority, leavesNoQuorum } from "./contact.ts";
+import type { LeaderOutage } from "./leadership.ts";
 import { findClosedConnection } from "./lifecycle.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 
@@ -104,11 +105,11 @@ function listMembersDown(
   period: LeaderOutage,
   analysis: LogAnalysis,
 ): ReadonlySet<string> {
-  const { downtimes, electionMs, history, formatNames } = analysis;
+  const { downtimes, electionMs, maxTimeoutMs, failoverMs, history, formatNames } = analysis;
   const { startMs } = period;
   // Members that fail together are not noticed at the same instant. One that fails before the first
   // election can be held takes no part in it.
-  const onsetMs = period.endMs > startMs + 2 * electionMs ? startMs + electionMs : startMs;
+  const onsetMs = period.endMs > startMs + maxTimeoutMs ? startMs + electionMs : startMs;
   const ids = [
     ...downtimes
       .filter(({ exitMs, endMs }) => [startMs, onsetMs].some((ms) => exitMs <= ms && ms < endMs))
@@ -118,8 +119,14 @@ function listMembersDown(
   const down = new Set(ids.map((id) => formatNames([id])));
   // If the logs explain why there was no quorum, the trace's partitions and pauses are not needed.
   const isExplained = cause.kind === "quorumDown" || leavesNoQuorum(ids, analysis, startMs);
+  // They are only assumptions, which a member refutes by taking part in the first elections.
+  const elections = { startMs, endMs: Math.min(period.endMs, startMs + failoverMs) };
+  const heard = [...history.members, ...history.absent]
+    .filter(({ id }) => findMinority(id, elections, analysis).length === 0)
+    .map(({ id }) => formatNames([id]));
   for (const [name, { up, isolated, paused }] of states)
-    if (!up || (!isExplained && (isolated || paused != null))) down.add(name);
+    if (!up || (!isExplained && (isolated || paused != null) && !heard.includes(name)))
+      down.add(name);
   for (const name of cause.members) {
     if (cause.kind === "transfer" || cause.kind === "higherTerm") down.delete(name);
     else if (cause.kind !== "leaderLostQuorum" || !isExplained) down.add(name);
@@ -132,7 +139,7 @@ function listMembersDown(
  * member from then until two election timeouts after that time.
  */
 function isDisconnected(member: string, timeMs: number, analysis: LogAnalysis): boolean {
-  const endMs = timeMs + 2 * analysis.electionMs;
+  const endMs = timeMs + analysis.maxTimeoutMs;
   const lastContactMs = Math.max(
     ...[...analysis.summaries.values()].map(
       ({ contacts }) => findLastUpToTime(contacts.get(member) ?? [], endMs)?.timeMs ?? -Infinity,

@@ -7,6 +7,7 @@ import { basename } from "node:path";
 
 import { maxBy, uniq } from "es-toolkit";
 
+import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { maxClusterSize } from "../../../traces/format/model-schema.ts";
 import { listOutageEvents } from "./causes.ts";
@@ -31,7 +32,7 @@ import {
   type TimerSettings,
 } from "../reproduction/reproduce.ts";
 import { validateLogsAgainstVariants } from "../conformance/select-variant.ts";
-import { rankLikelyVariants } from "../conformance/validate.ts";
+import { findFilteredLine, rankLikelyVariants } from "../conformance/validate.ts";
 import { stopDescriptions } from "../../methods/exhaustive/search-gaps.ts";
 import type { Budget } from "../../explore/budget.ts";
 
@@ -57,7 +58,7 @@ export class OutageTraceFinder {
   readonly #timers: TimerSettings;
   readonly #episodeByLine = new Map<object, LogEpisode>();
   readonly #results = new Map<LogEpisode, EpisodeReproduction>();
-  #variant: string | undefined;
+  #variant: RaftVariant | undefined;
 
   constructor(analysis: LogAnalysis, timers: TimerSettings) {
     this.#analysis = analysis;
@@ -90,6 +91,11 @@ export class OutageTraceFinder {
       );
 
     const part = this.#shorten(episode, outage);
+    this.#variant ??= resolveVariant(await this.#selectVariant(budget));
+    const target = { variant: this.#variant, electionTick: this.#timers.electionTick };
+    const filtered = findFilteredLine((part ?? episode).members, target, budget);
+    if (filtered !== null)
+      return missing(`lines such as "${filtered}" are missing. A trace needs unfiltered logs`);
     const early = part === null ? null : await this.#reproduce(part, budget.share(1 / 2));
     const matched = early !== null && (early.trace !== null || budget.isSpent()) ? part! : episode;
     const { match, trace } = this.#results.get(matched) ?? (await this.#reproduce(matched, budget));
@@ -117,8 +123,6 @@ export class OutageTraceFinder {
       ({ kind, line }) => kind === "becameCandidate" && !ownLines.has(line),
     );
     if (isLonger) sentences.push("It includes campaigns before or after the outage.");
-    else if (trace.claim.kind === "counterexample")
-      sentences.push(`It violates ${trace.claim.property}.`);
     return { message: sentences.join(" "), trace, isPartial };
   }
 
@@ -128,26 +132,25 @@ export class OutageTraceFinder {
    * Of an episode that is too long for the search, only the first campaigns are kept.
    */
   #shorten(episode: LogEpisode, { endMs }: LeaderOutage): LogEpisode | null {
-    const { order, electionMs } = this.#analysis;
+    const { order, maxTimeoutMs, heartbeatGapMs } = this.#analysis;
     const lines = listEpisodeLines(episode);
     const cut = lines.filter(({ kind }) => kind === "startingElection")[firstCampaigns];
     if (cut !== undefined && isTooLong(episode)) return truncateEpisode(episode, cut.position);
     const events = lines.map(({ position }) => order.all[position]!);
     const later = events.find(
       ({ timeMs }, i) =>
-        timeMs > endMs + (lines[i]!.kind === "lowerTerm" ? 0 : 2 * electionMs) &&
-        timeMs > (events[i - 1]?.timeMs ?? Infinity) + electionMs / 4,
+        timeMs > endMs + (lines[i]!.kind === "lowerTerm" ? 0 : maxTimeoutMs) &&
+        timeMs > (events[i - 1]?.timeMs ?? Infinity) + heartbeatGapMs,
     );
     return later === undefined ? null : truncateEpisode(episode, later.position);
   }
 
   async #reproduce(episode: LogEpisode, budget: Budget): Promise<EpisodeReproduction> {
-    const variant = resolveVariant((this.#variant ??= await this.#selectVariant(budget)));
     const limits = budget.with({
       maxStates: defaultMaxStatesPerEpisode,
       label: "Reproducing the logs",
     });
-    const result = await reproduceEpisode(episode, variant, this.#timers, limits);
+    const result = await reproduceEpisode(episode, this.#variant!, this.#timers, limits);
     this.#results.set(episode, result);
     return result;
   }

@@ -12,9 +12,7 @@ import { groupToMap } from "../../../traces/util/group.ts";
 import { sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
 import { replaceIdsWithNames } from "./citations.ts";
 import type { LeaderOutage } from "./leadership.ts";
-
-/** A cause precedes its outage, but a slow operation is reported only once it has ended. */
-const marginTimeouts = 5;
+import { listMembers, type MemberInterval } from "./lifecycle.ts";
 
 interface PlacedWarning extends ServerWarning {
   readonly member: string;
@@ -63,18 +61,14 @@ export function quoteWarnings(
   period: TimeInterval & Pick<LeaderOutage, "previous">,
   analysis: LogAnalysis,
 ): LoggedWarning[] {
-  const { electionMs, downtimes, leaderless, formatNames } = analysis;
-  const marginMs = marginTimeouts * electionMs;
+  const { electionMs, warningMarginMs: marginMs, downtimes, leaderless, formatNames } = analysis;
   const leader = period.previous && formatNames([period.previous.leader]);
   const isDuring =
-    (periods: readonly (TimeInterval & { readonly member: string })[]) =>
+    (periods: readonly MemberInterval[]) =>
     ({ member, timeMs }: PlacedWarning): boolean =>
-      periods.some(
-        (own) =>
-          timeMs !== null &&
-          own.startMs - 1 <= timeMs &&
-          timeMs <= own.endMs + electionMs &&
-          formatNames([own.member]) === member,
+      timeMs !== null &&
+      listMembers(periods, timeMs - electionMs, timeMs + 1).some(
+        (id) => formatNames([id]) === member,
       );
   const startups = leaderless
     .filter(
@@ -117,6 +111,7 @@ export function quoteWarnings(
       message: count === 1 ? `${quote} (${lines})` : `${quote} (first of ${lines})`,
       evidence,
       count,
+      routine: group.every(isRoutine),
     };
   });
 }

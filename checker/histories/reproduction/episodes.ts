@@ -179,7 +179,9 @@ class EpisodeSplitter {
     const hasBegun =
       this.#previousPrecededRequest ||
       cursor.current.lines.at(-1)?.kind === "startedElectionForTransfer";
-    if (isTrigger && !hasBegun && this.#membersAgreeOnLeader()) this.#finishEpisode();
+    // An excerpt need not name the leader, but members without one would not have been quiet.
+    const wasCalm = wasQuiet && this.#cursors.every(({ state }) => state.lead !== "0");
+    if (isTrigger && !hasBegun && (wasCalm || this.#membersAgreeOnLeader())) this.#finishEpisode();
     this.#previousPrecededRequest = precedesRequest;
   }
 
@@ -320,6 +322,16 @@ export function truncateEpisode(episode: LogEpisode, end: number): LogEpisode {
   });
   return { members };
 }
+
+/** The kinds of line that a member prints only in a campaign of its own, after its first line. */
+export const campaignLineKinds = /^(?:became(?:\w*Candidate|Leader)|sentVote|receivedVote|tally)/;
+
+/** Tests whether a log begins with this line, although the same election printed earlier ones. */
+export const beginsMidElection = (first: EpisodeLine | undefined): boolean =>
+  first?.line.order === 0 &&
+  first.restart === undefined &&
+  (campaignLineKinds.test(first.kind) ||
+    /^(?:becameFollower|castVote|lostLeader)$/.test(first.kind));
 
 /** The smallest cluster that a trace can describe. */
 export const minTraceMembers = 2;

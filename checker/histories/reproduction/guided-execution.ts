@@ -8,7 +8,7 @@
  * arrival, and is otherwise lost.
  */
 
-import { sum } from "es-toolkit";
+import { dropWhile, sum } from "es-toolkit";
 
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import { dequeueMessage, type Member } from "../../../model/cluster/member.ts";
@@ -24,7 +24,7 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { applyTransition } from "../../explore/successors.ts";
 import { electionLineKinds } from "../conformance/expected-lines.ts";
-import type { LogEpisode } from "./episodes.ts";
+import { beginsMidElection, type LogEpisode } from "./episodes.ts";
 import { maxReplayedWrites } from "./initial-state.ts";
 import type { LookAhead } from "./look-ahead.ts";
 import { eventMatchesLogLine } from "../conformance/match-member.ts";
@@ -176,7 +176,14 @@ export class GuidedExecution {
     const { lines, followedBy } = members[i]!;
     if (transition.localState.panic !== null) return null;
     if (lines === null) return 0;
-    const events = transition.events.filter(({ kind }) => electionLineKinds.has(kind));
+    let events = transition.events.filter(({ kind }) => electionLineKinds.has(kind));
+    // Nothing contradicts what a member prints before its log begins.
+    const isBeforeLog = this.time.cursors[i] === 0 && lines[0]?.line.order === 0;
+    if (isBeforeLog && members.some((any) => beginsMidElection(any.lines?.[0])))
+      events = dropWhile(
+        events,
+        (event) => !lines.slice(0, 2).some((line) => eventMatchesLogLine(event, line, members)),
+      );
     // Before 3.4, etcd sends vote requests in Go's random map order, so accept them in any order.
     const requests = events.filter(({ kind }) => kind === "sentVoteRequest");
     for (const [count, event] of events.entries()) {

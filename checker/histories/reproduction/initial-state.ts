@@ -6,6 +6,8 @@
  * match.
  */
 
+import { compact, isUndefined, maxBy, omitBy, sortBy } from "es-toolkit";
+
 import type { InitialMemberSpec, Scenario } from "../../../model/cluster/scenarios.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
@@ -15,6 +17,7 @@ import {
   type LogLineToReproduce,
 } from "../conformance/expected-lines.ts";
 import {
+  beginsMidElection,
   findMemberRestartedInEpisode,
   listEpisodeLines,
   type EpisodeLine,
@@ -29,15 +32,10 @@ interface LogEnd {
   readonly last: number;
 }
 
-/**
- * Returns the initial state of each member, in the order of `episode.members`. A member is down if
- * it logs nothing where a running one would.
- *
- * @param electionMs - The election timeout.
- */
+/** Returns the initial state of each member, in the order of `episode.members`. */
 export function deriveEpisodeInitialState(
   episode: LogEpisode,
-  electionMs = 1000,
+  electionMs: number,
 ): InitialMemberSpec[] {
   const { members } = episode;
   const states = members.map((member) => ({
@@ -45,57 +43,20 @@ export function deriveEpisodeInitialState(
     ...inferFromLaterLines(member),
     ...inferFromFirstReply(member, episode),
   }));
-  const following = states.filter(
-    ({ lead = "0", isLeadMistaken }) => lead !== "0" && isLeadMistaken !== true,
-  );
-  const latest = (following.length > 0 ? following : states).reduce((a, b) =>
-    (b.term ?? 0) > (a.term ?? 0) ? b : a,
-  );
-  const leaderTerm = latest.term ?? 1;
-  const leaderId = following.length > 0 ? latest.lead! : "0";
-  const terms = states.map(({ term }) => term ?? leaderTerm);
-
-  // If the leader of a term is elected during the episode, no entries of that term exist yet.
-  const maxEntryTerm = leaderId === "0" ? Math.max(...terms) : leaderTerm;
-  const logged = listLoggedLastEntries(episode).filter(({ term }) => term <= maxEntryTerm);
-  const knownEnds = findInitialLogEnds(episode, logged, leaderId, electionMs);
-  const known = knownEnds
-    .filter((end) => end !== undefined)
-    .sort((a, b) => a.term - b.term || a.last - b.last);
-  let newest: LogEnd = known.at(-1) ?? { term: leaderTerm, last: 1 };
-  if (leaderId !== "0" && newest.term < leaderTerm)
-    newest = { term: leaderTerm, last: newest.last + 1 };
-
-  const newestLog = buildLog(newest, known);
-  const logs = knownEnds.map((end, i) =>
-    end === undefined ? newestLog.filter(({ term }) => term <= terms[i]!) : buildLog(end, known),
-  );
-  const replicated = logs.map((log) => {
-    const end = log.at(-1);
-    return Math.min(end?.last ?? 0, newestLog.find(({ term }) => term === end?.term)?.last ?? 0);
-  });
-  const committed = replicated.toSorted((a, b) => b - a)[quorumSize(members.length) - 1]!;
-  const numberOf = (id: string): number => members.findIndex((member) => member.id === id) + 1;
-
-  const isSilent = ({ lines, followedBy }: EpisodeMember): boolean =>
-    lines !== null &&
-    (lines.length === 0 ? followedBy !== "lines" : lines[0]!.restart !== undefined);
+  const leader = findInitialLeader(states);
+  const terms = states.map(({ term }) => term ?? leader.term);
+  const logs = deriveLogs(episode, leader, terms, electionMs);
   const isLeaderless = !members.some(
     ({ id, restartLines }, i) =>
-      id === leaderId && restartLines.length === 0 && (states[i]!.lead ?? id) === id,
+      id === leader.id && restartLines.length === 0 && (states[i]!.lead ?? id) === id,
   );
-  const findCondition = (member: EpisodeMember, i: number): InitialMemberSpec["condition"] => {
-    if (member.restartLines.length > 0) return "restarted";
-    const wasRemoved = !member.isVoter && (member.lines ?? []).length === 0;
-    const isBehind = terms[i]! < leaderTerm || states[i]!.lead === "0";
-    const hasStopped = isSilent(member) && (isLeaderless || isBehind);
-    return wasRemoved || hasStopped ? "down" : "up";
-  };
+  const numberOf = (id: string): number => members.findIndex((member) => member.id === id) + 1;
 
   return members.map((member, i) => {
-    const condition = findCondition(member, i);
-    const term = Math.max(terms[i]!, logs[i]!.at(-1)?.term ?? 0);
-    const defaultLeader = term === leaderTerm ? leaderId : "0";
+    const isBehind = terms[i]! < leader.term || states[i]!.lead === "0";
+    const condition = inferCondition(member, isLeaderless || isBehind);
+    const term = Math.max(terms[i]!, logs[i]!.log.at(-1)?.term ?? 0);
+    const defaultLeader = term === leader.term ? leader.id : "0";
     const { lead = defaultLeader, vote = defaultLeader } = states[i]!;
     const isLeader = lead === member.id && condition === "up";
     return {
@@ -106,10 +67,54 @@ export function deriveEpisodeInitialState(
       term,
       vote: numberOf(isLeader ? member.id : vote),
       lead: condition === "down" ? 0 : numberOf(lead),
-      commit: Math.min(committed, replicated[i]!),
-      log: logs[i]!,
+      ...logs[i]!,
     };
   });
+}
+
+/** Returns the latest leader that a member follows or, without one, "0" and the highest term. */
+function findInitialLeader(states: readonly LoggedMemberState[]): { id: string; term: number } {
+  const following = states.filter(
+    ({ lead = "0", isLeadMistaken }) => lead !== "0" && !isLeadMistaken,
+  );
+  const latest = maxBy(following.length > 0 ? following : states, ({ term }) => term ?? 0)!;
+  return { id: following.length > 0 ? latest.lead! : "0", term: latest.term ?? 1 };
+}
+
+/** A member is down if it was removed, or logs nothing where a running one would campaign. */
+function inferCondition(member: EpisodeMember, lacksLeader: boolean) {
+  const { lines, restartLines, isVoter, followedBy } = member;
+  if (restartLines.length > 0) return "restarted";
+  if (lines?.[0] !== undefined) return lacksLeader && lines[0].restart ? "down" : "up";
+  return !isVoter || (lacksLeader && lines !== null && followedBy !== "lines") ? "down" : "up";
+}
+
+/** Returns the commit index and the Raft log of each member, given the members' terms. */
+function deriveLogs(
+  episode: LogEpisode,
+  leader: ReturnType<typeof findInitialLeader>,
+  terms: readonly number[],
+  electionMs: number,
+): Pick<InitialMemberSpec, "commit" | "log">[] {
+  // If the leader of a term is elected during the episode, no entries of that term exist yet.
+  const maxEntryTerm = leader.id === "0" ? Math.max(...terms) : leader.term;
+  const logged = listLoggedLastEntries(episode).filter(({ term }) => term <= maxEntryTerm);
+  const knownEnds = findInitialLogEnds(episode, logged, leader.id, electionMs);
+  const known = sortBy(compact(knownEnds), ["term", "last"]);
+  let newest: LogEnd = known.at(-1) ?? { term: leader.term, last: 1 };
+  if (leader.id !== "0" && newest.term < leader.term)
+    newest = { term: leader.term, last: newest.last + 1 };
+
+  const newestLog = buildLog(newest, known);
+  const logs = knownEnds.map((end, i) =>
+    end === undefined ? newestLog.filter(({ term }) => term <= terms[i]!) : buildLog(end, known),
+  );
+  const replicated = logs.map((log) => {
+    const end = log.at(-1);
+    return Math.min(end?.last ?? 0, newestLog.find(({ term }) => term === end?.term)?.last ?? 0);
+  });
+  const committed = replicated.toSorted((a, b) => b - a)[quorumSize(logs.length) - 1]!;
+  return logs.map((log, i) => ({ commit: Math.min(committed, replicated[i]!), log }));
 }
 
 /**
@@ -262,6 +267,10 @@ function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode):
  */
 function inferFromLaterLines({ lines, stateBefore }: EpisodeMember): LoggedMemberState {
   let { term, vote, lead } = stateBefore;
+  // A log that begins in the middle of an election may begin after the change of term.
+  const first = lines?.find(({ fields, kind }) => "term" in fields && kind !== "lostLeader");
+  if (first && beginsMidElection(lines?.[0]) && followsNewTerm(first))
+    term = getNumericLogField(first, "term") - 1;
   for (const line of lines ?? []) {
     if ("term" in line.fields) term ??= getNumericLogField(line, "term");
     if ("vote" in line.fields && getNumericLogField(line, "term") === term)
@@ -270,7 +279,9 @@ function inferFromLaterLines({ lines, stateBefore }: EpisodeMember): LoggedMembe
     if (line.kind === "changedLeader") lead ??= getStringLogField(line, "from");
     if (line.kind === "lostLeader") lead ??= getStringLogField(line, "lead");
   }
-  return Object.fromEntries(
-    Object.entries({ term, vote, lead }).filter(([, value]) => value !== undefined),
-  );
+  return omitBy({ term, vote, lead }, isUndefined) as LoggedMemberState;
 }
+
+const followsNewTerm = ({ kind, fields }: EpisodeLine): boolean =>
+  /^became(?!Pre)|^electedLeader/.test(kind) ||
+  (/Vote/.test(kind) && /^MsgVote/.test(String(fields["type"])));

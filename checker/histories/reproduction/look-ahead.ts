@@ -10,7 +10,13 @@ import { voterQuorumSize } from "../../../model/raft/membership.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
-import { listEpisodeLines, type EpisodeLine, type LogEpisode } from "./episodes.ts";
+import {
+  beginsMidElection,
+  campaignLineKinds,
+  listEpisodeLines,
+  type EpisodeLine,
+  type LogEpisode,
+} from "./episodes.ts";
 import { getNumericLogField, getStringLogField } from "../conformance/expected-lines.ts";
 import { listLoggedLastEntries, type LoggedLastEntry } from "./initial-state.ts";
 import type { EpisodeTimingConstraints, ExecutionTime, LineReference } from "./timing.ts";
@@ -44,9 +50,6 @@ const mayHaveTerm = ({ term, line }: LoggedArrival, message: Message): boolean =
   line.kind === "leaseNotExpired"
     ? message.term > getNumericLogField(line, "term")
     : (term ?? message.term) === message.term;
-
-const isVoteRequestType = (type: string | null): boolean =>
-  type === "MsgVote" || type === "MsgPreVote";
 
 /** The predictions for one episode. Members are given by index. */
 export class LookAhead {
@@ -257,7 +260,9 @@ export class LookAhead {
     const { electionTick, checkQuorum } = this.rules;
     const untilLeaseEnds = electionTick - node.electionElapsed;
     const isLeader = node.role === "leader";
-    switch (line.kind) {
+    const hasCampaigned =
+      node.role === "follower" && beginsMidElection(line) && campaignLineKinds.test(line.kind);
+    switch (hasCampaigned ? "startingElection" : line.kind) {
       case "startingElection": {
         const { min } = this.timing.boundTimeout({
           member: node.id - 1,
@@ -289,43 +294,50 @@ export class LookAhead {
   }
 
   /** Derives the demands on a member without a log from the messages that its peers log. */
-  private listDemandsOfPeers(
-    time: ExecutionTime,
-    { node, isolated }: Member,
-    all: readonly Member[],
-  ): TimerDemand[] {
-    const i = node.id - 1;
-    const { electionTick } = this.rules;
-    const untilTimeout = Math.max(1, node.timeout - node.electionElapsed);
+  private listDemandsOfPeers(time: ExecutionTime, member: Member, all: readonly Member[]) {
     const demands: TimerDemand[] = [];
     for (const line of this.arrivals) {
-      if (line.from !== i || !isPending(line, time)) continue;
-      const { type, term } = line;
-      const isRequest = term === null && isVoteRequestType(type);
-      const isOnItsWay = all[line.member]!.inbox.some(
-        ({ message }) =>
-          message.from === node.id && message.type === type && mayHaveTerm(line, message),
-      );
-      const lowestTerm =
-        isRequest && type === "MsgVote" ? getNumericLogField(line.line, "term") + 1 : term;
-      let campaigns = 0;
-      if (lowestTerm !== null && !this.transferTerms.has(lowestTerm)) {
-        // The member need not campaign in a term that it can learn from another candidate.
-        for (let next = lowestTerm; next > node.term && campaigns < maxCampaigns; next -= 1) {
-          const candidates = this.candidates.get(next);
-          if (candidates !== undefined && !candidates.has(i) && !isolated) break;
-          campaigns += 1;
-        }
-      }
-      if (isRequest) campaigns = isOnItsWay ? 0 : Math.max(campaigns, 1);
-      const isNewVote = type === "MsgPreVoteResp" || (type === "MsgVoteResp" && term! > node.term);
-      const needsExpiredLease = isNewVote && node.lead !== 0 && !this.transferTerms.has(term ?? 0);
-      const untilLeaseEnds = needsExpiredLease ? electionTick - node.electionElapsed : 0;
-      const ticks = campaigns > 0 ? untilTimeout + (campaigns - 1) * electionTick : untilLeaseEnds;
-      demands.push({ line, ticks: node.role === "leader" ? 0 : Math.max(0, ticks), campaigns });
+      if (line.from !== member.node.id - 1 || !isPending(line, time)) continue;
+      const campaigns = this.countCampaignsBefore(line, member, all[line.member]!);
+      demands.push({ line, ticks: this.countTicksToSend(line, campaigns, member), campaigns });
       if (demands.length === maxDemands) break;
     }
     return demands;
+  }
+
+  /** Returns how often a member must campaign before it can have sent a message. */
+  private countCampaignsBefore(arrival: LoggedArrival, sender: Member, { inbox }: Member): number {
+    const { type, term, from, line } = arrival;
+    if (term !== null) return this.countCampaignsToTerm(term, sender);
+    if (type !== "MsgVote" && type !== "MsgPreVote") return 0;
+    const isOnItsWay = inbox.some(
+      ({ message }) =>
+        message.from === from + 1 && message.type === type && mayHaveTerm(arrival, message),
+    );
+    if (isOnItsWay) return 0;
+    if (type === "MsgPreVote") return 1;
+    return Math.max(1, this.countCampaignsToTerm(getNumericLogField(line, "term") + 1, sender));
+  }
+
+  /** Counts the terms up to `term` that a member cannot learn from another candidate. */
+  private countCampaignsToTerm(term: number, { node, isolated }: Member): number {
+    if (this.transferTerms.has(term)) return 0;
+    const isOwn = (next: number) =>
+      isolated || (this.candidates.get(next)?.has(node.id - 1) ?? true);
+    let count = 0;
+    while (term - count > node.term && count < maxCampaigns && isOwn(term - count)) count += 1;
+    return count;
+  }
+
+  /** Returns how often a member must tick for its campaigns, or until its lease lets it vote. */
+  private countTicksToSend({ type, term }: LoggedArrival, campaigns: number, { node }: Member) {
+    const { electionTick } = this.rules;
+    if (node.role === "leader") return 0;
+    if (campaigns > 0)
+      return Math.max(1, node.timeout - node.electionElapsed) + (campaigns - 1) * electionTick;
+    const isNewVote = type === "MsgPreVoteResp" || (type === "MsgVoteResp" && term! > node.term);
+    const needsExpiredLease = isNewVote && node.lead !== 0 && !this.transferTerms.has(term ?? 0);
+    return needsExpiredLease ? Math.max(0, electionTick - node.electionElapsed) : 0;
   }
 
   /** Tests whether a leader accepts a vote request in this line, which it does only in a transfer. */

@@ -70,7 +70,10 @@ export function groupLogRecordsByMember(
     const known = locations
       .map((location) => membersByLocation.get(location))
       .find((ids) => ids !== undefined);
-    const isServerLog = isEtcdLog && stream.some(({ event }) => event?.kind !== "memberMap");
+    // Neither a list of members nor the output of `etcd --version` shows that a server ran.
+    const isServerLog =
+      isEtcdLog &&
+      stream.some(({ event }) => !["memberMap", "version"].includes(event?.kind ?? ""));
     const [id = null] = known ?? (isServerLog ? [inferFallbackId(stream)] : []);
     if (id === null || (known?.size ?? 1) > 1) unattributed.push(...stream);
     else for (const record of stream) attribute(id, record);

@@ -231,7 +231,12 @@ function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "
     else if (event !== null)
       server.push({ source: "server", location, timestamp, process, order, text, event });
   }
-  return { raft, server, processes };
+  // A process that runs Raft has its ports, so a conflict among its lines is a second instance's.
+  const isOfSecondInstance = ({ event, process }: ServerLogLine): boolean =>
+    event.kind === "panic" &&
+    event.message.includes("bind: address already in use") &&
+    raft.some((line) => line.process === process);
+  return { raft, server: server.filter((line) => !isOfSecondInstance(line)), processes };
 }
 
 /**

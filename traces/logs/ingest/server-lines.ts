@@ -7,12 +7,6 @@ import type { StructuredLogFields } from "./structured-fields.ts";
 import { parseGoDurationMs } from "../../util/duration.ts";
 
 /**
- * Tests for a port conflict. Such an error does not prove that the member is down: the port may be
- * held by an instance of etcd that is still running.
- */
-const isPortTaken = (text: string): boolean => text.includes("bind: address already in use");
-
-/**
  * The name of a value that a log line can contain. etcd's older logger (capnslog) embeds values in
  * the message text, and zap logs them as fields.
  */
@@ -60,6 +54,9 @@ const startEvent =
 const tickAdvanceEvent =
   (skipped: boolean): EventFactory =>
   () => ({ kind: "tickAdvance", skipped });
+const timerEvent =
+  (name: "heartbeatMs" | "electionMs"): EventFactory =>
+  ({ duration = "" }) => ({ kind: "setting", settings: { [name]: parseGoDurationMs(duration) } });
 const memberUrlsEvent: EventFactory = ({ peer, urls = "" }) => ({
   kind: "memberMap",
   names:
@@ -145,20 +142,8 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     ({ list = "" }) => ({ kind: "memberMap", names: parseInitialCluster(list) }),
     /^initial cluster = (?<list>.*)/,
   ],
-  [
-    ({ duration = "" }) => ({
-      kind: "setting",
-      settings: { heartbeatMs: parseGoDurationMs(duration) },
-    }),
-    /^heartbeat = (?<duration>\S+)/,
-  ],
-  [
-    ({ duration = "" }) => ({
-      kind: "setting",
-      settings: { electionMs: parseGoDurationMs(duration) },
-    }),
-    /^election = (?<duration>\S+)/,
-  ],
+  [timerEvent("heartbeatMs"), /^heartbeat = (?<duration>\S+)/],
+  [timerEvent("electionMs"), /^election = (?<duration>\S+)/],
   [startEvent("new"), "starting local member", /^starting member /],
   [startEvent("restart"), "restarting local member", /^restarting member /],
   [startEvent("restart"), "forcing restart member", /^forcing restart of member /],
@@ -242,10 +227,7 @@ export function parseEtcdServerEvents(
   fields: StructuredLogFields | null,
   isFatal = false,
 ): readonly ServerLogEvent[] {
-  if (isFatal) {
-    const message = appendError(text, fields);
-    if (!isPortTaken(message)) return [{ kind: "panic", message }];
-  }
+  if (isFatal) return [{ kind: "panic", message: appendError(text, fields) }];
   const structuredEvent = fields === null ? null : parseStructuredEvent(text, fields);
   const event = structuredEvent ?? parseTextEvent(text);
   return [
@@ -276,7 +258,7 @@ function parseStructuredEvent(message: string, fields: StructuredLogFields): Ser
   if (event !== undefined) return event(extractValues(fields, why));
   if (why.includes("member has been permanently removed")) return { kind: "removed", member: null };
   const isFatal = fields["level"] === "panic" || fields["level"] === "fatal";
-  return isFatal && !isPortTaken(why) ? { kind: "panic", message: why } : null;
+  return isFatal ? { kind: "panic", message: why } : null;
 }
 
 /** Appends the `error` field of a structured line to its message. */

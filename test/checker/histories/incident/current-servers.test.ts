@@ -104,6 +104,7 @@ test("quotes the warnings from around an outage, with counts and citations", asy
     message: `"${message}" (first of 2 lines of kv2)`,
     evidence: [{ message, member: "kv2", file: "kv2.log", line: 107 }],
     count: 2,
+    routine: false,
   });
   const [first] = (await describeLogs(samples["cluster-id-mismatch-3.5.16"]!)).findings.warnings;
   assert.equal(first?.message, '"request cluster ID mismatch" (first of 276 lines of kv3)');
