@@ -28,6 +28,8 @@ export interface NamespaceNetwork {
    * silently.
    */
   readonly setAttached: (member: string, isAttached: boolean) => Promise<void>;
+  /** Moves members to a second bridge, on which they reach only each other, or back. */
+  readonly setSplit: (members: readonly string[], isSplit: boolean) => Promise<void>;
   /** Discards the TCP state of the member's host, and leaves its interface down. */
   readonly reboot: (member: string) => Promise<void>;
   readonly close: () => void;
@@ -47,7 +49,7 @@ export async function createNamespaceNetwork(names: readonly string[]): Promise<
   try {
     const bridge = await createNamespace(
       ["unshare", "--map-root-user", "--net"],
-      "ip link add hub address 02:00:00:00:00:fe type bridge\nip addr add 10.0.0.254/24 dev hub\nip link set hub up",
+      "ip link add hub address 02:00:00:00:00:fe type bridge\nip addr add 10.0.0.254/24 dev hub\nip link set hub up\nip link add island up type bridge",
     );
     return { ...(await createHosts(names, bridge, createNamespace)), close };
   } catch (error) {
@@ -104,6 +106,12 @@ async function createHosts(
       run([inNamespace(member, `ip link set eth0 ${isUp ? "up" : "down"}`)]),
     setAttached: (member, isAttached) =>
       run([`ip link set ${portOf(member)} ${isAttached ? "master hub" : "nomaster"}`]),
+    setSplit: (members, isSplit) =>
+      run(
+        members.map(
+          (member) => `ip link set ${portOf(member)} master ${isSplit ? "island" : "hub"}`,
+        ),
+      ),
     commandOn: (member, command) => [...nsenterPrefix(pidOf(member)), ...command],
     reboot: async (member) => {
       await run([`ip link del ${portOf(member)}`]);

@@ -89,6 +89,7 @@ export function createEtcdDriver(cluster: RealServerCluster): RealServerOperatio
       ];
       if (schedule.version.startsWith("3.4."))
         flags.push("--enable-v2", `--pre-vote=${schedule.preVote}`);
+      if (hasCurrentDefaults(schedule.version) && !schedule.preVote) flags.push("--pre-vote=false");
       if (schedule.logFormat === "json") flags.push("--logger=zap", "--log-outputs=stderr");
       cluster.spawn(member, flags);
     },

@@ -2,12 +2,16 @@
 
 import { randomInt } from "node:crypto";
 
-import { Command, InvalidArgumentError } from "commander";
+import { Command, InvalidArgumentError, Option } from "commander";
 
 import { UnreliableRecordingError } from "./cluster.ts";
 import { recordIncident } from "./record.ts";
 import { formatIncidentName, writeIncidentRecording } from "./recording.ts";
-import { generateFaultInjectionSchedule, generateSlowDiskSchedule } from "./schedule.ts";
+import {
+  generateCompoundSchedule,
+  generateFaultInjectionSchedule,
+  generateSlowDiskSchedule,
+} from "./schedule.ts";
 
 function parsePositiveInteger(text: string): number {
   if (!/^[1-9]\d{0,8}$/.test(text))
@@ -22,6 +26,12 @@ const command = new Command("incidents:record")
   .option("--jobs <n>", "number of clusters to run concurrently", parsePositiveInteger, 4)
   .option("--versions <versions...>", "the releases to cycle through, such as 3.6.17 3.7.4")
   .option("--slow-disks", "slow down the disks of the leader and of followers, under load")
+  .addOption(
+    new Option(
+      "--compound",
+      "inject two faults seconds apart, or split two members from three",
+    ).conflicts("slowDisks"),
+  )
   .parse();
 const {
   seed = randomInt(1, 1e8),
@@ -29,13 +39,19 @@ const {
   jobs,
   versions,
   slowDisks,
+  compound,
 } = command.opts<{
   seed?: number;
   count: number;
   jobs: number;
   versions?: string[];
   slowDisks?: true;
+  compound?: true;
 }>();
+
+let generateSchedule = generateFaultInjectionSchedule;
+if (slowDisks) generateSchedule = generateSlowDiskSchedule;
+if (compound) generateSchedule = generateCompoundSchedule;
 
 let nextSeed = seed;
 
@@ -49,10 +65,7 @@ let discarded = 0;
 async function work(): Promise<void> {
   while (attempts - discarded < count && attempts < 2 * count) {
     attempts++;
-    const schedule = (slowDisks ? generateSlowDiskSchedule : generateFaultInjectionSchedule)(
-      nextSeed++,
-      versions?.[nextSeed % versions.length],
-    );
+    const schedule = generateSchedule(nextSeed++, versions?.[nextSeed % versions.length]);
     const name = formatIncidentName(schedule);
     try {
       writeIncidentRecording(command.args[0]!, await recordIncident(schedule));

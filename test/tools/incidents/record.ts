@@ -82,7 +82,10 @@ class IncidentRun {
       const injected = { fault, members, leaderBefore: leader, startMs: Date.now() };
       cluster.note(`fault: ${fault.kind} ${members.join(" ")}`);
       await this.inject(fault, members, leader);
-      leader = await this.settle();
+      const gapMs = fault === schedule.faults.at(-1) ? undefined : schedule.faultGapMs;
+      leader = await (gapMs === undefined
+        ? this.settle()
+        : this.waitForNewLeader(injected.startMs, gapMs));
       faults.push({ ...injected, endMs: Date.now() });
     }
     const stallMs = client.takeMaxStallMs();
@@ -118,11 +121,19 @@ class IncidentRun {
         0,
         fault.syncMs.length,
       );
+    const pickExcept = (...taken: string[]) =>
+      this.pick(members.filter((member) => !taken.includes(member)));
     switch (fault.target) {
       case "leader":
         return [leader];
       case "follower":
-        return [this.pick(members.filter((member) => member !== leader))];
+        return [pickExcept(leader)];
+      case "leaderAndFollower":
+        return [leader, pickExcept(leader)];
+      case "twoFollowers": {
+        const first = pickExcept(leader);
+        return [first, pickExcept(leader, first)];
+      }
       case "all":
         return members;
       case "majority": {
@@ -142,15 +153,15 @@ class IncidentRun {
   }
 
   private async setPartitioned(
-    member: string,
-    mode: "drop" | "interfaceDown",
+    members: readonly string[],
+    mode: "drop" | "interfaceDown" | "split",
     isPartitioned: boolean,
   ): Promise<void> {
-    const { setAttached, setInterfaceUp } = this.cluster.network;
-    await (mode === "drop" ? setAttached : setInterfaceUp)(member, !isPartitioned);
-    this.cluster.note(`${isPartitioned ? "isolate" : "heal"} ${member} (${mode})`);
-    if (isPartitioned) this.partitioned.add(member);
-    else this.partitioned.delete(member);
+    const { setAttached, setInterfaceUp, setSplit } = this.cluster.network;
+    if (mode === "split") await setSplit(members, isPartitioned);
+    else await (mode === "drop" ? setAttached : setInterfaceUp)(members[0]!, !isPartitioned);
+    this.cluster.note(`${isPartitioned ? "isolate" : "heal"} ${members.join(" ")} (${mode})`);
+    for (const member of members) this.partitioned[isPartitioned ? "add" : "delete"](member);
   }
 
   /** Injects a fault and, unless it is permanent, heals it. */
@@ -187,9 +198,9 @@ class IncidentRun {
       case "slowDisks":
         return this.slowDownDisks(members, fault.syncMs, fault.holdMs);
       case "partition":
-        await this.setPartitioned(member, fault.mode, true);
+        await this.setPartitioned(members, fault.mode, true);
         await sleep(fault.holdMs ?? 10_000);
-        if (fault.holdMs !== null) await this.setPartitioned(member, fault.mode, false);
+        if (fault.holdMs !== null) await this.setPartitioned(members, fault.mode, false);
         return;
       case "transfer":
         await driver.transfer(
@@ -243,6 +254,16 @@ class IncidentRun {
       }
       return await Promise.all(this.listConnected().map(this.driver.write));
     });
+  }
+
+  /** Waits until a leader whose service began after `sinceMs` has served for `servedMs`. */
+  private waitForNewLeader(sinceMs: number, servedMs: number): Promise<string> {
+    const findLeader = () => {
+      const period = this.client.getCurrentPeriod();
+      if (period === null || period.startMs < sinceMs) return null;
+      return period.endMs - period.startMs >= servedMs && period.member;
+    };
+    return pollUntilReady("a new leader serves", findLeader, 25_000);
   }
 
   /** Waits for a stable leader and returns its name, or null if the quorum is lost. */

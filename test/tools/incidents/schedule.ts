@@ -4,7 +4,8 @@
  */
 
 /** The target of a fault. It is resolved to specific members when the fault is injected. */
-export type FaultTargetRole = "leader" | "follower" | "majority" | "all";
+export type FaultTargetRole =
+  "leader" | "follower" | "leaderAndFollower" | "twoFollowers" | "majority" | "all";
 
 /**
  * A fault to inject. `holdMs` is how long the fault lasts. Some faults last until the recording
@@ -18,7 +19,8 @@ export type ScheduledFault = { readonly target: FaultTargetRole } & (
   | { readonly kind: "slowDisks"; readonly syncMs: readonly number[]; readonly holdMs: number }
   | {
       readonly kind: "partition";
-      readonly mode: "drop" | "interfaceDown";
+      /** With "split", the members that are cut off still reach each other. */
+      readonly mode: "drop" | "interfaceDown" | "split";
       readonly holdMs: number | null;
     }
 );
@@ -29,12 +31,14 @@ export interface FaultInjectionSchedule {
   readonly size: number;
   readonly logFormat: "text" | "json";
   readonly electionMs: number;
-  /** The value of `--pre-vote`, which is passed only to etcd 3.4. */
+  /** The value of `--pre-vote`, which etcd has since 3.4. */
   readonly preVote: boolean;
   readonly faults: readonly ScheduledFault[];
+  /** If set, a fault follows this long after the previous one's election, before the cluster settles. */
+  readonly faultGapMs?: number;
 }
 
-/** The releases that log JSON and enable PreVote by default. They keep all default settings. */
+/** The releases that log JSON and enable PreVote by default. */
 export const currentReleases = ["3.5.36", "3.6.17", "3.7.4"];
 export const hasCurrentDefaults = (version: string): boolean => currentReleases.includes(version);
 
@@ -169,5 +173,48 @@ export function generateSlowDiskSchedule(seed: number, version = "3.4.16"): Faul
     preVote:
       hasCurrentDefaults(version) || (version.startsWith("3.4.") && pick([false, true, true])),
     faults: [{ kind: "slowDisks", target: "leader", syncMs, holdMs: 6000 }],
+  };
+}
+
+/**
+ * Generates a schedule that is easy to blame on the wrong fault or member. Seeds cycle through two
+ * faults in quick succession with three members, the same with five, and a split of two against three.
+ */
+export function generateCompoundSchedule(seed: number, version = "3.4.16"): FaultInjectionSchedule {
+  const pick = createSeededPicker(seed);
+  const size = seed % 3 === 0 ? 3 : 5;
+  const preVote =
+    (hasCurrentDefaults(version) || version.startsWith("3.4.")) && pick([false, true]);
+  const cutOff = (target: FaultTargetRole): ScheduledFault => ({
+    kind: "partition",
+    target,
+    mode: "split",
+    holdMs: pick([5000, 6000]),
+  });
+  const restart = (target: FaultTargetRole): ScheduledFault => ({
+    kind: "restart",
+    target,
+    signal: "SIGKILL",
+    holdMs: pick([6000, 9000]),
+  });
+  const killLeader: ScheduledFault = { kind: "kill", target: "leader" };
+  const cutOffLeader = cutOff(size === 5 ? "leaderAndFollower" : "leader");
+  // With PreVote, followers rejoin without an outage.
+  const rejoins = preVote ? [] : [cutOff(size === 5 ? "twoFollowers" : "follower")];
+  const faults =
+    seed % 3 === 2
+      ? [pick([cutOffLeader, ...rejoins, ...rejoins])]
+      : [
+          pick([killLeader, ...rejoins, ...rejoins]),
+          pick([restart("majority"), restart("leader"), cutOffLeader]),
+        ];
+  const faultGapMs = pick([300, 800, 2500]);
+  return {
+    ...generateFaultInjectionSchedule(seed, version),
+    size,
+    electionMs: 1000,
+    preVote,
+    faults,
+    faultGapMs,
   };
 }

@@ -21,7 +21,10 @@ import type { ScheduledFault } from "./schedule.ts";
 export type Grade = "right" | "unknown" | "false";
 
 /** `statements` covers the exits of members, the causes of outages and the invariant checks. */
-export type ExplanationScore = Record<"leader" | "duration" | "statements" | "stall", Grade>;
+export type ExplanationScore = Record<
+  "leader" | "duration" | "attribution" | "statements" | "stall",
+  Grade
+>;
 
 export async function explainLogs(logs: readonly RecordedLogFile[]): Promise<LogFindings> {
   const read = await readHistoryFromFiles(logs);
@@ -36,6 +39,7 @@ export const scoreExplanation = (
 ): ExplanationScore => ({
   leader: gradeLeader(explanation, truth),
   duration: gradeDuration(explanation, truth),
+  attribution: gradeAttribution(explanation, truth),
   statements: findFalseStatements(explanation, truth).length > 0 ? "false" : "right",
   stall: gradeStall(explanation, truth),
 });
@@ -72,21 +76,89 @@ function gradeLeader({ leader, end }: LogFindings, truth: IncidentGroundTruth): 
   return claimed === truth.leader ? "right" : "false";
 }
 
-/** Compares the longest reported outage after the bootstrap with the longest measured outage. */
-function gradeDuration({ outages }: LogFindings, truth: IncidentGroundTruth): Grade {
-  const toleranceMs = 2 * truth.schedule.electionMs;
-  // By definition, an outage is over only once a leader has served for two election timeouts.
+/**
+ * Lists the measured outages, each with the last fault before it. By definition, an outage is over
+ * once a leader has served for two election timeouts, or until the next fault.
+ */
+function listOutagesWithFaults(truth: IncidentGroundTruth) {
+  const { electionMs } = truth.schedule;
+  // The last write of a period precedes the fault that ends it.
+  const findFault = (lastWriteMs: number) =>
+    truth.faults.findLast(({ startMs }) => startMs < lastWriteMs + electionMs / 2);
   const service = truth.service.filter(
     ({ startMs, endMs }, i, all) =>
-      i === 0 || i === all.length - 1 || endMs - startMs >= 2 * truth.schedule.electionMs,
+      i === 0 ||
+      i === all.length - 1 ||
+      endMs - startMs >= 2 * electionMs ||
+      findFault(endMs) !== findFault(all[i - 1]!.endMs),
   );
+  return listMeasuredOutages({ ...truth, service }).map(({ startMs, endMs }) => ({
+    measuredMs: endMs - startMs,
+    injected: findFault(startMs),
+  }));
+}
+
+const listClusterOutages = ({ outages }: LogFindings): LoggedOutage[] =>
+  outages.filter(({ previousLeader, clusterWide }) => previousLeader !== null && clusterWide);
+
+/**
+ * Checks that each outage has the duration and the cause of one fault. A long outage is false if no
+ * fault explains both. The answer is incomplete if a fault that stopped the writes for an election
+ * timeout has no outage of its own, or if only one of two members that were cut off is named.
+ */
+function gradeAttribution(explanation: LogFindings, truth: IncidentGroundTruth): Grade {
+  const { electionMs } = truth.schedule;
+  const toleranceMs = 2 * electionMs;
+  const measured = listOutagesWithFaults(truth);
+  const unexplained = new Set(
+    measured.filter(({ measuredMs }) => measuredMs > electionMs).map(({ injected }) => injected),
+  );
+  for (const outage of listClusterOutages(explanation)) {
+    const { cause, durationMs, maxDurationMs } = outage;
+    if (cause.kind === "unknown") continue;
+    const faults = measured
+      .filter(
+        ({ measuredMs }) =>
+          durationMs - toleranceMs <= measuredMs &&
+          measuredMs <= (maxDurationMs ?? Infinity) + toleranceMs,
+      )
+      .flatMap(({ injected }) => injected ?? [])
+      .filter((injected) => isCausedBy(outage, injected, truth));
+    if (faults.length === 0 && durationMs > toleranceMs) return "false";
+    const first = faults.find((injected) => unexplained.has(injected));
+    const isIncomplete = first?.fault.target === "twoFollowers" && cause.members.length < 2;
+    if (first !== undefined && !isIncomplete) unexplained.delete(first);
+  }
+  return unexplained.size === 0 ? "right" : "unknown";
+}
+
+/** Tests whether this very fault can be the reported cause. Earlier ones may have contributed. */
+function isCausedBy(
+  outage: LoggedOutage,
+  injected: InjectedFault,
+  truth: IncidentGroundTruth,
+): boolean {
+  const { cause, previousLeader } = outage;
+  // These causes name those who noticed the fault, and not those whom it struck.
+  if (cause.kind === "leaderLostQuorum" || cause.kind === "quorumUnreachable")
+    return resolveMemberName(previousLeader!, truth) === injected.leaderBefore;
+  const members = cause.members.filter((member) =>
+    injected.members.includes(resolveMemberName(member, truth)),
+  );
+  return (
+    members.length > 0 &&
+    isPossibleCause({ ...outage, cause: { ...cause, members } }, { ...truth, faults: [injected] })
+  );
+}
+
+/** Compares the longest reported outage after the bootstrap with the longest measured outage. */
+function gradeDuration(explanation: LogFindings, truth: IncidentGroundTruth): Grade {
+  const toleranceMs = 2 * truth.schedule.electionMs;
   const measuredMs = Math.max(
     0,
-    ...listMeasuredOutages({ ...truth, service }).map(({ startMs, endMs }) => endMs - startMs),
+    ...listOutagesWithFaults(truth).map((outage) => outage.measuredMs),
   );
-  const reported = outages.filter(
-    ({ previousLeader, clusterWide }) => previousLeader !== null && clusterWide,
-  );
+  const reported = listClusterOutages(explanation);
   const minMs = Math.max(0, ...reported.map((outage) => outage.durationMs));
   const maxMs = Math.max(0, ...reported.map((outage) => outage.maxDurationMs ?? Infinity));
   if (measuredMs < minMs - toleranceMs || measuredMs > maxMs + toleranceMs) return "false";
@@ -137,7 +209,7 @@ function isPossibleCause(
     case "higherTerm":
       return (
         cause.clause?.endsWith("rejoined") !== true ||
-        hadFault(members[0]!, [...absences, "addMember"])
+        members.every((member) => hadFault(member, [...absences, "addMember"]))
       );
     case "leaderStalled":
       return hadFault(members[0]!, ["pause", "slowDisks"]);
@@ -147,6 +219,10 @@ function isPossibleCause(
       return clusterWide && cause.kind === "leaderSilent"
         ? hadFault(members[0]!, [...absences, "slowDisks"])
         : truth.faults.length > 0;
+    case "quorumUnreachable":
+      return truth.faults.some(({ fault }) => fault.kind === "partition" || fault.kind === "pause");
+    case "fatalError":
+      return false;
     case "unknown":
       return true;
   }

@@ -10,6 +10,7 @@ import { test } from "vitest";
 import type { LogFindings } from "../../../../traces/format/incident.ts";
 import { formatIncidentName } from "../../../tools/incidents/recording.ts";
 import {
+  generateCompoundSchedule,
   generateFaultInjectionSchedule,
   generateSlowDiskSchedule,
 } from "../../../tools/incidents/schedule.ts";
@@ -40,8 +41,9 @@ test("reports clock skew only if one log's timestamps are shifted by 45 s", asyn
 
 test("regenerates each recorded fault schedule from its seed", () => {
   for (const { schedule } of corpus.map(({ truth }) => truth)) {
-    const hasSlowDisks = schedule.faults[0]?.kind === "slowDisks";
-    const generate = hasSlowDisks ? generateSlowDiskSchedule : generateFaultInjectionSchedule;
+    let generate = generateFaultInjectionSchedule;
+    if (schedule.faults[0]?.kind === "slowDisks") generate = generateSlowDiskSchedule;
+    if (schedule.faultGapMs !== undefined) generate = generateCompoundSchedule;
     assert.deepEqual(generate(schedule.seed, schedule.version), schedule);
   }
 });
@@ -67,4 +69,15 @@ test("the scorer detects each kind of wrong or incomplete answer", async () => {
   assert.equal(score({ downtimes: [{ ...downtimes[0]!, exit: "stopped" }] }).statements, "false");
   const cause = { ...outages[0]!.cause, kind: "leaderDown", members: ["kv1"] } as const;
   assert.equal(score({ outages: [{ ...outages[0]!, cause }] }).statements, "false");
+});
+
+test("the scorer detects a duration and a cause that belong to different faults", async () => {
+  // The leader was killed, which cost 1 s. Then its successor was cut off, which cost 7 s.
+  const { truth, logs } = findRecording(22);
+  const explanation = await explainLogs(logs);
+  const [first, second] = [explanation.outages[0]!, explanation.outages[1]!];
+  const grade = (...outages: LogFindings["outages"]) =>
+    scoreExplanation({ ...explanation, outages }, truth).attribution;
+  assert.equal(grade({ ...second, cause: first.cause }), "false");
+  assert.equal(grade(second), "unknown");
 });
