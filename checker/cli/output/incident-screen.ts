@@ -18,7 +18,7 @@ const screenWidth = 79;
  * The lines that the findings and the notes may take of a screen of 50. The rest is for the
  * reproduction, the conclusion and the files. The HTML and JSON reports omit nothing.
  */
-const maxLines = { beforeTable: 22, withoutTable: 35, notes: 5 };
+const maxLines = { beforeTable: 21, withoutTable: 35, notes: 5 };
 
 /** Wraps text, in which a file's name may contain line breaks and color codes. */
 const wrap = (text: string, prefix = "", indent = "  "): readonly string[] =>

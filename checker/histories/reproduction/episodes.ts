@@ -180,7 +180,7 @@ class EpisodeSplitter {
       this.#previousPrecededRequest ||
       cursor.current.lines.at(-1)?.kind === "startedElectionForTransfer";
     // An excerpt need not name the leader, but members without one would not have been quiet.
-    const wasCalm = wasQuiet && this.#cursors.every(({ state }) => state.lead !== "0");
+    const wasCalm = wasQuiet && this.#cursors.every(({ state }) => state.lead === undefined);
     if (isTrigger && !hasBegun && (wasCalm || this.#membersAgreeOnLeader())) this.#finishEpisode();
     this.#previousPrecededRequest = precedesRequest;
   }

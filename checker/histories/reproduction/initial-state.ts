@@ -279,7 +279,7 @@ function inferFromLaterLines({ lines, stateBefore }: EpisodeMember): LoggedMembe
     if (line.kind === "changedLeader") lead ??= getStringLogField(line, "from");
     if (line.kind === "lostLeader") lead ??= getStringLogField(line, "lead");
   }
-  return omitBy({ term, vote, lead }, isUndefined) as LoggedMemberState;
+  return omitBy({ term, vote, lead }, isUndefined);
 }
 
 const followsNewTerm = ({ kind, fields }: EpisodeLine): boolean =>

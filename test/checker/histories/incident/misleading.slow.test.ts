@@ -6,8 +6,8 @@ import { reproduce } from "./causes.support.ts";
 import { findTrace, samples } from "./misleading.support.ts";
 
 test("the trace and the advice refer to the second fault", async () => {
-  const { model, reproductions, analyzed } = await reproduce(samples["second-fault"]!);
-  expect(reproductions.get(analyzed!)!.message).toMatch(
+  const { model } = await reproduce(samples["second-fault"]!);
+  expect((await findTrace(samples["second-fault"]!)).message).toMatch(
     /timestamps\. It assumes that kv1 and kv2 stop\.$/,
   );
   expect(model.improvement.conclusion).toMatch(/would not have helped: .* 2 of 3 members are down/);

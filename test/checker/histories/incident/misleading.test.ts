@@ -81,7 +81,7 @@ test("the screen omits routine warnings, and shortens every long list", async ()
     outages: repeat(report.outages).map((outage) => ({ ...outage, events: repeat(outage.events) })),
     warnings: repeat(report.warnings).map((warning) => ({ ...warning, routine: false })),
   });
-  expect(screen.split("\n").length).toBeLessThanOrEqual(22);
+  expect(screen.split("\n").length).toBeLessThanOrEqual(21);
   expect(screen).toMatch(/\* 2\. .*more outages.*Cause: .*more events.*more messages/s);
 });
 
