@@ -80,6 +80,7 @@ const sortByImportance = (results: readonly ScopedResult[]): ScopedResult[] =>
   sortBy(results, [
     ({ verdict }) => isInconclusiveVerdict(verdict),
     ({ verdict }) => verdict !== "violated",
+    ({ suspected }) => !suspected,
     ({ basis }) => !basis?.states,
     ({ property }) => -propertiesByImportance.indexOf(property),
   ]);

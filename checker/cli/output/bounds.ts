@@ -53,7 +53,7 @@ export function formatScopeBounds(
 }
 
 /** Returns the assumptions of a scope, keyed by their titles in the report. */
-export const listAssumptions = ({
+const listAssumptions = ({
   assumptions,
   unreached,
 }: CheckConfigurationSummary): LabeledFields["fields"] => ({

@@ -28,6 +28,7 @@ import { explainCulprit, explainVerdict } from "./headline.ts";
 import { formatRecoveryDistribution } from "./recovery-time.ts";
 import { describeEvidence, describeVerdict, listQualifications } from "./result-text.ts";
 import { colorVerdict, formatTerminalTable } from "./table.ts";
+import { listUnexpectedResults } from "../../check/expectations.ts";
 
 type FindTrace = (result: PropertyResult) => Trace | undefined;
 
@@ -175,13 +176,25 @@ function listBases(variants: readonly VariantSummary[]): string[] {
   );
 }
 
+/** Says how to accept the results of a row that a user may have foreseen. */
+function listAcceptances(row: SummaryRow, isAcceptable: (result: ScopedResult) => boolean) {
+  const options = listUnexpectedResults(row.results)
+    .filter(isAcceptable)
+    .map(({ property, verdict }) => `--expect ${property}=${verdict}`);
+  return options.length === 0 ? [] : [`to accept this, add ${uniq(options).join(" ")}`];
+}
+
 /** Lists the caveats of the rows. */
 function listNotes(rows: readonly SummaryRow[], culprit: ScopedResult | undefined) {
   return rows.flatMap((row) => {
     const { variant, scope, verdict } = row.evidence[0]!;
     const texts = selectShown(row).flatMap((result) => {
       const { reason, notes = [], check } = result;
+      if (row.topic === "everydayFaults" && result.verdict === "violated")
+        return listAcceptances(row, ({ verdict }) => verdict === "violated");
       if (result.verdict !== "unknown") return [...notes, ...(check?.notes ?? [])];
+      if (result.suspected) return listAcceptances(row, ({ suspected }) => suspected === true);
+      if (result === culprit) return notes;
       const isExplained = result.optional
         ? check?.kind !== "scenario"
         : reason === culprit?.reason || !result.basis?.states;

@@ -14,7 +14,7 @@ export const isLivelock = ({ reason }: PropertyResult): boolean =>
 /** Returns the sentences that follow PASS, FAIL or UNKNOWN. */
 export function explainVerdict({ variants, culprit }: CheckSummary): string {
   if (variants.length === 1)
-    return `${culprit ? explainCulprit(culprit) : explainPass(variants[0]!)}.`;
+    return `${culprit ? explainCulprit(culprit) : explainPass(variants[0]!)}.`.replace(/\?\.$/, "?");
   const first = variants.filter(({ name }) => name === culprit?.variant);
   const groups = groupToMap([...new Set([...first, ...variants])], (each) =>
     describeOutcome(each.culprit),
@@ -37,6 +37,7 @@ function describeOutcome(culprit: ScopedResult | undefined, count = 1): string {
     case "vacuous":
       return `never put${s} ${property} to the test`;
     case "unknown":
+      if (culprit.suspected) return `may violate ${property}`;
       return `leave${s} ${isSafetyResult(culprit) ? "safety" : property} undecided`;
     default:
       return `get${s} "${verdict}" for ${property}, but "${expected}" was expected`;

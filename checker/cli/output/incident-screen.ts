@@ -110,7 +110,7 @@ export function listSettledLines(report: IncidentReport): string[] {
   return [...formatReproduction(report), ...table];
 }
 
-const formatReproduction = ({ reproduction }: IncidentReport): string[] =>
+const formatReproduction = ({ reproduction }: IncidentReport): readonly string[] =>
   reproduction === null ? [] : wrap(reproduction);
 
 /** Formats the rest of the screen: the reproduction, the checks, the notes and the files. */

@@ -50,6 +50,16 @@ export function formatNextCommand(report: CheckReport, given: CheckArguments): s
 function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArguments): Suggestion {
   const { variant, scope, method, verdict, check } = culprit;
   const { modelOptions, maxSeconds = defaultMaxSeconds } = given;
+  const sampleMore = {
+    purpose: "To take ten times as many random steps",
+    changes: { effort: 10 * (modelOptions.effort ?? 1) },
+  };
+  if (culprit.suspected) return sampleMore;
+  if (culprit.searchedCampaigns !== undefined)
+    return {
+      purpose: "To accept this bound",
+      changes: { maxCampaigns: culprit.searchedCampaigns },
+    };
   const search = report.explorations.findLast(
     (run) => run.variant === variant && run.scope === scope && run.method === method,
   );
@@ -64,8 +74,10 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
     changes,
   });
   switch (search?.stopReason) {
-    case "time":
     case "interrupted":
+    case "time":
+      if (search.stopReason === "interrupted" && given.maxSeconds === undefined)
+        return { purpose: "To run it again", changes: {} };
       return raise({ maxSeconds: Math.max(defaultMaxSeconds, 10 * maxSeconds) });
     case "states":
       return raise(given.maxStates === undefined ? { maxStates: largeMaxStates } : {});
@@ -79,14 +91,13 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
   if (search?.boundHits?.["capacity"]) return raise({ capacity: 2 * check!.bounds.capacity });
   if (search?.boundHits?.["campaigns"])
     return raise({ maxCampaigns: 2 * (check!.bounds.maxCampaigns ?? 8) });
-  if (check?.kind === "sample")
-    return { purpose: "To take ten times as many random steps", changes: { effort: 10 } };
+  if (check?.kind === "sample") return sampleMore;
   if (check?.kind === "latency")
     return {
       purpose: "To see whether the cluster is stuck",
       changes: { property: "StableLeaderReachable", latency: undefined, ...withoutSampling },
     };
-  if (check?.kind === "anyNetwork" && verdict === "unknown")
+  if (check === undefined || (check.kind === "anyNetwork" && verdict === "unknown"))
     return {
       purpose: "To search a scenario instead",
       changes: {

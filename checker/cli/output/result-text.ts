@@ -20,6 +20,7 @@ import { summarizeRecoveryTime } from "./recovery-time.ts";
 export function describeVerdict(result: PropertyResult): string {
   const { property, verdict, basis, worst, atLeast, upperBound, recovery } = result;
   if (basis === undefined) return "not checked";
+  if (result.suspected) return "suspected";
   if (result.optional && verdict === "unknown" && basis.kind !== "exhaustive")
     return basis.kind === "sample" ? "none found" : "not proved";
   if (verdict === "estimated") return summarizeRecoveryTime(recovery!);
