@@ -97,12 +97,14 @@ function endsRead(before: Member, after: Member): boolean {
  * - One of them can win an election by its own log and applied membership. etcd uses a change only
  *   once it is applied, so a majority alone does not guarantee that.
  * - No leader has removed itself. The library relies on the server to stop such a leader.
+ * - Every server applies what is committed.
  */
 export function mustRecover(members: readonly Member[]): boolean {
   const running = members.filter(({ up }) => up);
   const all = members.map(({ node }) => node.id);
   const newest = maxBy(running, ({ node }) => node.commit)?.node;
   if (newest === undefined || running.some(({ node }) => isRemovedLeader(node))) return false;
+  if (running.some(({ node }) => node.isApplyPaused)) return false;
   const isMajority = (voters: readonly number[], of: readonly Member[]): boolean =>
     2 * of.filter(({ node }) => voters.includes(node.id)).length > voters.length;
   const canWin = (candidate: Member): boolean => {

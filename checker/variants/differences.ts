@@ -132,7 +132,8 @@ function toNodeInput(action: ClusterAction): InputWithoutTimeoutDraws | null {
     case "duplicate":
       return { kind: "deliver", message: action.message };
     case "propose":
-      return { kind: "propose" };
+    case "resumeApply":
+      return { kind: action.kind };
     case "change":
       return { kind: "propose", change: action.change };
     case "transfer":

@@ -103,6 +103,7 @@ function createResultSchema(members: number): object {
       pendingConfIndex: count,
       commit: count,
       applied: count,
+      isApplyPaused: { const: true },
       log: closedObjectSchema<RaftLog>({ base, runs }),
       progress: array(progress),
       reads,
@@ -110,6 +111,7 @@ function createResultSchema(members: number): object {
     },
     "timeoutOpen",
     "applied",
+    "isApplyPaused",
     "reads",
     "own",
   );

@@ -16,10 +16,10 @@ export type VariantNode<Own = VariantModuleState> = Unbranded<
 > & { readonly own: Own };
 
 /**
- * The input of a step: a tick, a message, a client request or a restart. `draws` holds independent
- * random election timeouts from `electionTick` to `2 * electionTick - 1`, and is the only source of
- * randomness that a module may use. The checker tries every possible value of each draw that the
- * module reads.
+ * The input of a step: a tick, a message, a client request, a restart, or the late application of
+ * entries. `draws` holds independent random election timeouts from `electionTick` to
+ * `2 * electionTick - 1`, and is the only source of randomness that a module may use. The checker
+ * tries every possible value of each draw that the module reads.
  */
 export type VariantStepInput = Unbranded<NodeInput> & { readonly draws: readonly number[] };
 

@@ -1,7 +1,7 @@
 /** The transitions that inject a fault, and those that repair one. budgets.ts limits their number. */
 
 import { noIndex } from "../raft/ids.ts";
-import { compactNode } from "../raft/membership.ts";
+import { compactNode, pauseApply } from "../raft/membership.ts";
 import { countImmediateRestartTicks } from "../raft/restart.ts";
 import type { ClusterAction } from "./actions.ts";
 import { edgeLabelFlags } from "./edge-labels.ts";
@@ -26,6 +26,7 @@ export function listFaults(member: Member, context: TransitionContext): ModelMem
   return [
     ...listPeerConnections(member),
     ...listCrashes(member, context),
+    ...listApplyPauses(member, context),
     ...listPartitions(member, context),
     ...listLinkFaults(member, context),
   ];
@@ -50,6 +51,16 @@ export function listCompactions(
   if (node === null) return [];
   const action = { kind: "compact", member: node.id } as const;
   return [createTransitionWithoutRaftStep(action, { ...member, node }, { spends: "compactions" })];
+}
+
+function listApplyPauses(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  if (!context.scenario.appliesLate) return [];
+  const { id, isApplyPaused } = member.node;
+  const input = { kind: "resumeApply" } as const;
+  if (isApplyPaused) return expandStep(member, input, { ...input, member: id }, {}, context);
+  const node = pauseApply(member.node);
+  const action = { kind: "pauseApply", member: id } as const;
+  return node === null ? [] : [createTransitionWithoutRaftStep(action, { ...member, node })];
 }
 
 function listCrashes(member: Member, context: TransitionContext): ModelMemberTransition[] {

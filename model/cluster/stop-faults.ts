@@ -4,7 +4,7 @@
  * with faults to the model of what follows.
  */
 
-import { clamp } from "es-toolkit";
+import { clamp, omit } from "es-toolkit";
 
 import { noIndex, maxIndex } from "../raft/ids.ts";
 import { zeroFaultBudgets, type FaultBudgets } from "./budgets.ts";
@@ -20,7 +20,7 @@ export const withoutFaults = (
   requests: Partial<FaultBudgets>,
 ): ModelSetup => ({
   variant,
-  scenario: { ...scenario, budgets: { ...zeroFaultBudgets, ...requests } },
+  scenario: { ...omit(scenario, ["appliesLate"]), budgets: { ...zeroFaultBudgets, ...requests } },
   searchConfig: overrideSearchConfig(defaultSearchConfig, { delay: "sync", capacity: 32 }),
 });
 

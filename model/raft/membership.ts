@@ -99,6 +99,10 @@ export function isConfChangeInEffect(
   return kind === (learners.includes(member) ? "addLearner" : "remove");
 }
 
+/** Returns the node with application paused, or null if it already is or has no applied index. */
+export const pauseApply = (node: NodeState): NodeState | null =>
+  node.applied === undefined || node.isApplyPaused ? null : copyNode(node, { isApplyPaused: true });
+
 /** Returns the node with all applied entries compacted, or null if its log contains none. */
 export function compactNode(node: NodeState): NodeState | null {
   const { log, commit, applied = commit } = node;

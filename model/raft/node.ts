@@ -73,6 +73,8 @@ export interface NodeState {
   readonly commit: LogIndex;
   /** The applied index. It is tracked only if the membership can change. */
   readonly applied?: LogIndex;
+  /** Whether the server leaves committed entries unapplied for now, even after a restart. */
+  readonly isApplyPaused?: true;
   readonly log: RaftLog;
   /**
    * The progress of every member, including the leader itself, sorted by ID. It is empty unless

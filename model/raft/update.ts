@@ -16,7 +16,7 @@ export const copyWith = <T extends object>(value: T, changes?: NoInfer<Partial<T
   Object.assign({}, value, changes);
 
 export function copyNode(node: NodeState, changes?: Partial<NodeState>): Writable<NodeState> {
-  const copy: Copy<NodeState, "applied" | "reads" | "own" | "maxTimeout"> = {
+  const copy: Copy<NodeState, "applied" | "isApplyPaused" | "reads" | "own" | "maxTimeout"> = {
     id: node.id,
     term: node.term,
     vote: node.vote,
@@ -35,6 +35,7 @@ export function copyNode(node: NodeState, changes?: Partial<NodeState>): Writabl
   };
   if (node.own !== undefined) copy.own = node.own;
   if (node.applied !== undefined) copy.applied = node.applied;
+  if (node.isApplyPaused) copy.isApplyPaused = true;
   if (node.reads !== undefined) copy.reads = node.reads;
   if (node.maxTimeout !== undefined) copy.maxTimeout = node.maxTimeout;
   return changes === undefined ? copy : Object.assign(copy, changes);

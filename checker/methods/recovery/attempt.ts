@@ -41,6 +41,12 @@ export class RecoveryAttempt {
     public down: readonly NodeId[] = [],
   ) {}
 
+  resumeApplying(): this {
+    for (const { id } of this.listRunning())
+      this.#apply({ kind: "resumeApply", member: id, draw: 0 });
+    return this;
+  }
+
   /** Most often crashes as many members as the premise allows, and otherwise none. */
   crashMinority(): this {
     const { dice } = this;

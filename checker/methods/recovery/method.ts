@@ -66,7 +66,8 @@ async function searchTraps(
   const electionTick = Math.min(...scope.electionTicks);
   const electionTicks = scope.electionTicks.flatMap((ticks) => [ticks, electionTick]);
   const steps = { ...variantSteps, checked: variantSteps.lean };
-  const request = { ...scope, electionTicks, setup, steps, properties: [], maxSteps: Infinity };
+  const maxSteps = batches * stepsPerBatch * scope.effort;
+  const request = { ...scope, electionTicks, setup, steps, properties: [], maxSteps };
   const sample = new RandomSearch(request, budget);
   const takeRarest = createRarityFilter();
 
@@ -75,7 +76,7 @@ async function searchTraps(
     while (sample.steps < batch * stepsPerBatch * scope.effort && stopReason === null) {
       const { runner, states } = sample.sampleExecution();
       const attempts = states.map((state) =>
-        new RecoveryAttempt(runner, dice, state).crashMinority(),
+        new RecoveryAttempt(runner, dice, state).resumeApplying().crashMinority(),
       );
       for (const attempt of takeRarest(attempts)) {
         attempt.collideTimeouts();

@@ -46,7 +46,10 @@ const invariants = Object.entries<(node: NodeState, nemesis: Nemesis) => boolean
 });
 
 /** Names the auxiliary invariants that the current state of an execution breaks. */
-export const listBrokenInvariants = (nemesis: Nemesis): string[] =>
-  invariants
-    .filter(([, holds]) => !nemesis.execution.nodes.every((node) => holds(node, nemesis)))
+export function listBrokenInvariants(nemesis: Nemesis): string[] {
+  // The membership of a follower that applies late may be of any age, since it does not campaign.
+  const nodes = nemesis.execution.nodes.filter((n) => !n.isApplyPaused || n.role !== "follower");
+  return invariants
+    .filter(([, holds]) => !nodes.every((node) => holds(node, nemesis)))
     .map(([name]) => name);
+}

@@ -52,10 +52,10 @@ const stepsAfterHarm = 10_000;
 const maxStarts = 300;
 
 /**
- * No execution fills etcd's usual window of appends, so this last part of the search starts afresh
- * with a small one. If the two are mixed, its states crowd out those that lead to other bugs.
+ * This last part of the search starts afresh with a cluster under load: its window of appends fills,
+ * and it applies entries late. If the parts are mixed, its states crowd out those of other bugs.
  */
-const smallWindowShare = 0.15;
+const loadShare = 0.15;
 
 /** The steps between two executions that are repeated with the checks of a module's contract. */
 const stepsBetweenContractChecks = 30_000;
@@ -73,7 +73,7 @@ export class RandomSearch {
   /** The states that break an auxiliary invariant. */
   readonly #precarious: SavedStates;
   #runners: ScheduleRunner[] = [];
-  #hasSmallWindow = false;
+  #isUnderLoad = false;
   /** The invariants that end an execution. All runners share this list. */
   readonly #undecided: ClusterInvariant[];
   readonly #failures: Failure[] = [];
@@ -104,17 +104,11 @@ export class RandomSearch {
    * @throws VariantModuleContractError if a module breaks its contract, and no invariant is violated.
    */
   async run(): Promise<SearchStopReason | null> {
-    const { sizes, maxSteps } = this.request;
-    const firstSmallWindowStep = sizes === undefined ? Infinity : (1 - smallWindowShare) * maxSteps;
     let stopReason: SearchStopReason | null = null;
     while (this.steps < this.#maxSteps && this.#undecided.length > 0) {
       stopReason = await this.budget.poll(this.steps);
       if (stopReason !== null) break;
-      if (!this.#hasSmallWindow && this.steps > firstSmallWindowStep) {
-        this.#hasSmallWindow = true;
-        this.#runners = [];
-        this.#saved = new SavedStates(this.#dice);
-      }
+      this.#addLoadIfDue();
       try {
         const { runner, execution } = this.#runExecution();
         this.#collect({ runner, execution, down: [] });
@@ -132,6 +126,7 @@ export class RandomSearch {
 
   /** Returns the states after each move of one more execution, which may resume a saved state. */
   sampleExecution(): RandomExecution {
+    this.#addLoadIfDue();
     const dice = this.#dice;
     const resumes = this.#saved.size > 0 && dice.happens(sometimes);
     const nemesis = this.#begin(resumes ? this.#saved : null);
@@ -140,6 +135,14 @@ export class RandomSearch {
       ...nemesis.takeMoves(resumes ? dice.roll(4) : drawLength(dice)),
     ];
     return { runner: nemesis.runner, states };
+  }
+
+  #addLoadIfDue(): void {
+    const { sizes, maxSteps } = this.request;
+    if (this.#isUnderLoad || !sizes || this.steps <= (1 - loadShare) * maxSteps) return;
+    this.#isUnderLoad = true;
+    this.#runners = [];
+    this.#saved = new SavedStates(this.#dice);
   }
 
   /** Begins an execution in one of the saved states, or else in an initial state. */
@@ -181,7 +184,7 @@ export class RandomSearch {
 
   #pickRunner(): ScheduleRunner {
     if (this.#runners.length === maxStarts) return this.#dice.pick(this.#runners);
-    const start = drawStart(this.request, this.#dice, this.#hasSmallWindow);
+    const start = drawStart(this.request, this.#dice, this.#isUnderLoad);
     this.#runners.push(new ScheduleRunner(start, this.#step, this.#undecided));
     return this.#runners.at(-1)!;
   }

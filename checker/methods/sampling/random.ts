@@ -36,20 +36,22 @@ const moveWeights = {
   transfer: [0, 0, 0, 2],
   compact: [0, 0, 1, 3],
   change: [1, 3, 5],
+  pauseApply: [1, 3],
 };
 type Move = keyof typeof moveWeights;
 
 /** The moves that rarely begin at a leader. All others usually do. */
-const followerMoves: readonly Move[] = ["tick", "restart"];
+const followerMoves: readonly Move[] = ["tick", "restart", "pauseApply"];
 
 /** Draws the moves of an execution, and its probabilities in percent. */
-function drawProfile({ budgets }: Scenario, dice: Dice) {
+function drawProfile({ budgets, appliesLate }: Scenario, dice: Dice) {
   const { reads = 0, transfers = 0, compactions = 0, reconfigurations = 0 } = budgets;
   const allowed = {
     read: reads,
     transfer: transfers,
     compact: compactions,
     change: reconfigurations,
+    pauseApply: appliesLate ? reconfigurations : 0,
   };
   const moves: Move[] = [];
   for (const [move, weights] of Object.entries(moveWeights)) {
@@ -391,6 +393,10 @@ export class Nemesis {
         const most = kind === "tick" ? rules.electionTick : dice.happens(rarely) ? 6 : 1;
         for (let left = 1 + dice.roll(most); left > 0; left -= 1) this.act(kind, member);
         return;
+      }
+      case "pauseApply": {
+        const { isApplyPaused } = this.#node(member);
+        return this.#apply({ kind: isApplyPaused ? "resumeApply" : kind, member, draw });
       }
       case "read":
       case "compact":

@@ -23,7 +23,12 @@ import {
   type InputWithoutTimeoutDraws,
   type RaftStepResult,
 } from "../../../model/raft/inputs.ts";
-import { compactNode, votersOf } from "../../../model/raft/membership.ts";
+import {
+  compactNode,
+  listUnappliedConfChanges,
+  pauseApply,
+  votersOf,
+} from "../../../model/raft/membership.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { ConfChange, NodeState, RaftLog } from "../../../model/raft/node.ts";
 import { countImmediateRestartTicks } from "../../../model/raft/restart.ts";
@@ -45,6 +50,7 @@ export type ScheduleAction = {
   readonly draw: number;
 } & (
   | { readonly kind: "tick" | "timeout" | "restart" | "propose" | "read" | "compact" }
+  | { readonly kind: "pauseApply" | "resumeApply" }
   | { readonly kind: "transfer"; readonly to: NodeId }
   | { readonly kind: "change"; readonly change: ConfChange }
   | { readonly kind: "reportSnapshot"; readonly to: NodeId; readonly hasFailed: boolean }
@@ -213,8 +219,8 @@ export class ScheduleRunner {
     const i = action.member - 1;
     const before = nodes[i]!;
     const length = execution.length + 1;
-    if (action.kind === "compact") {
-      const node = compactNode(before);
+    if (action.kind === "compact" || action.kind === "pauseApply") {
+      const node = action.kind === "compact" ? compactNode(before) : pauseApply(before);
       const history = { action, sent: [], previous };
       return node && new Execution(nodes.with(i, node), execution.reads, history, length);
     }
@@ -233,6 +239,8 @@ export class ScheduleRunner {
       [violated] = listViolatedInvariants(this.properties, node, input, result, nodes);
       if (reads?.clients.stale) violated ??= this.properties.find(({ kind }) => kind === "reads");
       if (result.panic !== null && violated === undefined) return null;
+      // A member that has declined to campaign before it applies its log would do so again.
+      if (node.isApplyPaused && result.node.electionElapsed === 0) stepsLeft = 0;
       node = result.node;
       stepsLeft -= 1;
     } while (stepsLeft > 0 && !violated && result.sent.length === 0 && node.role === before.role);
@@ -298,6 +306,10 @@ function answersReadsAlone(node: NodeState, rules: RaftRules): boolean {
   return node.role === "leader" && voters.length === 1 && voters[0] !== node.id;
 }
 
+/** Likewise, up to etcd 3.4 a transfer can elect a member by an outdated membership (etcd#12134). */
+const campaignsUnchecked = (node: NodeState, { timeoutNow }: RaftRules): boolean =>
+  timeoutNow !== "asTimeout" && listUnappliedConfChanges(node).length > 0;
+
 /** Returns the input of an action's Raft steps, or null if the exact model does not enable it. */
 function createInput(
   action: ScheduleAction,
@@ -314,7 +326,10 @@ function createInput(
     case "deliver":
       // etcd panics if a follower forwards a request for a transfer that was already forwarded.
       if (action.message.type === "MsgTransferLeader" && node.role === "follower") return null;
+      if (action.message.type === "MsgTimeoutNow" && campaignsUnchecked(node, rules)) return null;
       return { kind: "deliver", message: action.message };
+    case "resumeApply":
+      return node.isApplyPaused ? { kind: "resumeApply" } : null;
     case "propose":
       return isModule || node.lead !== noNode ? { kind: "propose" } : null;
     case "restart":

@@ -44,11 +44,15 @@ export const listNotableTerms = ({ variant }: ModelSetup): number[] => [
 export const hasSafeReads = ({ readOnly, earlyRead, repeatedRead }: VersionRules): boolean =>
   readOnly !== "leaseBased" && earlyRead !== "answered" && repeatedRead !== "sameId";
 
-/** Draws a start. A budget of 1 in its scenario allows any number of requests of that kind. */
+/**
+ * Draws a start. A budget of 1 in its scenario allows any number of requests of that kind.
+ *
+ * @param isUnderLoad - Whether the window of appends is small, and servers may apply entries late.
+ */
 export function drawStart(
   options: SamplingOptions,
   dice: Dice,
-  hasSmallWindow = false,
+  isUnderLoad = false,
 ): ScheduleStart {
   const { setup, electionTicks, sizes } = options;
   // Start just below notable numbers too, so that the execution crosses them.
@@ -63,7 +67,7 @@ export function drawStart(
   if (sizes !== undefined) {
     const reads = Number(hasSafeReads(setup.variant.rules));
     const budgets = { ...scenario.budgets, reads, transfers: 1, compactions: 1 };
-    if (hasSmallWindow) scenario = { ...scenario, maxInflight: 1 + dice.roll(2) };
+    if (isUnderLoad) scenario = { ...scenario, maxInflight: 1 + dice.roll(2), appliesLate: true };
     scenario = drawCluster({ ...scenario, budgets, members: dice.pick(sizes) }, drawNumber(), dice);
   }
   return { setup: { ...setup, scenario }, draw: dice.roll(2 ** 30) };

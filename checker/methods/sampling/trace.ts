@@ -1,6 +1,6 @@
 /** Repeats a schedule in the exact cluster model, and records it as a trace. */
 
-import { pickBy, sumBy } from "es-toolkit";
+import { omit, pickBy, sumBy } from "es-toolkit";
 
 import type { ClusterActionKind } from "../../../model/cluster/actions.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
@@ -110,8 +110,8 @@ function listModelSteps(
     const isRetry = action.kind === "read" && execution.reads?.loops[member - 1]?.waiting.length;
     execution = runner.run([action], execution);
     if (action.kind === "restart") steps.push({ kind: "crash", member });
-    if (action.kind === "compact") steps.push({ kind: "compact", member });
     const kind = action.kind === "timeout" ? "tick" : action.kind;
+    if (kind === "compact" || kind === "pauseApply") steps.push({ kind, member });
     for (const call of calls.splice(0))
       steps.push({ kind: isRetry ? "retryRead" : kind, member, call });
   }
@@ -138,8 +138,9 @@ function allowFaults(
   return {
     variant,
     scenario: {
-      ...scenario,
+      ...omit(scenario, ["appliesLate"]),
       budgets: { ...zeroFaultBudgets, ...pickBy(needed, Boolean) },
+      ...(count("pauseApply") > 0 && { appliesLate: true }),
       ...(steps.some(outlivesCrash) && { messagesOutliveCrashes: true }),
     },
     searchConfig: overrideSearchConfig(searchConfig, {

@@ -48,7 +48,7 @@ func (s *probeServer) checkHandlers() {
 	probeForbid(address(r.tick) == address(wrongTick), "ticks go to the handler of another role")
 }
 
-// checkMembership compares what the library believes about each member with the committed log.
+// checkMembership compares what the library believes about each member with the applied log.
 func (s *probeServer) checkMembership(node probeNode) {
 	r, standings := s.raw.raft, node.listStandings(s.rules.Members)
 	for id := uint64(1); id <= s.rules.Members; id++ {

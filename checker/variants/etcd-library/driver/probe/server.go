@@ -60,6 +60,7 @@ type probeServer struct {
 	rules            probeRules
 	isQuiet          bool
 	tracksMembership bool
+	isApplyPaused    bool
 	applied          uint64
 	draws            []int
 	result           probeResult
@@ -96,7 +97,7 @@ func (s *probeServer) run(node *probeNode, input probeInput) (result probeResult
 	if err := s.handle(input); err != nil && err != ErrStepPeerNotFound {
 		s.result.Error = new(err.Error())
 	}
-	for s.raw.HasReady() {
+	for s.hasReady() {
 		ready := s.raw.Ready()
 		s.checkSync(ready)
 		s.store(ready.Snapshot, ready.HardState, ready.Entries)
@@ -119,6 +120,14 @@ func (s *probeServer) run(node *probeNode, input probeInput) (result probeResult
 	return
 }
 
+// hasReady holds back committed entries as the library does when too many are being applied.
+func (s *probeServer) hasReady() bool {
+	if s.isApplyPaused {
+		s.raw.raft.raftLog.applyingEntsPaused = true
+	}
+	return s.raw.HasReady()
+}
+
 func (s *probeServer) handle(input probeInput) error {
 	switch m := input.Message; {
 	case input.Kind == "tick":
@@ -131,6 +140,8 @@ func (s *probeServer) handle(input probeInput) error {
 		s.raw.TransferLeader(input.To)
 	case input.Kind == "readIndex":
 		s.raw.ReadIndex([]byte(input.Context))
+	case input.Kind == "resumeApply":
+		s.isApplyPaused, s.raw.raft.raftLog.applyingEntsPaused = false, false
 	case input.Kind == "restart":
 		s.start(s.raw.raft.id, s.snapshot.GetMetadata().GetIndex())
 		for range input.Advance {

@@ -30,6 +30,7 @@ type probeNode struct {
 	PendingConfIndex uint64                     `json:"pendingConfIndex"`
 	Commit           uint64                     `json:"commit"`
 	Applied          *uint64                    `json:"applied,omitempty"`
+	IsApplyPaused    bool                       `json:"isApplyPaused,omitempty"`
 	Log              probeLog                   `json:"log"`
 	Progress         []probeProgress            `json:"progress"`
 	Reads            *probeReads                `json:"reads,omitempty"`
@@ -108,7 +109,7 @@ func (s *probeServer) save() probeNode {
 		Votes: []probeVote{}, Progress: []probeProgress{}, Reads: probeSaveReads(r), Own: make(map[string]json.RawMessage, len(probeAddedFields)),
 	}
 	if s.tracksMembership {
-		node.Applied = new(r.raftLog.applied)
+		node.Applied, node.IsApplyPaused = new(r.raftLog.applied), s.isApplyPaused
 	}
 	for _, from := range slices.Sorted(maps.Keys(r.trk.Votes)) {
 		node.Votes = append(node.Votes, probeVote{from, r.trk.Votes[from]})
@@ -177,7 +178,14 @@ const (
 
 var probeStandingNames = []string{"absent", "a voter", "a learner"}
 
-// listStandings returns the standing of each ID after the committed membership changes.
+func (node probeNode) lastApplied() uint64 {
+	if node.IsApplyPaused {
+		return *node.Applied
+	}
+	return node.Commit
+}
+
+// listStandings returns the standing of each ID after the applied membership changes.
 func (node probeNode) listStandings(members uint64) []int {
 	membership := node.Log.Base.Membership
 	standings := make([]int, members+1)
@@ -189,7 +197,7 @@ func (node probeNode) listStandings(members uint64) []int {
 		}
 	}
 	for _, run := range node.Log.Runs {
-		if run.Change != nil && run.Last <= node.Commit {
+		if run.Change != nil && run.Last <= node.lastApplied() {
 			standings[run.Change.Member] = slices.Index([]string{"remove", "addVoter", "addLearner"}, run.Change.Kind)
 		}
 	}
@@ -215,10 +223,10 @@ func (s *probeServer) restore(node probeNode) {
 	}
 
 	r := new(*s.raw.raft)
-	s.raw, s.applied = new(*s.raw), node.Commit
+	s.raw, s.applied, s.isApplyPaused = new(*s.raw), node.lastApplied(), node.IsApplyPaused
 	r.id, r.Term, r.Vote, r.logger, r.readOnly = node.ID, node.Term, node.Vote, s, newReadOnly(r.readOnly.option)
 	r.raftLog = newLog(s, s)
-	r.raftLog.committed, r.raftLog.applying, r.raftLog.applied = node.Commit, node.Commit, node.Commit
+	r.raftLog.committed, r.raftLog.applying, r.raftLog.applied = node.Commit, s.applied, s.applied
 	r.state, r.lead, r.leadTransferee = StateType(slices.Index(probeRoles, node.Role)), node.Lead, node.LeadTransferee
 	r.electionElapsed, r.heartbeatElapsed, r.randomizedElectionTimeout = node.ElectionElapsed, node.HeartbeatElapsed, node.Timeout
 	r.pendingConfIndex = node.PendingConfIndex
