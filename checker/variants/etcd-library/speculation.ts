@@ -10,6 +10,7 @@
 import { messageKey, nodeStateKey } from "../../../model/cluster/member.ts";
 import { createNumbering, memoizeByObject } from "../../../model/memoize.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
+import { isPromotable } from "../../../model/raft/membership.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import type { ConcreteTimeoutStepFunction, Speculation, StepFunctionCall } from "../step-call.ts";
 
@@ -91,11 +92,12 @@ function createKey({ node, input, rules }: StepArguments): string {
 }
 
 /** Tells apart the steps that are likely to take different paths through the library. */
-function classify({ node, input, result }: StepFunctionCall): string {
+function classify({ node, input, rules, result }: StepFunctionCall): string {
   const cause =
     input.kind === "deliver"
       ? [input.message.type, input.message.reject, Math.sign(input.message.term - node.term)]
       : [input.kind, "change" in input];
   const effect = [result.node.role, result.node.commit > node.commit, result.sent[0]?.type];
-  return [cause, node.role, effect, Object.values(node.own ?? {}).map(Boolean)].join();
+  const situation = [node.role, isPromotable(node, rules), result.events.at(-1)?.kind];
+  return [cause, situation, effect, Object.values(node.own ?? {}).map(Boolean)].join();
 }
