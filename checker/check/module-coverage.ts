@@ -51,7 +51,9 @@ export function findUncheckedCode(
   const { variant } = questions[0]!.setup;
   const [unreached, unsearched] = [listUnreached(variant, all), listUnreached(variant, complete)];
   const library = findLibrary(variant);
-  const unmodeled = listModuleStatements(variant)!.filter(({ feature }) => feature !== undefined);
+  const unmodeled = listModuleStatements(variant)!.filter(
+    ({ uncovered }) => uncovered !== undefined,
+  );
   const missed = describeMissedCode([...unmodeled, ...unreached]);
   // A module exists to change a step, whereas a patch may be a refactoring.
   const isRefactoring = library !== null && missed === null;
@@ -78,11 +80,11 @@ export function findUncheckedCode(
 
 /** Says why no verdict is about these statements, or returns null if there are none. */
 function describeMissedCode(statements: readonly ModuleStatement[]): string | null {
-  const groups = groupBy(statements, ({ feature, isRemoved }) => feature ?? String(isRemoved));
+  const groups = groupBy(statements, ({ uncovered, isRemoved }) => uncovered ?? String(isRemoved));
   const reasons = Object.values(groups).map((group) => {
-    const [{ feature, isRemoved }, locations] = [group[0]!, formatLocations(group)];
-    if (feature !== undefined)
-      return `the change at ${locations} belongs to ${feature}, which the model lacks`;
+    const [{ uncovered, isRemoved }, locations] = [group[0]!, formatLocations(group)];
+    if (uncovered !== undefined)
+      return `the change at ${locations} touches ${uncovered}, which the checker does not cover`;
     if (isRemoved) return `the removed code at ${locations} never ran in the release`;
     return (
       `a statement, branch or operand at ${locations} never ran; ` +

@@ -18,8 +18,8 @@ export interface ModuleStatement {
   readonly bit: bigint;
   /** Marks a statement of etcd's library that a patch removes. It has to run in the release. */
   readonly isRemoved?: true;
-  /** The part of etcd's library to which the statement belongs, if the model lacks that part. */
-  readonly feature?: string;
+  /** A field or other state of etcd's library that the statement touches, but no search varies. */
+  readonly uncovered?: string;
 }
 
 /** The function that instrumented code calls with the bit of each statement. It returns nothing. */

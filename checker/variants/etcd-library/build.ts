@@ -107,12 +107,12 @@ export function buildEtcdLibrary(directory?: string): BuiltLibrary {
   const { added, removed } = omitIgnoredSites(inspection, patched);
   const exempt =
     inspection.added.length + inspection.removed.length - added.length - removed.length;
-  const toStatement = ({ line, feature, probe }: Site, file: string, i: number) => ({
+  const toStatement = ({ line, uncovered, probe }: Site, file: string, i: number) => ({
     file,
     line,
     probe,
     bit: 1n << BigInt(i),
-    ...(feature !== undefined && { feature }),
+    ...(uncovered !== undefined && { uncovered }),
   });
   const hash = hashSources(patched);
   return {

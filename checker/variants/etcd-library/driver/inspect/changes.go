@@ -4,79 +4,58 @@
 package main
 
 import (
+	"cmp"
 	"go/ast"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 )
-
-// missingFeatures recognizes what the model lacks by the library's names. Such code may run, but
-// never in the states for which it exists.
-var missingFeatures = []struct {
-	name    string
-	pattern *regexp.Regexp
-}{
-	{"asynchronous storage", regexp.MustCompile(`(?i)async|AfterAppend|OnAdvance|Storage(Append|Apply)|InProgress|stable(Snap)?To|truncateAndAppend`)},
-	{"joint consensus", regexp.MustCompile(`(?i)joint|outgoing|AutoLeave|LearnersNext|Voters\[`)},
-	{"delayed application", regexp.MustCompile(`(?i)applied|applying`)},
-	{"limits in bytes", regexp.MustCompile(`(?i)uncommitted\w*Size|max\w*Bytes|limitSize`)},
-}
-
-var (
-	// A string names nothing, and a struct literal sets the fields of every feature.
-	literal = regexp.MustCompile(`"(\\.|[^"\\])*"|\{\w+: .*\}`)
-	call    = regexp.MustCompile(`(\w+)\(`)
-)
-
-func findFeature(code ...string) string {
-	names := literal.ReplaceAllString(strings.Join(code, "\n"), "")
-	for _, feature := range missingFeatures {
-		if feature.pattern.MatchString(names) {
-			return feature.name
-		}
-	}
-	return ""
-}
 
 // listChanges compares the libraries function by function, so a function may move to another file.
 func listChanges(released, patched []site) (added, removed []site) {
 	functions := map[string][2][]site{}
 	for side, sites := range [][]site{released, patched} {
 		for _, s := range slices.DeleteFunc(sites, func(s site) bool { return s.isIncidental }) {
-			s.Feature = findFeature(append([]string{s.function, s.code, s.parameterTypes}, s.conditions...)...)
 			versions := functions[s.function]
 			versions[side] = append(versions[side], s)
 			functions[s.function] = versions
 		}
 	}
 	added, removed = []site{}, []site{}
-	guards := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(functions)) {
 		before, after := diff(functions[name][0], functions[name][1])
-		// A new operand may be a mere precaution, and the capacity of a slice is invisible to Raft.
-		added = append(added, slices.DeleteFunc(after, func(s site) bool { return !isStatement(s.node) })...)
-		removed = append(removed, slices.DeleteFunc(before, dependsOnCapacity)...)
-		for _, s := range functions[name][0] {
-			if _, isIf := s.node.(*ast.IfStmt); isIf && len(s.conditions) == 0 && findFeature(s.code) != "" {
-				guards[name[strings.LastIndexAny(name, "./")+1:]] = findFeature(s.code)
-			}
-		}
+		added = append(added, slices.DeleteFunc(after, isPrecaution)...)
+		removed = append(removed, slices.DeleteFunc(before, isInvisible)...)
 	}
-	// A patch that stops calling a function also removes the checks that this function makes.
+	addedCode, removedCode := joinCode(added), joinCode(removed)
+	for i, s := range added {
+		added[i].Uncovered = findUncovered(s, removedCode)
+	}
 	for i, s := range removed {
-		for _, match := range call.FindAllStringSubmatch(s.code, -1) {
-			isKept := slices.ContainsFunc(added, func(other site) bool { return strings.Contains(other.code, match[0]) })
-			if removed[i].Feature == "" && !isKept {
-				removed[i].Feature = guards[match[1]]
-			}
-		}
+		removed[i].Uncovered = cmp.Or(findUncovered(s, addedCode), findDropped(s, addedCode))
 	}
-	return added, removed
+	// A value outside the functions has no probe, so it matters only by what it touches.
+	isCoveredValue := func(s site) bool { return s.function == "" && s.Uncovered == "" }
+	return slices.DeleteFunc(added, isCoveredValue), slices.DeleteFunc(removed, isCoveredValue)
 }
 
-func dependsOnCapacity(s site) bool {
-	return len(s.conditions) > 0 && strings.Contains(s.conditions[len(s.conditions)-1], "cap(")
+func joinCode(sites []site) (code string) {
+	for _, s := range sites {
+		code += s.code + "\n"
+	}
+	return code
+}
+
+// isPrecaution tests for a new operand or a new check of the options, which need not take effect.
+func isPrecaution(s site) bool {
+	_, isOperand := s.node.(ast.Expr)
+	_, isAssignment := s.node.(*ast.AssignStmt)
+	return isOperand || s.function == "./Config.validate" && !isAssignment
+}
+
+// isInvisible tests whether removed code only named a constant, or depended on the capacity of a slice.
+func isInvisible(s site) bool {
+	return strings.HasPrefix(s.code, "const ") || len(s.conditions) > 0 && strings.Contains(s.conditions[len(s.conditions)-1], "cap(")
 }
 
 // diff returns the sites that are not in a longest common subsequence.

@@ -30,14 +30,18 @@ type report struct {
 }
 
 // incidentalFile matches the files that are no part of the protocol.
-var incidentalFile = regexp.MustCompile(`^(logger|status|state_trace\w*)\.go$|(\.pb|_string)\.go$`)
+var incidentalFile = regexp.MustCompile(`^(logger|state_trace\w*)\.go$|(\.pb|_string)\.go$`)
 
 var positions = token.NewFileSet()
 
 func main() {
 	var input struct{ Released, Patched sources }
 	exitOnError(json.NewDecoder(os.Stdin).Decode(&input))
-	released, patched := parse(input.Released), parse(input.Patched)
+	released := parse(input.Released)
+	for object, owner := range owners {
+		releasedNames[owner+"."+object.Name()] = owner != ""
+	}
+	patched := parse(input.Patched)
 	options, err := checkLimits(released, patched)
 	exitOnError(err)
 	before, after := instrument(released, input.Released), instrument(patched, input.Patched)
@@ -47,13 +51,12 @@ func main() {
 
 func parse(library sources) (files []*ast.File) {
 	for _, path := range slices.Sorted(maps.Keys(library)) {
-		if !incidentalFile.MatchString(path) {
-			file, err := parser.ParseFile(positions, path, library[path], parser.SkipObjectResolution)
-			exitOnError(err)
-			files = append(files, file)
-		}
+		file, err := parser.ParseFile(positions, path, library[path], parser.SkipObjectResolution)
+		exitOnError(err)
+		files = append(files, file)
 	}
-	return files
+	resolve(files)
+	return slices.DeleteFunc(files, func(file *ast.File) bool { return incidentalFile.MatchString(positions.Position(file.Pos()).Filename) })
 }
 
 // formatCode returns the code of a node, without its comments and its original layout.

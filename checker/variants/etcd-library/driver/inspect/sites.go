@@ -6,22 +6,23 @@ import (
 	"fmt"
 	"go/ast"
 	"go/token"
+	"go/types"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// A site is a statement, the start of a branch, or an operand of && or ||. An operand has run once
-// it has decided its condition.
+// A site is a statement, the start of a branch, an operand of && or ||, or a package-level value.
+// An operand has run once it has decided its condition.
 type site struct {
 	File string `json:"file"`
 	Line int    `json:"line"`
 	// OuterLines are the first lines of the function and the statements that contain the site.
 	OuterLines []int `json:"outerLines"`
 	Probe      int   `json:"probe"`
-	// Feature names the part of the library to which the site belongs, if the model lacks that.
-	Feature string `json:"feature,omitempty"`
+	// Uncovered names something that the site touches, but the driver does not cover.
+	Uncovered string `json:"uncovered,omitempty"`
 	// Successor is the site of the patched library that takes the place of a removed one.
 	Successor *site `json:"successor,omitempty"`
 	node      ast.Node
@@ -29,18 +30,18 @@ type site struct {
 	// code omits the bodies of branches. conditions has the code of those around the site.
 	code       string
 	conditions []string
-	// parameterTypes are the types of those parameters of the function that the code uses.
-	parameterTypes string
+	// outer has the signature and the statements around the site. declaration is its function, if any.
+	outer       []ast.Node
+	declaration types.Object
 	// isIncidental marks code that is no part of the protocol.
 	isIncidental bool
 }
 
 var (
-	incidentalFunction = regexp.MustCompile(`\b(String|MarshalJSON|[dD]escribe\w*|Config\.validate)$`)
+	incidentalFunction = regexp.MustCompile(`\b(String|MarshalJSON|[dD]escribe\w*)$`)
 	// A panic that runs is a counterexample, so an assertion is not expected to run.
 	incidentalCall = regexp.MustCompile(`^(defer )?(panic\(|trace[A-Z]|(\w+\.)*(logger|l|getLogger\(\))\.(Debug|Info|Warning|Error|Fatal|Panic)f?\()`)
-	word           = regexp.MustCompile(`\w+`)
-	nestedLine     = regexp.MustCompile(`\n(\t|case |default:).*`)
+	nestedLine     = regexp.MustCompile(`\n(\t|case |default:|\} else ).*`)
 )
 
 // instrument inserts the probes into the texts, and returns their sites. Every line keeps its number.
@@ -52,9 +53,12 @@ func instrument(files []*ast.File, texts sources) (sites []site) {
 	for _, file := range files {
 		insertions := []insertion{{file.Name.End(), `; import quorateRan "go.etcd.io/raft/v3/quorate_ran"`}, {file.End(), "; var _ = quorateRan.At"}}
 		ast.PreorderStack(file, nil, func(node ast.Node, stack []ast.Node) bool {
-			if len(stack) < 2 {
-				_, isFunction := node.(*ast.FuncDecl)
-				return isFunction || node == file
+			if _, ok := node.(*ast.ValueSpec); ok && len(stack) == 2 {
+				at := positions.Position(node.Pos())
+				sites = append(sites, site{File: at.Filename, Line: at.Line, OuterLines: []int{}, Probe: len(sites), node: node, code: formatCode(node)})
+				return false
+			} else if len(stack) < 2 {
+				return true
 			}
 			parent, probe := stack[len(stack)-1], fmt.Sprintf("quorateRan.At(%d);", len(sites))
 			if start, _ := openBranch(node); start.IsValid() {
@@ -86,26 +90,21 @@ func instrument(files []*ast.File, texts sources) (sites []site) {
 // describeSite takes the ancestors of the node, of which the first two are its file and its function.
 func describeSite(node ast.Node, stack []ast.Node, probe int) site {
 	position, function := positions.Position(node.Pos()), stack[1].(*ast.FuncDecl)
-	s := site{File: position.Filename, Line: position.Line, function: function.Name.Name, Probe: probe, node: node}
+	s := site{File: position.Filename, Line: position.Line, function: function.Name.Name, Probe: probe, node: node, declaration: resolved.Defs[function.Name]}
 	if function.Recv != nil {
 		s.function = strings.TrimPrefix(formatCode(function.Recv.List[0].Type), "*") + "." + s.function
 	}
 	s.function = path.Dir(s.File) + "/" + s.function
 	s.isIncidental = incidentalFunction.MatchString(s.function) || isIncidental(node)
+	s.outer = []ast.Node{function.Type}
 	for _, outer := range stack[1:] {
 		s.OuterLines = append(s.OuterLines, positions.Position(outer.Pos()).Line)
 		if _, isBlock := outer.(*ast.BlockStmt); !isBlock && isStatement(outer) {
-			s.conditions = append(s.conditions, formatOwnCode(outer))
+			s.outer, s.conditions = append(s.outer, outer), append(s.conditions, formatOwnCode(outer))
 		}
 	}
 	if _, isBlock := node.(*ast.BlockStmt); !isBlock {
 		s.code = formatOwnCode(node)
-	}
-	words := word.FindAllString(s.code, -1)
-	for _, parameter := range function.Type.Params.List {
-		if slices.ContainsFunc(parameter.Names, func(name *ast.Ident) bool { return slices.Contains(words, name.Name) }) {
-			s.parameterTypes += formatOwnCode(parameter.Type) + " "
-		}
 	}
 	return s
 }
