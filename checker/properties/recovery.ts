@@ -35,7 +35,11 @@ export interface RecoveryGoal {
 /** Catching up precedes the write, because a write can wake replication that would sleep forever. */
 export const recoveryGoals: readonly RecoveryGoal[] = [
   { name: "elect", task: "elect a leader with a quorum", isMet: hasLeaderWithQuorum },
-  { name: "catchUp", task: "catch up all running members with a leader", isMet: isCaughtUp },
+  {
+    name: "catchUp",
+    task: "commit a leader's whole log on all running members",
+    isMet: isCaughtUp,
+  },
   {
     name: "commit",
     task: "commit a write",

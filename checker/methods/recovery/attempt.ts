@@ -101,13 +101,32 @@ export class RecoveryAttempt {
     }
   }
 
-  #request(kind: NonNullable<RecoveryGoal["request"]>, askedRole = "leader"): void {
+  /** Lets the members that are down return, after changes of their standing and a compaction. */
+  endOutage(): this {
+    for (let left = this.dice.roll(3); left > 0; left -= 1)
+      this.#request("change", "leader", this.down);
+    for (const { id } of this.listRunning()) this.#apply({ kind: "compact", member: id, draw: 0 });
+    this.down = [];
+    return this;
+  }
+
+  /** @param subjects - The members that a membership change may concern. */
+  #request(
+    kind: NonNullable<RecoveryGoal["request"]>,
+    askedRole = "leader",
+    subjects = this.runner.rules.members,
+  ): void {
     for (const node of this.listRunning().filter(({ role }) => role === askedRole)) {
       const common = { member: node.id, draw: this.#draw() };
-      const changes = listArbitraryChanges(node, this.runner.rules);
+      const changes = listArbitraryChanges(node, this.runner.rules).filter(({ member }) =>
+        subjects.includes(member),
+      );
       if (kind !== "change") this.#apply({ kind, ...common });
       else if (changes.length > 0)
         this.#apply({ kind, ...common, change: this.dice.pick(changes) });
+      // Clients go on writing during a change.
+      if (kind === "change" && this.dice.happens(sometimes))
+        this.#apply({ kind: "propose", ...common });
     }
     this.#deliverAll();
   }

@@ -21,7 +21,7 @@ import { loadVariantSteps } from "../../variants/load.ts";
 import { searchWithFastSteps, type VariantSteps } from "../../variants/step-call.ts";
 import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import { selectProperties, type Method, type MethodOutcome, type Question } from "../method.ts";
-import { Dice } from "../dice.ts";
+import { Dice, rarely } from "../dice.ts";
 import { ScheduleRunner } from "../sampling/runner.ts";
 import { shrinkFailure, type Failure } from "../sampling/shrink.ts";
 import type { SamplingOptions } from "../sampling/starts.ts";
@@ -80,7 +80,7 @@ async function searchTraps(
       );
       for (const attempt of takeRarest(attempts)) {
         attempt.collideTimeouts();
-        const goal = attempt.run();
+        const goal = attempt.run() ?? (dice.happens(rarely) ? attempt.endOutage().run() : null);
         if (goal !== null) suspicions.push({ attempt, goal });
       }
       stopReason = await budget.poll(sample.steps);
