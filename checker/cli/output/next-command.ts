@@ -11,6 +11,7 @@ import {
 import { quoteForShell } from "../../../traces/util/format.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
 import type { Question } from "../../methods/method.ts";
+import { listModuleStatements } from "../../variants/load.ts";
 import { formatCommandHint } from "../../command-hint.ts";
 import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
 
@@ -36,6 +37,9 @@ export function formatNextCommand(report: CheckReport, given: CheckArguments): s
   const { verdict, culprit } = summarizeCheck(report);
   if (verdict !== "unknown" || culprit === undefined) return [];
   const i = given.checks.findIndex(([first]) => first!.setup.variant.name === culprit.variant);
+  // No option makes a search cover more of the library's state.
+  const statements = listModuleStatements(given.checks[i]![0]!.setup.variant) ?? [];
+  if (culprit.check?.kind === "sample" && statements.some(({ uncovered }) => uncovered)) return [];
   const { purpose, changes } = suggest(culprit, report, given);
   const options = {
     ...given.modelOptions,
