@@ -113,13 +113,14 @@ function describeInput(step: TracedStep): string {
 
 /** Describes what a step may have depended on, beyond what its row and the columns show. */
 export function describeCircumstances(step: TracedStep): string {
-  const [{ role, lead, vote, electionElapsed, own }] = statesOf(step);
+  const [{ role, lead, vote, electionElapsed, own, applied, isApplyPaused }] = statesOf(step);
   const message = receivedMessageOf(step);
   const facts = [
     message && `on ${message.type} ${formatValue(formatMessageFields(message))}`,
     message && role === "follower" && `lead was ${lead ?? "none"}`,
     isVoteRequest(message) && vote && `vote was ${vote}`,
     "fires" in step.traceStep.action && `on tick ${electionElapsed! + 1} of its election timer`,
+    isApplyPaused && `applied index was ${applied}`,
     own && `own state was ${formatValue(own)}`,
   ];
   return facts.filter(Boolean).join("; ");

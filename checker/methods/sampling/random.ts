@@ -51,7 +51,7 @@ function drawProfile({ budgets, appliesLate }: Scenario, dice: Dice) {
     transfer: transfers,
     compact: compactions,
     change: reconfigurations,
-    pauseApply: appliesLate ? reconfigurations : 0,
+    pauseApply: appliesLate ? 1 : 0,
   };
   const moves: Move[] = [];
   for (const [move, weights] of Object.entries(moveWeights)) {

@@ -235,6 +235,7 @@ export class ScheduleRunner {
     let violated: ClusterInvariant | undefined;
     do {
       result = this.step(node, input, rules);
+      if (node.isApplyPaused && campaignsUnchecked(result, rules)) return null;
       reads &&= advanceReads(reads, { node, input, rules, result });
       [violated] = listViolatedInvariants(this.properties, node, input, result, nodes);
       if (reads?.clients.stale) violated ??= this.properties.find(({ kind }) => kind === "reads");
@@ -307,8 +308,10 @@ function answersReadsAlone(node: NodeState, rules: RaftRules): boolean {
 }
 
 /** Likewise, up to etcd 3.4 a transfer can elect a member by an outdated membership (etcd#12134). */
-const campaignsUnchecked = (node: NodeState, { timeoutNow }: RaftRules): boolean =>
-  timeoutNow !== "asTimeout" && listUnappliedConfChanges(node).length > 0;
+const campaignsUnchecked = ({ node, events }: RaftStepResult, rules: RaftRules): boolean =>
+  rules.timeoutNow !== "asTimeout" &&
+  events.some(({ kind }) => kind === "startedElectionForTransfer") &&
+  listUnappliedConfChanges(node).length > 0;
 
 /** Returns the input of an action's Raft steps, or null if the exact model does not enable it. */
 function createInput(
@@ -326,7 +329,6 @@ function createInput(
     case "deliver":
       // etcd panics if a follower forwards a request for a transfer that was already forwarded.
       if (action.message.type === "MsgTransferLeader" && node.role === "follower") return null;
-      if (action.message.type === "MsgTimeoutNow" && campaignsUnchecked(node, rules)) return null;
       return { kind: "deliver", message: action.message };
     case "resumeApply":
       return node.isApplyPaused ? { kind: "resumeApply" } : null;

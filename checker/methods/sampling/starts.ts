@@ -94,7 +94,8 @@ function drawCluster(empty: Scenario, last: number, dice: Dice): Scenario {
     description,
     ...(last > 0 && { cluster }),
   };
-  if (dice.happens(sometimes)) return fixed;
+  // Only a cluster whose membership can change tracks what it has applied.
+  if (!empty.appliesLate && dice.happens(sometimes)) return fixed;
   const voters = ids.slice(0, Math.max(2, members - dice.pick([0, 1, 2, 2])));
   return {
     ...fixed,
