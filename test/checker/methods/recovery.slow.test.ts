@@ -13,6 +13,7 @@ const unreachableGoals = {
   [`${stuck}/learner-ignores-votes.variant.mjs`]: "elect",
   [`${stuck}/no-commit-after-change.variant.mjs`]: "catchUp",
   [`${stuck}/redislabs-49.variant.mjs`]: "catchUp",
+  [`${stuck}/refuses-demotion.variant.mjs`]: "catchUp",
   [`${stuck}/sole-voter-keeps-answer.variant.mjs`]: "followerRead",
   [`${stuck}/no-resume.variant.mjs`]: "catchUp",
   [`${stuck}/one-read.variant.mjs`]: "read",

@@ -56,6 +56,21 @@ test("a message can outlive the restart of its receiver, also in the replay", as
   assert.ok(replay(trace).ok);
 });
 
+test("a search ends with servers that apply late, and a trace shows that", async () => {
+  const question = resolveSample("rare/campaigns-before-applying.variant.mjs", 0.3);
+  const trace = Object.values((await check([question], new Budget())).traces)[0]!;
+  assert.equal(trace.scenarioSettings.appliesLate, true);
+  assert.match(formatCounterexample(trace).join(" "), /stops applying.*applied index was/);
+  assert.ok(replay(trace).ok);
+});
+
+test("shrinking drops late application if it plays no part", async () => {
+  const { setup, ...question } = resolveSample("default-check/forget-vote.variant.ts");
+  const late = { ...setup, scenario: { ...setup.scenario, appliesLate: true } } as const;
+  const { traces } = await check([{ ...question, setup: late }], new Budget());
+  assert.doesNotMatch(JSON.stringify(traces["ElectionSafety"]), /appliesLate|pauseApply/);
+});
+
 /** Answers only the question of a default check that the proof of safety is for. */
 function proveSafety(path: string, effort: number) {
   const { scope, ...question } = resolveQuestions(findCase(path), {})[1]!;

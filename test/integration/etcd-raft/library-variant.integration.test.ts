@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 
 import { test, type TestContext } from "vitest";
 
+import { replay } from "../../../checker/api.ts";
 import { check } from "../../../checker/check/check.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
@@ -20,6 +21,8 @@ import { generateExecutions } from "../../../checker/methods/sampling/random.ts"
 import type { Property } from "../../../checker/properties/properties.ts";
 import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
 import { loadStepFunction } from "../../../checker/variants/load.ts";
+import { listUnappliedConfChanges } from "../../../model/raft/membership.ts";
+import { stepNode } from "../../../model/raft/step.ts";
 import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { runCheckAndParseReport } from "../../checker/variants/support.ts";
@@ -76,6 +79,33 @@ for (const variant of ["etcd-library", "etcd-library+no-prevote"]) {
     assert.equal((await searchSample(variant)).optional, true);
   });
 }
+
+/** Returns a random search of a default check in which every execution may apply entries late. */
+function withLateApplication(question: Question<Property, "sample">): typeof question {
+  const scenario = { ...question.setup.scenario, appliesLate: true } as const;
+  return { ...question, setup: { ...question.setup, scenario } };
+}
+
+test("the library agrees with etcd-3.7 while membership changes wait to be applied", () => {
+  const [question] = resolveQuestions("etcd-library", {}) as Question<Property, "sample">[];
+  const { setup, scope } = withLateApplication(question!);
+  const library = loadStepFunction(setup.variant);
+  const met = new Set<string>();
+  const executions = generateExecutions({ ...scope, setup }, (node, input, rules) => {
+    if (!node.isApplyPaused) return stepNode(node, input, rules);
+    const result = library(node, input, rules);
+    if (listUnappliedConfChanges(node).length > 0)
+      for (const { kind } of [input, ...result.events]) met.add(`${node.role} ${kind}`);
+    return result;
+  });
+  const risky = [
+    ...["follower changeNotApplied", "follower restart", "follower resumeApply"],
+    ...["follower castVote", "leader refusedChange", "leader resumeApply"],
+  ];
+  const listUnmet = (): string[] => risky.filter((name) => !met.has(name));
+  for (let left = 2000; left > 0 && listUnmet().length > 0; left -= 1) executions.next();
+  assert.deepEqual(listUnmet(), []);
+});
 
 /** Runs the first tenth of the random search of a default check, and returns its first row. */
 async function searchSample(variant: string): Promise<PropertyResult> {
@@ -149,6 +179,72 @@ for (const [name, property, edit, options = ""] of bugs) {
   });
 }
 
+/** Commits of etcd-io/raft. To save time, each runs only the search that finds it, with a quick seed. */
+const undoneFixes: readonly {
+  name: string;
+  property: string;
+  reason: RegExp;
+  edit: Edit;
+  seed?: number;
+  appliesLate?: true;
+}[] = [
+  {
+    name: "2f28e8a, a snapshot can make a member a learner",
+    property: "EventuallyRecovers",
+    reason: /whole log/,
+    edit: [
+      /r\.raftLog\.restore\(s\)/,
+      "if !r.isLearner && slices.Contains(cs.Learners, r.id) { return false }; $&",
+    ],
+  },
+  {
+    name: "2902537, a membership change can commit entries",
+    property: "EventuallyRecovers",
+    reason: /whole log/,
+    edit: [/if r\.maybeCommit\(\) \{\s+\/\/ If the configuration[^}]+\} else /, ""],
+  },
+  {
+    name: "92bfec1, a sole voter answers a forwarded read",
+    property: "EventuallyRecovers",
+    reason: /read at a follower/,
+    edit: [/if r\.trk\.IsSingleton\(\) \{/, "$& m.From = nil"],
+  },
+  {
+    name: "db54973, a learner does not campaign",
+    property: "ElectionSafety",
+    reason: /not a voter/,
+    edit: [/pr != nil && !pr\.IsLearner/, "pr != nil"],
+  },
+  {
+    name: "5fac53b, a follower acknowledges only the append",
+    property: "LeaderCompleteness",
+    reason: /without the entry/,
+    seed: 3,
+    edit: [/new\(mlastIndex\)/, "new(max(mlastIndex, r.raftLog.lastIndex()))"],
+  },
+  {
+    name: "cd227fb, a member applies membership changes before it campaigns",
+    property: "ElectionSafety",
+    reason: /both leaders/,
+    appliesLate: true,
+    edit: [/if r\.hasUnappliedConfChanges\(\) \{[^}]+\}/, ""],
+  },
+];
+
+for (const { name, property, reason, edit, seed = 1, appliesLate } of undoneFixes) {
+  test(`a library without a past fix gets a counterexample that replays: ${name}`, async (context) => {
+    const usual = resolveQuestions(patchLibrary(context, edit), { seed }).find(({ properties }) =>
+      properties.some((each) => each.name === property),
+    ) as Question<Property, "sample">;
+    const question = appliesLate ? withLateApplication(usual) : usual;
+    const scope = { ...question.scope, effort: 0.1 };
+    const trace = (await check([{ ...question, scope }], new Budget())).traces[property]!;
+    assert.match(trace.reason, reason);
+    assert.equal(trace.scenarioSettings.appliesLate, appliesLate);
+    assert.ok(replay(trace).ok);
+  });
+}
+
 test("a state that Raft forbids is a panic, and a former leader keeps its progress", (context) => {
   // Each bug needs its own term, so that one build serves them all.
   const inTerm = (term: number, code: string): string => `if r.Term == ${term} { ${code} };`;
@@ -195,7 +291,8 @@ test("a refactoring passes the default check, with its logging, assertions and n
     [/r\.state = StateLeader/, '$&; if r.Term == 0 { r.logger.Infof("no term") }'],
     [/type Config struct \{/, "$&\nEager bool"],
     [/if l\.debug \{/, "if l.debug && len(v) > 0 {", "logger.go"],
-    [/\} else if len\(u\.entries\)\*lenMultiple[^}]+/, "_ = lenMultiple\n", "log_unstable.go"],
+    [/\} else if len\(u\.entries\)\*lenMultiple[^}]+/, "", "log_unstable.go"],
+    [/const lenMultiple = 2/, "", "log_unstable.go"],
   );
   const { code, result } = await runCheckAndParseReport(library, noTimeLimit);
   assert.equal(code, 0);
@@ -206,28 +303,42 @@ test("a refactoring passes the default check, with its logging, assertions and n
   ]);
 });
 
-test("a patch is unknown if code did not run, or belongs to something that the model lacks", async (context) => {
+test("a patch is unknown if code did not run, or touches what the driver does not cover", async (context) => {
   const library = patchLibrary(
     context,
     [/\t\tcs\.VotersOutgoing,/, ""],
     [/c\.CommittedIndex\(ro\)/, "c[0].CommittedIndex(ro)", "read_only.go"],
-    [/r\.hup\(campaignTransfer\)/, "if r.promotable() { r.campaign(campaignTransfer) }"],
+    // This undoes etcd-io/raft e419ba5.
+    [/in\.bytes = 0/, "", "tracker/inflights.go"],
+    [/r\.promotable\(\) &&/, "r.trk.Progress[r.id] != nil && !r.isLearner &&"],
+    [/c\.MaxCommittedSizePerReady = c\.MaxSizePerMsg/, ""],
+    [/proto\.Clone\(es\[i\]\)\.\(\*pb\.Entry\)/, "es[i]"],
+    [/pb\.MsgStorageApply: +true,/, "", "util.go"],
+    [/s\.Applied = .*/, "", "status.go"],
+    [/Term: new\(r\.Term\),/, "", "rawnode.go"],
+    [/r\.becomeFollower\(r\.Term\+1, None\)/, ""],
     [/if m\.GetType\(\) == pb\.MsgAppResp \|\| .*/, "if m.GetTo() == r.id {"],
-    [/r\.lead = None\n\t\t\}\n\tcase pb\.MsgTimeoutNow/, "\n}\ncase pb.MsgTimeoutNow"],
     [/\(n \*node\) Tick\(\) \{/, "$& n.rn.Tick();", "node.go"],
   );
   const { verdict, optional, reason } = await searchSample(library);
   assert.deepEqual([verdict, optional], ["unknown", undefined]);
-  for (const feature of ["joint consensus", "delayed application", "asynchronous storage"])
-    assert.match(
-      reason!,
-      new RegExp(`\\.go:[\\d, ]+ belongs to ${feature}, which the model lacks`),
-    );
+  assert.match(reason!, /inflights\.go:142 touches Inflights\.bytes, which the checker does not/);
+  for (const state of [
+    "ConfState.VotersOutgoing",
+    "raft.msgsAfterAppend",
+    "raftLog.unstable",
+    "Config.MaxCommittedSizePerReady",
+    "MessageType.MsgStorageApply",
+    "BasicStatus.Applied",
+    "the handling of a Ready",
+    "the sharing of memory",
+  ])
+    assert.ok(reason!.includes(` touches ${state},`), `${state}: ${reason}`);
   assert.match(
     reason!,
     /the removed code at raft@v3\.7\.0\/raft\.go:[\d, ]+ never ran in the release/,
   );
-  assert.match(reason!, /read_only\.go:\d+ belongs to joint consensus/);
+  assert.match(reason!, /read_only\.go:\d+ touches one half of a JointConfig/);
   assert.match(reason!, /node\.go:\d+ never ran/);
 });
 
