@@ -226,6 +226,7 @@ const undoneFixes: readonly {
     name: "cd227fb, a member applies membership changes before it campaigns",
     property: "ElectionSafety",
     reason: /both leaders/,
+    seed: 5,
     appliesLate: true,
     edit: [/if r\.hasUnappliedConfChanges\(\) \{[^}]+\}/, ""],
   },
@@ -308,6 +309,7 @@ test("a patch is unknown if code did not run, or touches what the driver does no
     context,
     [/\t\tcs\.VotersOutgoing,/, ""],
     [/c\.CommittedIndex\(ro\)/, "c[0].CommittedIndex(ro)", "read_only.go"],
+    [/\) TickQuiesced\(\) \{/, "$& rn.Tick();", "rawnode.go"],
     // This undoes etcd-io/raft e419ba5.
     [/in\.bytes = 0/, "", "tracker/inflights.go"],
     [/r\.promotable\(\) &&/, "r.trk.Progress[r.id] != nil && !r.isLearner &&"],
@@ -339,7 +341,8 @@ test("a patch is unknown if code did not run, or touches what the driver does no
     /the removed code at raft@v3\.7\.0\/raft\.go:[\d, ]+ never ran in the release/,
   );
   assert.match(reason!, /read_only\.go:\d+ touches one half of a JointConfig/);
-  assert.match(reason!, /node\.go:\d+ never ran/);
+  assert.match(reason!, /node\.go:\d+ touches node\.rn/);
+  assert.match(reason!, /rawnode\.go:\d+ never ran/);
 });
 
 test("a field that a patch adds to the raft struct is kept between steps", async (context) => {
