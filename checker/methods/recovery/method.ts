@@ -21,7 +21,7 @@ import { loadVariantSteps } from "../../variants/load.ts";
 import { searchWithFastSteps, type VariantSteps } from "../../variants/step-call.ts";
 import { stopDescriptions } from "../exhaustive/search-gaps.ts";
 import { selectProperties, type Method, type MethodOutcome, type Question } from "../method.ts";
-import { Dice } from "../dice.ts";
+import { Dice, rarely } from "../dice.ts";
 import { ScheduleRunner } from "../sampling/runner.ts";
 import { shrinkFailure, type Failure } from "../sampling/shrink.ts";
 import type { SamplingOptions } from "../sampling/starts.ts";
@@ -66,7 +66,8 @@ async function searchTraps(
   const electionTick = Math.min(...scope.electionTicks);
   const electionTicks = scope.electionTicks.flatMap((ticks) => [ticks, electionTick]);
   const steps = { ...variantSteps, checked: variantSteps.lean };
-  const request = { ...scope, electionTicks, setup, steps, properties: [], maxSteps: Infinity };
+  const maxSteps = batches * stepsPerBatch * scope.effort;
+  const request = { ...scope, electionTicks, setup, steps, properties: [], maxSteps };
   const sample = new RandomSearch(request, budget);
   const takeRarest = createRarityFilter();
 
@@ -75,11 +76,11 @@ async function searchTraps(
     while (sample.steps < batch * stepsPerBatch * scope.effort && stopReason === null) {
       const { runner, states } = sample.sampleExecution();
       const attempts = states.map((state) =>
-        new RecoveryAttempt(runner, dice, state).crashMinority(),
+        new RecoveryAttempt(runner, dice, state).resumeApplying().crashMinority(),
       );
       for (const attempt of takeRarest(attempts)) {
         attempt.collideTimeouts();
-        const goal = attempt.run();
+        const goal = attempt.run() ?? (dice.happens(rarely) ? attempt.endOutage().run() : null);
         if (goal !== null) suspicions.push({ attempt, goal });
       }
       stopReason = await budget.poll(sample.steps);
