@@ -49,6 +49,12 @@ export const traceExporters: readonly TraceExporter[] = [
       ),
   },
   {
+    name: "go-test",
+    description: "a Go test that fails on a patched checkout of etcd's library",
+    write: async (trace, states) =>
+      (await import("../variants/etcd-library/go-test.ts")).formatTraceAsGoTest(trace, states),
+  },
+  {
     name: "json",
     description: "the trace in JSON",
     write: (trace, _states, directory) => serializeQuorateDocument(trace, directory),

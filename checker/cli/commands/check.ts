@@ -36,7 +36,7 @@ import {
 import { formatCheckReport } from "../output/check-report.ts";
 import { formatGithubAnnotations } from "../output/github.ts";
 import { formatJunitReport } from "../output/junit.ts";
-import { formatNextCommand } from "../output/next-command.ts";
+import { formatExportCommand, formatNextCommand } from "../output/next-command.ts";
 import { TraceFileSaver } from "../output/trace-files.ts";
 import { setPartialReport, startCommandClock, type PartialReport } from "../output/supervisor.ts";
 import type { Budget } from "../../explore/budget.ts";
@@ -164,6 +164,7 @@ async function runCheckCommand(
         [
           ...formatCheckReport(report, findTrace, options.verbose),
           ...formatNextCommand(report, given),
+          ...formatExportCommand(report, given, findTrace),
         ].join("\n"),
     };
     return { text: formatters[options.format](), exitCode: exitCodes[report.verdict] };

@@ -19,7 +19,7 @@ export function addExportCommand(program: Command, { out }: CommandContext): voi
   );
   program
     .command("export")
-    .description("convert a trace to HTML, logs, ITF, EDN or JSON")
+    .description("convert a trace to HTML, logs, ITF, EDN, JSON or a Go test")
     .argument("<trace>", "the trace file (JSON)")
     .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
     .option("--variant <file>", variantHelp)

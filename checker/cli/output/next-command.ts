@@ -1,8 +1,10 @@
-/** Suggests the command that is most likely to settle a check whose answer is UNKNOWN. */
+/** Suggests the command to run after a check that has not passed. */
 
-import { mapValues } from "es-toolkit";
+import { join } from "node:path";
 
-import type { CheckReport } from "../../../traces/format/documents.ts";
+import { mapValues, snakeCase } from "es-toolkit";
+
+import type { CheckReport, Trace } from "../../../traces/format/documents.ts";
 import {
   toCliArguments,
   type ModelOptions,
@@ -11,9 +13,10 @@ import {
 import { quoteForShell } from "../../../traces/util/format.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
 import type { Question } from "../../methods/method.ts";
-import { listModuleStatements } from "../../variants/load.ts";
+import { findCheckoutDirectory, listModuleStatements } from "../../variants/load.ts";
 import { formatCommandHint } from "../../command-hint.ts";
 import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
+import { findGoTestObstacle } from "../../variants/etcd-library/go-test.ts";
 
 /** The arguments of `quorate check`, and the questions for each of its variants. */
 interface CheckArguments extends SearchLimitOptions {
@@ -49,6 +52,29 @@ export function formatNextCommand(report: CheckReport, given: CheckArguments): s
   };
   const args = [given.variants[i]!, ...toCliArguments(options)].map(quoteForShell);
   return ["", `${purpose}:`, `  ${formatCommandHint(`check ${args.join(" ")}`)}`];
+}
+
+/** Returns a paragraph for each failed checkout that has a saved trace that can become a Go test. */
+export function formatExportCommand(
+  report: CheckReport,
+  given: CheckArguments,
+  findTrace: (result: ScopedResult) => Trace | undefined,
+): string[] {
+  return summarizeCheck(report).variants.flatMap(({ name, verdict, culprit, results }) => {
+    const i = given.checks.findIndex(([first]) => first!.setup.variant.name === name);
+    const variant = given.variants[i]!;
+    const directory = findCheckoutDirectory(variant);
+    if (verdict !== "fail" || directory === undefined) return [];
+    const found = [culprit!, ...results].find(
+      (result) => result.trace !== undefined && findGoTestObstacle(findTrace(result)!) === null,
+    );
+    if (found === undefined) return [];
+    const trace = join(report.traceDirectory!, found.trace!);
+    const file = join(directory, `quorate_${snakeCase(found.property)}_test.go`);
+    const args = [trace, "--to", "go-test", "--variant", variant, "--out", file].map(quoteForShell);
+    const purpose = 'To add a failing test to the checkout, for "go test -run Quorate":';
+    return ["", purpose, `  ${formatCommandHint(`export ${args.join(" ")}`)}`];
+  });
 }
 
 function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArguments): Suggestion {
