@@ -76,7 +76,7 @@ export function formatTraceAsGoTest(trace: Trace, states: readonly ModelClusterS
   const steps = trace.steps.slice(0, last! + 1);
   const rules = resolveSetupRules({ variant: variantOf(trace), scenario: readScenario(trace) });
   const nodes = states.map(({ localStates }) => localStates.map(({ node }) => node));
-  const appliesLate = steps.some(({ action }) => String(action.kind) === "lag");
+  const appliesLate = steps.some(({ action }) => action.kind === "pauseApply");
   const body = [
     `c := &testCluster{t: t, invariant: (*testMember).${findCheck(trace)}, config: raft.Config{`,
     `\tElectionTick: ${rules.electionTick}, HeartbeatTick: 1, PreVote: ${rules.preVote}, CheckQuorum: ${rules.checkQuorum},`,
@@ -206,6 +206,10 @@ function translateStep(trace: Trace, { index, member, action }: TraceStep): [str
     }
     case "compact":
       return call("compacts its log", "compact()");
+    case "pauseApply":
+      return act("stops applying committed entries", "pauseApply(true)");
+    case "resumeApply":
+      return call("resumes applying committed entries", "pauseApply(false)");
     case "crash":
       return act("crashes", "isDown = true");
     case "restart":

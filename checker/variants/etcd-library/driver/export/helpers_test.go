@@ -39,9 +39,9 @@ type testMember struct {
 	*testCluster
 	*raft.RawNode
 	*raft.MemoryStorage
-	id, applied    uint64
-	isDown, isSlow bool
-	unapplied      []*pb.Message
+	id, applied      uint64
+	isDown, isPaused bool
+	unapplied        []*pb.Message
 	// timeout is the value of the next random election timeout, in ticks.
 	timeout int
 	// These describe the member's last step. A log maps indexes to terms.
@@ -117,7 +117,7 @@ func (m *testMember) advance(ready raft.Ready) []*pb.Message {
 	return ready.Messages
 }
 
-// advanceAsync completes writes at once, but holds back committed entries while the member is slow.
+// advanceAsync completes writes at once, but holds back committed entries while application is paused.
 func (m *testMember) advanceAsync(ready raft.Ready) (sent []*pb.Message) {
 	for _, message := range ready.Messages {
 		switch message.GetType() {
@@ -129,7 +129,7 @@ func (m *testMember) advanceAsync(ready raft.Ready) (sent []*pb.Message) {
 			sent = append(sent, message)
 		}
 	}
-	m.setSlow(m.isSlow)
+	m.pauseApply(m.isPaused)
 	for _, message := range sent {
 		if message.GetTo() == m.id {
 			m.Step(message)
@@ -138,9 +138,9 @@ func (m *testMember) advanceAsync(ready raft.Ready) (sent []*pb.Message) {
 	return slices.DeleteFunc(sent, func(message *pb.Message) bool { return message.GetTo() == m.id })
 }
 
-// setSlow pauses or resumes the application of committed entries.
-func (m *testMember) setSlow(isSlow bool) {
-	for m.isSlow = isSlow; !isSlow && len(m.unapplied) > 0; m.unapplied = m.unapplied[1:] {
+// pauseApply pauses or resumes the application of committed entries.
+func (m *testMember) pauseApply(isPaused bool) {
+	for m.isPaused = isPaused; !isPaused && len(m.unapplied) > 0; m.unapplied = m.unapplied[1:] {
 		m.apply(m.unapplied[0].Entries)
 		m.Step(m.unapplied[0].Responses[0])
 	}
@@ -224,13 +224,23 @@ func (m *testMember) confAt(index uint64) *pb.ConfState {
 	return conf
 }
 
-func (m *testMember) lastIndex() uint64 { index, _ := m.LastIndex(); return index }
+func (m *testMember) lastIndex() uint64 {
+	index, _ := m.LastIndex()
+	return index
+}
 
-func (m *testMember) isLeader() bool { return !m.isDown && m.now.RaftState == raft.StateLeader }
+func (m *testMember) isLeader() bool {
+	return !m.isDown && m.now.RaftState == raft.StateLeader
+}
 
-func (m *testMember) isRemovedLeader() bool { return m.isLeader() && !m.tracks(m) }
+func (m *testMember) isRemovedLeader() bool {
+	return m.isLeader() && !m.tracks(m)
+}
 
-func (m *testMember) tracks(peer *testMember) bool { _, ok := m.now.Progress[peer.id]; return ok }
+func (m *testMember) tracks(peer *testMember) bool {
+	_, ok := m.now.Progress[peer.id]
+	return ok
+}
 
 func (m *testMember) require(holds bool, problem string, args ...any) {
 	if !holds {
