@@ -4,6 +4,7 @@
  */
 
 import assert from "node:assert/strict";
+import { execSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
@@ -27,6 +28,7 @@ import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { runCheckAndParseReport } from "../../checker/variants/support.ts";
 import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
+import { assertExportsFailingTest, runGoTestBothWays } from "./go-test.ts";
 
 type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 
@@ -68,6 +70,9 @@ test("without PreVote, the library has a replayable livelock when a member rejoi
   assert.equal(result("ElectionRounds").worst, "unbounded");
   const trace = join(directory, result("EventuallyStableLeader").trace!);
   assert.equal((await runQuorate("replay", trace, "--variant", variant)).code, 0);
+  const refused = await runQuorate("export", trace, "--to", "go-test", "--variant", variant);
+  assert.match(refused.err, /cannot become a Go test: it is not from a patched library/);
+  assert.equal(refused.code, 2);
 });
 
 for (const variant of ["etcd-library", "etcd-library+no-prevote"]) {
@@ -168,7 +173,7 @@ const bugs: readonly (readonly [name: string, property: string, edit: Edit, opti
 ];
 
 for (const [name, property, edit, options = ""] of bugs) {
-  test(`a bug in a patch gets a counterexample that replays: ${name}`, async (context) => {
+  test(`a bug in a patch gets a counterexample that replays, and a Go test: ${name}`, async (context) => {
     const [library, directory] = [patchLibrary(context, edit), createDirectory(context)];
     const all = `${options}${noTimeLimit} --out`;
     const { code, result } = await runCheckAndParseReport(library, all, directory);
@@ -176,6 +181,7 @@ for (const [name, property, edit, options = ""] of bugs) {
     assert.equal(code, 1);
     const trace = join(directory, result(property).trace!);
     assert.equal((await runQuorate("replay", trace, "--variant", library)).code, 0);
+    await assertExportsFailingTest(trace, library, property);
   });
 }
 
@@ -351,6 +357,30 @@ test("a field that a patch adds to the raft struct is kept between steps", async
   const options = `--scenario bootstrap --election-tick 3 --property NoPanic ${noTimeLimit}`;
   const { result } = await runCheckAndParseReport(library, options);
   assert.equal(result("NoPanic").verdict, "violated");
+});
+
+test("a check prints a command that exports its trace, unless a scenario has set up the state", async (context) => {
+  const hostileText = String.raw`tick\n}\nfunc init() { panic(0) } */ \ufeff rand.Int`;
+  const library = patchLibrary(context, [
+    /\) tickElection\(\) \{/,
+    `$& if r.electionElapsed == 3 { panic("${hostileText}") }`,
+  ]);
+  const directory = join(createDirectory(context), "it's here");
+  const options = ["--election-tick", "3", "--property", "NoPanic", "--quiet", "--out", directory];
+
+  const rejoin = await runQuorate("check", library, "--scenario", "rejoin", ...options);
+  assert.doesNotMatch(rejoin.out, /go-test/);
+  const trace = join(
+    directory,
+    readdirSync(directory).find((name) => name.endsWith(".json"))!,
+  );
+  const refused = await runQuorate("export", trace, "--to", "go-test", "--variant", library);
+  assert.match(refused.err, /cannot become a Go test: it is from the search of a scenario/);
+
+  const { out } = await runQuorate("check", library, "--scenario", "bootstrap", ...options);
+  const [command, file] = /npm run .* --to go-test .* --out (.*)/.exec(out)!;
+  execSync(command);
+  assert.match(runGoTestBothWays(file!, library), /^panic: tick/m);
 });
 
 const smallCheck = `--scenario rejoin --election-tick 3 --property NoPanic ${noTimeLimit}`;

@@ -261,7 +261,7 @@ func (m *testMember) checkElectionSafety() {
 		m.require(peer == m || !m.isLeader() || !peer.isLeader() || peer.now.GetTerm() != m.now.GetTerm(), "is leader, and so is member %d", peer.id)
 	}
 	if m.isLeader() && m.old.RaftState != raft.StateLeader {
-		m.require(slices.Contains(m.confAt(m.now.GetCommit()).Voters, m.id), "is elected, but is not a voter in its own view")
+		m.require(slices.Contains(m.confAt(m.applied).Voters, m.id), "is elected, but is not a voter in its own view")
 	}
 }
 
@@ -436,7 +436,8 @@ func (c *testCluster) listRunning(isWanted func(*testMember) bool) []*testMember
 // isQuorum tests whether a group has a majority of the voters at an index of the member's log.
 func (m *testMember) isQuorum(index uint64, group []*testMember) bool {
 	voters := m.confAt(index).Voters
-	return 2*len(m.listRunning(func(peer *testMember) bool { return slices.Contains(group, peer) && slices.Contains(voters, peer.id) })) > len(voters)
+	votes := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool { return !slices.Contains(group, m.members[id-1]) })
+	return 2*len(votes) > len(voters)
 }
 
 func (m *testMember) hasQuorum() bool {
@@ -444,8 +445,9 @@ func (m *testMember) hasQuorum() bool {
 }
 
 func (m *testMember) hasCaughtUpAll() bool {
-	isBehind := func(peer *testMember) bool { return peer.now.Lead != m.id || peer.now.GetCommit() < m.lastIndex() }
-	return m.hasQuorum() && !slices.ContainsFunc(m.listRunning(m.tracks), isBehind)
+	return m.hasQuorum() && !slices.ContainsFunc(m.listRunning(m.tracks), func(peer *testMember) bool {
+		return peer.now.Lead != m.id || peer.now.GetCommit() < m.lastIndex()
+	})
 }
 
 func (m *testMember) requireCommit() {

@@ -1,0 +1,59 @@
+/** Runs exported Go tests on a patched library and on the release. */
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+
+import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
+import { findCheckoutDirectory } from "../../../checker/variants/load.ts";
+import { runQuorate } from "../../checker/cli/in-process.ts";
+
+const runs = 10;
+
+const failureMessages: Readonly<Record<string, RegExp>> = {
+  ElectionSafety: /is leader, and so is member|is not a voter in its own view/,
+  LeaderCompleteness: /leads without a committed entry/,
+  StateMachineSafety: /has committed another entry than a peer/,
+  VoteOncePerTerm: /has changed or lost its vote/,
+  LinearizableReads: /serves a read at index/,
+  EventuallyRecovers: /the cluster does not (?!settle)/,
+};
+
+/** Asserts that a test is well formatted and passes on the release, and returns its output on a checkout. */
+export function runGoTestBothWays(file: string, library: string): string {
+  assert.equal(spawnSync("gofmt", ["-d", file], { encoding: "utf8" }).stdout, "");
+  // The file is compiled alone, so it cannot use what the library exports only to its own tests.
+  const run = (cwd: string, vet: string) =>
+    spawnSync("go", ["test", "-trimpath", `-vet=${vet}`, `-count=${runs}`, file], {
+      cwd,
+      encoding: "utf8",
+    });
+  const released = run(downloadEtcdRaft(), "all");
+  assert.equal(released.status, 0, released.stdout + released.stderr);
+  const patched = run(findCheckoutDirectory(library)!, "off");
+  assert.equal(patched.status, 1);
+  assert.doesNotMatch(patched.stdout, /skipped/);
+  return patched.stdout + patched.stderr;
+}
+
+/** Asserts that the test of a trace violates the property in every run, but only on the checkout. */
+export async function assertExportsFailingTest(
+  trace: string,
+  library: string,
+  property: string,
+): Promise<void> {
+  const file = `${trace}_test.go`;
+  const { err } = await runQuorate(
+    "export",
+    trace,
+    "--to",
+    "go-test",
+    "--variant",
+    library,
+    "--out",
+    file,
+  );
+  assert.equal(err, "");
+  const output = runGoTestBothWays(file, library);
+  const failures = output.split("\n").filter((line) => failureMessages[property]!.test(line));
+  assert.equal(failures.length, runs, output);
+}
