@@ -12,16 +12,19 @@ import { fileURLToPath } from "node:url";
 
 import { test, type TestContext } from "vitest";
 
-import { replay } from "../../../checker/api.ts";
+import { exportTrace, replay } from "../../../checker/api.ts";
 import { check } from "../../../checker/check/check.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import type { Question } from "../../../checker/methods/method.ts";
 import { generateExecutions } from "../../../checker/methods/sampling/random.ts";
+import { ScheduleRunner, type ScheduleAction } from "../../../checker/methods/sampling/runner.ts";
+import { recordCounterexamples } from "../../../checker/methods/sampling/trace.ts";
+import { noPanicInvariant } from "../../../checker/properties/invariants.ts";
 import type { Property } from "../../../checker/properties/properties.ts";
 import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
-import { loadStepFunction } from "../../../checker/variants/load.ts";
+import { loadStepFunction, loadVariantSteps } from "../../../checker/variants/load.ts";
 import { listUnappliedConfChanges } from "../../../model/raft/membership.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import type { PropertyResult } from "../../../traces/format/documents.ts";
@@ -381,6 +384,46 @@ test("a check prints a command that exports its trace, unless a scenario has set
   const [command, file] = /npm run .* --to go-test .* --out (.*)/.exec(out)!;
   execSync(command);
   assert.match(runGoTestBothWays(file!, library), /^panic: tick/m);
+});
+
+test("a Go test repeats random executions with every kind of step", async (context) => {
+  // Each execution ends in the only request that this patch changes.
+  const library = patchLibrary(context, [
+    /\) TransferLeader\(.*/,
+    '$& if transferee == rn.raft.id { panic("the last step") }',
+    "rawnode.go",
+  ]);
+  const [question] = resolveQuestions(library, {}) as Question<Property, "sample">[];
+  const { variant, scenario } = question!.setup;
+  const setup = { ...question!.setup, scenario: { ...scenario, appliesLate: true as const } };
+  const steps = loadVariantSteps(variant);
+  const executions = generateExecutions(
+    { ...question!.scope, setup, electionTicks: [3] },
+    steps.lean,
+  );
+  const kindOf = (action: ScheduleAction): string =>
+    "message" in action ? action.message.type : action.kind;
+  const missing = new Set(
+    "restart compact MsgSnap reportSnapshot MsgTimeoutNow change resumeApply".split(" "),
+  );
+  const file = join(createDirectory(context), "random_test.go");
+  while (missing.size > 0) {
+    const { runner: source, states } = executions.next().value;
+    const { schedule, nodes } = states.findLast(({ length }) => length < 150)!;
+    const kinds = new Set(schedule.map(kindOf).filter((kind) => missing.has(kind)));
+    if (kinds.size < missing.size / 2) continue;
+    for (const kind of kinds) missing.delete(kind);
+    const { id } = nodes[0]!;
+    const runner = new ScheduleRunner(source.start, steps.lean, [noPanicInvariant]);
+    const execution = runner.run([...schedule, { kind: "transfer", member: id, to: id, draw: 0 }]);
+    const [trace] = recordCounterexamples(
+      { runner, execution, down: [] },
+      runner.properties,
+      steps,
+    ).values();
+    writeFileSync(file, await exportTrace(trace!, "go-test"));
+    assert.match(runGoTestBothWays(file, library), /^panic: the last step/m);
+  }
 });
 
 const smallCheck = `--scenario rejoin --election-tick 3 --property NoPanic ${noTimeLimit}`;
