@@ -5,14 +5,12 @@ import { spawnSync } from "node:child_process";
 
 import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
 import { findCheckoutDirectory } from "../../../checker/variants/load.ts";
-import { runQuorate } from "../../checker/cli/in-process.ts";
 
 const runs = 10;
 
 const failureMessages: Readonly<Record<string, RegExp>> = {
   ElectionSafety: /is leader, and so is member|is not a voter in its own view/,
   LeaderCompleteness: /leads without a committed entry/,
-  StateMachineSafety: /has committed another entry than a peer/,
   VoteOncePerTerm: /has changed or lost its vote/,
   LinearizableReads: /serves a read at index/,
   EventuallyRecovers: /the cluster does not (?!settle)/,
@@ -35,24 +33,8 @@ export function runGoTestBothWays(file: string, library: string): string {
   return patched.stdout + patched.stderr;
 }
 
-/** Asserts that the test of a trace violates the property in every run, but only on the checkout. */
-export async function assertExportsFailingTest(
-  trace: string,
-  library: string,
-  property: string,
-): Promise<void> {
-  const file = `${trace}_test.go`;
-  const { err } = await runQuorate(
-    "export",
-    trace,
-    "--to",
-    "go-test",
-    "--variant",
-    library,
-    "--out",
-    file,
-  );
-  assert.equal(err, "");
+/** Asserts that a test reports a violation of the property in every run, but only on the checkout. */
+export function assertGoTestFinds(property: string, file: string, library: string): void {
   const output = runGoTestBothWays(file, library);
   const failures = output.split("\n").filter((line) => failureMessages[property]!.test(line));
   assert.equal(failures.length, runs, output);

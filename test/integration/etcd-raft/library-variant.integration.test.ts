@@ -31,7 +31,7 @@ import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { runCheckAndParseReport } from "../../checker/variants/support.ts";
 import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
-import { assertExportsFailingTest, runGoTestBothWays } from "./go-test.ts";
+import { assertGoTestFinds, runGoTestBothWays } from "./go-test.ts";
 
 type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 
@@ -184,7 +184,9 @@ for (const [name, property, edit, options = ""] of bugs) {
     assert.equal(code, 1);
     const trace = join(directory, result(property).trace!);
     assert.equal((await runQuorate("replay", trace, "--variant", library)).code, 0);
-    await assertExportsFailingTest(trace, library, property);
+    const file = join(directory, "bug_test.go");
+    await runQuorate("export", trace, "--to", "go-test", "--variant", library, "--out", file);
+    assertGoTestFinds(property, file, library);
   });
 }
 
@@ -242,7 +244,8 @@ const undoneFixes: readonly {
 
 for (const { name, property, reason, edit, seed = 1, appliesLate } of undoneFixes) {
   test(`a library without a past fix gets a counterexample that replays: ${name}`, async (context) => {
-    const usual = resolveQuestions(patchLibrary(context, edit), { seed }).find(({ properties }) =>
+    const library = patchLibrary(context, edit);
+    const usual = resolveQuestions(library, { seed }).find(({ properties }) =>
       properties.some((each) => each.name === property),
     ) as Question<Property, "sample">;
     const question = appliesLate ? withLateApplication(usual) : usual;
@@ -251,6 +254,9 @@ for (const { name, property, reason, edit, seed = 1, appliesLate } of undoneFixe
     assert.match(trace.reason, reason);
     assert.equal(trace.scenarioSettings.appliesLate, appliesLate);
     assert.ok(replay(trace).ok);
+    const file = join(createDirectory(context), "fix_test.go");
+    writeFileSync(file, await exportTrace(trace, "go-test"));
+    assertGoTestFinds(property, file, library);
   });
 }
 
@@ -394,13 +400,9 @@ test("a Go test repeats random executions with every kind of step", async (conte
     "rawnode.go",
   ]);
   const [question] = resolveQuestions(library, {}) as Question<Property, "sample">[];
-  const { variant, scenario } = question!.setup;
-  const setup = { ...question!.setup, scenario: { ...scenario, appliesLate: true as const } };
-  const steps = loadVariantSteps(variant);
-  const executions = generateExecutions(
-    { ...question!.scope, setup, electionTicks: [3] },
-    steps.lean,
-  );
+  const { setup, scope } = withLateApplication(question!);
+  const steps = loadVariantSteps(setup.variant);
+  const executions = generateExecutions({ ...scope, setup, electionTicks: [3] }, steps.lean);
   const kindOf = (action: ScheduleAction): string =>
     "message" in action ? action.message.type : action.kind;
   const missing = new Set(
