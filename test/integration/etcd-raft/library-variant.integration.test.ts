@@ -4,6 +4,7 @@
  */
 
 import assert from "node:assert/strict";
+import { execSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
@@ -11,22 +12,26 @@ import { fileURLToPath } from "node:url";
 
 import { test, type TestContext } from "vitest";
 
-import { replay } from "../../../checker/api.ts";
+import { exportTrace, replay } from "../../../checker/api.ts";
 import { check } from "../../../checker/check/check.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import type { Question } from "../../../checker/methods/method.ts";
 import { generateExecutions } from "../../../checker/methods/sampling/random.ts";
+import { ScheduleRunner, type ScheduleAction } from "../../../checker/methods/sampling/runner.ts";
+import { recordCounterexamples } from "../../../checker/methods/sampling/trace.ts";
+import { noPanicInvariant } from "../../../checker/properties/invariants.ts";
 import type { Property } from "../../../checker/properties/properties.ts";
 import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
-import { loadStepFunction } from "../../../checker/variants/load.ts";
+import { loadStepFunction, loadVariantSteps } from "../../../checker/variants/load.ts";
 import { listUnappliedConfChanges } from "../../../model/raft/membership.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { runCheckAndParseReport } from "../../checker/variants/support.ts";
 import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
+import { assertGoTestFinds, runGoTestBothWays } from "./go-test.ts";
 
 type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 
@@ -68,6 +73,9 @@ test("without PreVote, the library has a replayable livelock when a member rejoi
   assert.equal(result("ElectionRounds").worst, "unbounded");
   const trace = join(directory, result("EventuallyStableLeader").trace!);
   assert.equal((await runQuorate("replay", trace, "--variant", variant)).code, 0);
+  const refused = await runQuorate("export", trace, "--to", "go-test", "--variant", variant);
+  assert.match(refused.err, /cannot become a Go test: it is not from a patched library/);
+  assert.equal(refused.code, 2);
 });
 
 for (const variant of ["etcd-library", "etcd-library+no-prevote"]) {
@@ -168,7 +176,7 @@ const bugs: readonly (readonly [name: string, property: string, edit: Edit, opti
 ];
 
 for (const [name, property, edit, options = ""] of bugs) {
-  test(`a bug in a patch gets a counterexample that replays: ${name}`, async (context) => {
+  test(`a bug in a patch gets a counterexample that replays, and a Go test: ${name}`, async (context) => {
     const [library, directory] = [patchLibrary(context, edit), createDirectory(context)];
     const all = `${options}${noTimeLimit} --out`;
     const { code, result } = await runCheckAndParseReport(library, all, directory);
@@ -176,6 +184,9 @@ for (const [name, property, edit, options = ""] of bugs) {
     assert.equal(code, 1);
     const trace = join(directory, result(property).trace!);
     assert.equal((await runQuorate("replay", trace, "--variant", library)).code, 0);
+    const file = join(directory, "bug_test.go");
+    await runQuorate("export", trace, "--to", "go-test", "--variant", library, "--out", file);
+    assertGoTestFinds(property, file, library);
   });
 }
 
@@ -234,7 +245,8 @@ const undoneFixes: readonly {
 
 for (const { name, property, reason, edit, seed = 1, appliesLate } of undoneFixes) {
   test(`a library without a past fix gets a counterexample that replays: ${name}`, async (context) => {
-    const usual = resolveQuestions(patchLibrary(context, edit), { seed }).find(({ properties }) =>
+    const library = patchLibrary(context, edit);
+    const usual = resolveQuestions(library, { seed }).find(({ properties }) =>
       properties.some((each) => each.name === property),
     ) as Question<Property, "sample">;
     const question = appliesLate ? withLateApplication(usual) : usual;
@@ -243,6 +255,9 @@ for (const { name, property, reason, edit, seed = 1, appliesLate } of undoneFixe
     assert.match(trace.reason, reason);
     assert.equal(trace.scenarioSettings.appliesLate, appliesLate);
     assert.ok(replay(trace).ok);
+    const file = join(createDirectory(context), "fix_test.go");
+    writeFileSync(file, await exportTrace(trace, "go-test"));
+    assertGoTestFinds(property, file, library);
   });
 }
 
@@ -354,6 +369,66 @@ test("a field that a patch adds to the raft struct is kept between steps", async
   const options = `--scenario bootstrap --election-tick 3 --property NoPanic ${noTimeLimit}`;
   const { result } = await runCheckAndParseReport(library, options);
   assert.equal(result("NoPanic").verdict, "violated");
+});
+
+test("a check prints a command that exports its trace, unless a scenario has set up the state", async (context) => {
+  const hostileText = String.raw`tick\n}\nfunc init() { panic(0) } */ \ufeff rand.Int`;
+  const library = patchLibrary(context, [
+    /\) tickElection\(\) \{/,
+    `$& if r.electionElapsed == 3 { panic("${hostileText}") }`,
+  ]);
+  const directory = join(createDirectory(context), "it's here");
+  const options = ["--election-tick", "3", "--property", "NoPanic", "--quiet", "--out", directory];
+
+  const rejoin = await runQuorate("check", library, "--scenario", "rejoin", ...options);
+  assert.doesNotMatch(rejoin.out, /go-test/);
+  const trace = join(
+    directory,
+    readdirSync(directory).find((name) => name.endsWith(".json"))!,
+  );
+  const refused = await runQuorate("export", trace, "--to", "go-test", "--variant", library);
+  assert.match(refused.err, /cannot become a Go test: it is from the search of a scenario/);
+
+  const { out } = await runQuorate("check", library, "--scenario", "bootstrap", ...options);
+  const [command, file] = /npm run .* --to go-test .* --out (.*)/.exec(out)!;
+  execSync(command);
+  assert.match(runGoTestBothWays(file!, library), /^panic: tick/m);
+});
+
+test("a Go test repeats random executions with every kind of step", async (context) => {
+  // Each execution ends in the only request that this patch changes.
+  const library = patchLibrary(context, [
+    /\) TransferLeader\(.*/,
+    '$& if transferee == rn.raft.id { panic("the last step") }',
+    "rawnode.go",
+  ]);
+  const [question] = resolveQuestions(library, {}) as Question<Property, "sample">[];
+  const { setup, scope } = withLateApplication(question!);
+  const steps = loadVariantSteps(setup.variant);
+  const executions = generateExecutions({ ...scope, setup, electionTicks: [3] }, steps.lean);
+  const kindOf = (action: ScheduleAction): string =>
+    "message" in action ? action.message.type : action.kind;
+  const missing = new Set(
+    "restart compact MsgSnap reportSnapshot MsgTimeoutNow change resumeApply".split(" "),
+  );
+  const file = join(createDirectory(context), "random_test.go");
+  while (missing.size > 0) {
+    const { runner: source, states } = executions.next().value;
+    const { schedule, nodes } = states.findLast(({ length }) => length < 150)!;
+    const kinds = new Set(schedule.map(kindOf).filter((kind) => missing.has(kind)));
+    if (kinds.size < missing.size / 2) continue;
+    for (const kind of kinds) missing.delete(kind);
+    const { id } = nodes[0]!;
+    const runner = new ScheduleRunner(source.start, steps.lean, [noPanicInvariant]);
+    const execution = runner.run([...schedule, { kind: "transfer", member: id, to: id, draw: 0 }]);
+    const [trace] = recordCounterexamples(
+      { runner, execution, down: [] },
+      runner.properties,
+      steps,
+    ).values();
+    writeFileSync(file, await exportTrace(trace!, "go-test"));
+    assert.match(runGoTestBothWays(file, library), /^panic: the last step/m);
+  }
 });
 
 const smallCheck = `--scenario rejoin --election-tick 3 --property NoPanic ${noTimeLimit}`;
