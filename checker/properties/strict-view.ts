@@ -6,8 +6,8 @@
 import { mapValues, union } from "es-toolkit";
 
 import { budgetDefinitions } from "../../model/cluster/budgets.ts";
-import { messageTypes, type Message } from "../../model/raft/message.ts";
-import type { CompactionPoint, LogEntryRun, PeerProgress, Role } from "../../model/raft/node.ts";
+import type { Message } from "../../model/raft/message.ts";
+import type { CompactionPoint, LogEntryRun, PeerProgress } from "../../model/raft/node.ts";
 import type { TraceMemberState } from "../../traces/format/model-schema.ts";
 import { findNearestName } from "../../traces/util/suggest.ts";
 
@@ -73,20 +73,4 @@ export function toStrictView<T>(value: T, holder: string): T {
     ? value.map((item: unknown) => toStrictView(item, holder))
     : mapValues(value, (inner, field) => toStrictView(inner, String(field)));
   return rejectUnknownFields(Object.freeze(copy), holder) as T;
-}
-
-const roles: readonly Role[] = ["follower", "preCandidate", "candidate", "leader"];
-
-/** Matches `role === "…"` and `type === "Msg…"`, except in a module's own state. */
-const comparisonPattern =
-  /(?<!\bown\b[\w.?]*)\b(role|type(?=\W+[Mm]sg))\s*[!=]==?\s*["']([\w -]+)["']/g;
-
-/** Describes a comparison in `code` with a role or message type that does not exist, if any. */
-export function findMisspelledValue(code: string): string | null {
-  for (const [, field, value] of code.matchAll(comparisonPattern)) {
-    const known: readonly string[] = field === "role" ? roles : messageTypes;
-    if (!known.includes(value!))
-      return `${field} is never "${value}"; expected one of ${known.join(", ")}`;
-  }
-  return null;
 }

@@ -44,7 +44,7 @@ import {
   safetyProperties,
   type Property,
 } from "../../properties/properties.ts";
-import { findMisspelledValue } from "../../properties/strict-view.ts";
+import { findMisspelledValue } from "./misspelled-values.ts";
 import { adaptUserProperty, type UserProperty } from "../../properties/user-property.ts";
 import { compileModule, evaluateModule, isModulePath } from "../../variants/compile.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";

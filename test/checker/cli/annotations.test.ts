@@ -64,6 +64,7 @@ test("annotates unexpected verdicts and escapes workflow commands", () => {
   assert.equal(third?.message, "TermMonotonic: holds\nexpected verdict: violated");
   assert.equal(
     summary?.message,
-    "Properties: 2 violated, 1 unknown, 2 hold. Unexpected verdicts: 3.",
+    'FAIL  a:b,c violates ElectionSafety. mine gets "holds" for TermMonotonic, but "violated" was expected.\n\n' +
+      "Properties: 2 violated, 1 unknown, 2 hold. Unexpected verdicts: 3.",
   );
 });

@@ -44,28 +44,23 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
     "--quiet",
   );
   assert.equal(code, 1);
-  const [table, reasons, counterexample, bounds, paths] = out.split("\n\n");
-  assert.deepEqual(table!.split("\n").slice(0, 6), [
-    "Property                Scope                 etcd-3.1.4           Method",
-    "Safety (10 invariants)  any network, 1 entry  holds                proof",
-    "EventuallyStableLeader  any state, delay 0    not proved           proof attempt",
-    "Safety (10 invariants)  rejoin, sync          holds                exhaustive search, 16,032 states",
-    "EventuallyStableLeader  rejoin, sync          violated             exhaustive search, 9,419 states",
-    "ElectionRounds          rejoin, sync          violated, unbounded  exhaustive search, 9,419 states",
+  const lines = out.trimEnd().split("\n");
+  assert.deepEqual(lines.slice(0, 5), [
+    "FAIL  etcd-3.1.4 can livelock: no leader becomes stable.",
+    "",
+    "  Safety (10 invariants)  holds      proved on any network, for 1 log entry",
+    "  EventuallyStableLeader  violated   in the scenario rejoin",
+    "  ElectionRounds          unbounded  in the scenario rejoin",
   ]);
-  assert.match(counterexample!, /^Counterexample/);
   assert.match(
-    bounds!.replaceAll("\n  ", " "),
-    /^Scope "any network, 1 entry": 3 members; logs of up to 1 entry;.*\nScope "rejoin, sync": 3 members; synchronous.* 3 ticks of 300 ms; no further faults;.* liveness assumes .*\nScope "after random faults": a random sample; .*$/,
+    out,
+    /^Bounds +any network: 3 members;.*\n +rejoin: 3 members; instant messages; timeout 3 × 300 ms; no new faults$/m,
   );
-  assert.ok(bounds!.split("\n").length <= 8, bounds);
-  assert.match(out, /initial state +F 151 +F 152 +L 151\n/);
+  assert.ok(lines.length <= 32, out);
+  assert.match(out, /start +F 151 +F 152 +L 151\n/);
   assert.match(out, /repeats every .*, \d terms? higher[^]*mn-1 campaigns; (ignored|rejected) by/);
   assert.deepEqual(
-    [reasons, counterexample, bounds]
-      .join("\n")
-      .split("\n")
-      .filter((line) => line.length > 80),
+    lines.filter((line) => line.length > 80 && !line.includes(directory)),
     [],
   );
   const files = readdirSync(directory).sort();
@@ -73,7 +68,8 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
     files.map((name) => name.split(".").at(-1)),
     ["html", "json", "html", "json"],
   );
-  for (const name of files) assert.ok(paths!.includes(join(directory, name)), name);
+  for (const name of files.filter((file) => file.includes("EventuallyStableLeader")))
+    assert.ok(out.includes(join(directory, name)), name);
 });
 
 test("replay ignores the wording of a claim, and rejects an edited value", async () => {

@@ -29,7 +29,7 @@ test("reports the bounds of an incomplete search in every output format", async 
   ];
   assert.match(
     (await runQuorate(...args)).out.replaceAll(/\s+/g, " "),
-    /reached --max-states.* 5 members; synchronous.* up to 1 crash.* 2 lost messages;.* no other faults/,
+    /reached --max-states.* 5 members; instant messages.* up to 1 crash.* 2 lost messages;.* no other faults/,
   );
   for (const format of ["--verbose", "--format=junit", "--format=github"]) {
     const { code, out } = await runQuorate(...args, format);
@@ -63,6 +63,6 @@ test("prints the report even if the traces cannot be saved", async () => {
   const args = ["--property", "ElectionRounds:0", "--out", "package.json/traces", "--quiet"];
   const { code, out, err } = await runQuorate("check", ...args);
   assert.equal(code, 2);
-  assert.match(out, /Counterexample for ElectionRounds:0/);
+  assert.match(out, /^FAIL .* ElectionRounds:0[^]*mn-1 campaigns/);
   assert.match(err, /cannot be written/);
 });

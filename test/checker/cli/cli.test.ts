@@ -77,7 +77,7 @@ test("accepts durations with units, and an etcd version as a variant", async () 
   assert.equal(byRelease.code, 0, byRelease.err);
   const normalize = (out: string) => out.replaceAll("3.5.9", "3.5").replaceAll(/ +/g, " ");
   assert.equal(normalize(byRelease.out), normalize(byName.out));
-  assert.match(byName.out, /election\s+timeout\s+5\s+ticks\s+of\s+100\s+ms/);
+  assert.match(byName.out, /timeout 5 × 100 ms/);
   for (const name of ["2.3", "etcd-3.8", "3.10.1"])
     assert.equal((await runQuorate("check", name)).code, 2, name);
 });

@@ -7,17 +7,19 @@ import { test } from "vitest";
 import { formatFields } from "../../../checker/cli/output/bounds.ts";
 import { runCheck, readReport } from "./columns.support.ts";
 
-test("prints one row per property and scope, and one column per variant", async () => {
+test("prints one row per question, and one column per variant", async () => {
   const { out } = await runCheck(
     "etcd-3.4 etcd-3.5 --scenario rejoin --property safety,EventuallyStableLeader,ElectionRounds",
   );
-  assert.deepEqual(out.split("\n").slice(0, 4), [
-    "Property                Scope         etcd-3.4             etcd-3.5          Method",
-    "Safety (10 invariants)  rejoin, sync  holds                holds             exhaustive search, 2,623 and 3,433 states",
-    "EventuallyStableLeader  rejoin, sync  violated             holds             exhaustive search, 2,951 states | proof",
-    "ElectionRounds          rejoin, sync  violated, unbounded  holds, at most 1  exhaustive search, 2,951 and 3,674 states",
+  assert.deepEqual(out.split("\n").slice(0, 6), [
+    "FAIL  etcd-3.4 can livelock. etcd-3.5 passes.",
+    "",
+    "                          etcd-3.4   etcd-3.5",
+    "  Safety (10 invariants)  holds      holds",
+    "  EventuallyStableLeader  violated   holds",
+    "  ElectionRounds          unbounded  at most 1",
   ]);
-  assert.match(out, /^In etcd-3\.4:\nCounterexample/m);
+  assert.match(out, /^etcd-3\.4 can livelock.*\n\ntime/m);
 });
 
 test("exits with 3 and gives the reason when a verdict is vacuous", async () => {
@@ -25,11 +27,8 @@ test("exits with 3 and gives the reason when a verdict is vacuous", async () => 
     "etcd-3.5 etcd-3.6 --scenario bootstrap --crashes 0 --broken 1--2,1--3,2--3 --property ElectionSafety",
   );
   assert.equal(code, 3);
-  assert.match(
-    out,
-    /^ElectionSafety +bootstrap, sync, crashes 0, broken links +vacuous +vacuous {2}/m,
-  );
-  assert.match(out, /^ElectionSafety in etcd-3\.6: no \w+/m);
+  assert.match(out, /^ +ElectionSafety +vacuous +vacuous$/m);
+  assert.match(out, /ElectionSafety to the test: no reachable state/m);
 });
 
 test("prints the livelock that violates a limit", async () => {
@@ -37,7 +36,7 @@ test("prints the livelock that violates a limit", async () => {
     "etcd-3.5 --scenario bootstrap --members 2 --crashes 0 --broken 1--2 --property StepDowns:0",
   );
   assert.equal(code, 1);
-  assert.match(out, /^Counterexample for EventuallyStableLeader/m);
+  assert.match(out, /StepDowns:0 +violated +by a livelock[^]*repeats every/);
 });
 
 test("a variant for which every property is vacuous fails the check beside one that passes", async () => {

@@ -27,7 +27,7 @@ test("PreVote would not have helped a cluster whose leader was killed", async (c
   const rounds = improvement!.rows.find(({ label }) => label.startsWith("Election rounds"))!;
   assert.match(
     (await runQuorate("check", variant, ...flags)).out,
-    new RegExp(`holds, at most ${rounds.cells[0]!.text}\\s`),
+    new RegExp(`ElectionRounds +at most ${rounds.cells[0]!.text}\\s`),
   );
 });
 

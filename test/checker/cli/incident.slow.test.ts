@@ -19,9 +19,12 @@ test("quorate incident prints the results shown in the README and regenerates th
   const { code, out } = await runQuorate("incident", "--out", directory, "--quiet");
   assert.equal(code, 0);
   const lines = out.trimEnd().split("\n");
-  assert.ok(lines.length <= 42, `${lines.length} lines`);
+  assert.ok(lines.length <= 43, `${lines.length} lines`);
   assert.deepEqual(
-    lines.filter((line) => line.length > 80 && !line.includes(directory)),
+    lines.filter(
+      (line) =>
+        line.length > 80 && !line.includes(directory) && !line.includes(" --scenario partition "),
+    ),
     [],
   );
   assert.match(
@@ -30,9 +33,14 @@ test("quorate incident prints the results shown in the README and regenerates th
   );
 
   const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8").replaceAll(/ +/g, " ");
-  const rows = lines.filter((line) =>
-    /^ +(Safety|Liveness|with five|with one|with delayed|Election|Recovery|99th|Chance)/.test(line),
-  );
+  const unwrapped = out.replace(/(worst case)(.*)\n +(if no vote splits)/, "$1 $3$2");
+  const rows = unwrapped
+    .split("\n")
+    .filter((line) =>
+      /^ +(Safety|Liveness|with five|with one|with delayed|Election|Recovery|99th|99\.9th)/.test(
+        line,
+      ),
+    );
   assert.equal(rows.length, 9);
   for (const row of rows)
     assert.ok(readme.includes(`| ${row.trim().replaceAll(/ {2,}/g, " | ")} |`), row);

@@ -154,14 +154,14 @@ test("a module that holds is reported with the seed and the number of tested ste
   );
   assert.equal(code, 0);
   const text = out.replaceAll(/\s+/g, " ");
-  assert.match(text, /assumptions about this code were tested on [\d,]+ steps, not proved/);
+  assert.match(text, /assumptions were tested on [\d,]+ steps, not proved/);
   assert.match(text, /random search, [\d,]+ steps \(--seed 5\)/);
 });
 
 test("an invariant that is vacuous on any network gives exit code 3", async () => {
   const { code, out } = await checkAnyNetwork("safe/never-commits");
   assert.equal(code, 3);
-  assert.match(out, /^Safety \(10 invariants\) +any network, 2 entries +vacuous {2}/m);
+  assert.match(out, /^ +Safety \(10 invariants\) +vacuous +on any network, for 2/m);
 });
 
 test("an invariant that only the abstraction exercises is unknown", async () => {

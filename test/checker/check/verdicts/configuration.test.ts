@@ -246,7 +246,7 @@ test("a flag that disables a reduction never narrows what is checked", async () 
   for (const flag of flags) {
     const { code, out } = await runQuorate("check", ...mutant.split(" "), flag);
     assert.equal(code, 1, flag);
-    assert.match(out, /^VoteOncePerTerm +any network, 2 entries +violated {2}/m);
+    assert.match(out, /^ +VoteOncePerTerm +violated +on an unreliable network/m);
   }
   // Without term normalization, campaigns are limited to 4 unless the property bounds them itself.
   const config = {
@@ -264,5 +264,5 @@ test("a property that is skipped after a safety violation is unknown", async () 
     ..."--property ElectionSafety,ElectionRounds --expect ElectionSafety=violated".split(" "),
   );
   assert.equal(code, 3);
-  assert.match(out, /^ElectionRounds: not checked, because safety is violated/m);
+  assert.match(out, /ElectionRounds undecided: not checked,\s+because safety is violated/);
 });

@@ -42,13 +42,11 @@ test("an estimate exits with 0, bounds what it did not see, and never says that 
   assert.ok(unseen.value === 0 && unseen.high > 0 && unseen.high < 0.001);
 
   const lines = formatCheckReport(parsed.value, () => undefined, false);
-  assert.match(
-    lines[1]!,
-    /latency 0\.5 ms, .* mean 0\.90\d? s, p99 1\.4\d? s +sample, [\d,]+ steps/,
-  );
-  assert.match(lines[2]!, / 6[01] % take 0\.8 s or more/);
-  assert.match(lines[3]!, / < 1 in [\d,]+ take 3600 s or more/);
-  for (const line of lines.slice(4)) assert.ok(line.length <= 80, line);
+  assert.match(lines[2]!, /mean 0\.90\d? s, p99 1\.4\d? s +in a simulated/);
+  assert.match(lines[3]!, / 6[01] % take 0\.8 s or more/);
+  assert.match(lines.join("\n"), / < 1 in [\d,]+ take 3600 s or more/);
+  assert.match(lines.join("\n"), /latency 0\.25 to 0\.75 ms/);
+  for (const line of lines) assert.ok(line.length <= 80, line);
   const junit = formatJunitReport(parsed.value);
   assert.match(junit, /<skipped message="estimated: mean 0\.9/);
   for (const text of [out, lines.join("\n"), junit]) assert.doesNotMatch(text, /holds|never/);

@@ -126,11 +126,12 @@ test("proves no edit that breaks elections or heartbeats", async () => {
 test("a check with a delay names the properties that it omits", async () => {
   const { out } = await runQuorate(
     ...["check", "etcd-3.6", "--delay", "1", "--max-entries", "1", "--members", "2", "--quiet"],
+    "--verbose",
   );
   assert.match(out, /EventuallyStableLeader +any state, delay 1, 2 members +holds/);
   assert.match(
     out,
-    /ElectionRounds +rejoin, delay 1, 2 members +holds, at most 1 with no collision /,
+    /ElectionRounds +rejoin, delay 1, 2 members +at most 1; if no timeouts collide /,
   );
   assert.match(out, /Not\s+checked:\s+EventuallyCommitted/);
 });
