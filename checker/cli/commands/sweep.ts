@@ -238,17 +238,25 @@ function buildSweepTable(report: SweepReport, hasStates: boolean): TextTable {
     rows: groups.map((cells, i) => [
       ...listValues(cells[0]!),
       ...measures.map((name) => measurements[i]!.get(name) ?? ""),
-      ...(hasStates ? [String(countStates(cells))] : []),
+      ...(hasStates ? [formatStates(cells)] : []),
     ]),
   };
 }
 
 /** Counts the states of the searches. A sample has steps instead. */
-const countStates = (cells: readonly SweepCell[]): number =>
-  sumBy(
-    cells.flatMap(({ result }) => result?.explorations ?? []),
-    ({ executions, states }) => (executions === undefined ? states : 0),
+function formatStates(cells: readonly SweepCell[]): string {
+  const results = cells.flatMap(({ result }) => result ?? []);
+  const states = sumBy(
+    results.flatMap(({ explorations }) => explorations),
+    (search) => (search.executions === undefined ? search.states : 0),
   );
+  const isStopped = results.some(
+    ({ checks, explorations }) =>
+      checks.some(({ complete }) => !complete) &&
+      explorations.some(({ stopReason }) => stopReason !== null),
+  );
+  return isStopped ? `${states} (incomplete)` : String(states);
+}
 
 function listMeasurements({ result, error }: SweepCell): [string, string][] {
   if (result === null) return [["job", error === undefined ? "not run" : "failed"]];

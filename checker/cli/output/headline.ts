@@ -14,7 +14,10 @@ export const isLivelock = ({ reason }: PropertyResult): boolean =>
 /** Returns the sentences that follow PASS, FAIL or UNKNOWN. */
 export function explainVerdict({ variants, culprit }: CheckSummary): string {
   if (variants.length === 1)
-    return `${culprit ? explainCulprit(culprit) : explainPass(variants[0]!)}.`.replace(/\?\.$/, "?");
+    return `${culprit ? explainCulprit(culprit) : explainPass(variants[0]!)}.`.replace(
+      /\?\.$/,
+      "?",
+    );
   const first = variants.filter(({ name }) => name === culprit?.variant);
   const groups = groupToMap([...new Set([...first, ...variants])], (each) =>
     describeOutcome(each.culprit),
