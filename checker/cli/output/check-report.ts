@@ -197,7 +197,7 @@ function listNotes(rows: readonly SummaryRow[], culprit: ScopedResult | undefine
       if (result === culprit) return notes;
       const isExplained = result.optional
         ? check?.kind !== "scenario"
-        : reason === culprit?.reason || !result.basis?.states;
+        : reason === culprit?.reason || (variant === culprit?.variant && !result.basis?.states);
       return isExplained ? [] : [`${row.title}: ${reason}`];
     });
     const vacuous = row.results.filter(
