@@ -38,6 +38,7 @@ export const mergeSamples = (
 
 /** Adds up the sizes and the coverage, and keeps the findings of the run that has most to report. */
 function mergeRuns(runs: readonly MethodRun[]): MethodRun {
+  if (runs.length === 1) return runs[0]!;
   const main =
     runs.find(({ findings }) => findings.some(({ violation }) => violation !== null)) ??
     runs.find(({ searches }) => searches.some(({ stopReason }) => stopReason !== null)) ??
