@@ -413,7 +413,7 @@ function findLeaderOutOfContact(leader: string, context: OutageContext): Cause |
   return {
     kind: "leaderSilent",
     members: [leader],
-    clause: outage.isClusterWide ? `${name} fell silent` : `it lost contact with ${name}`,
+    clause: outage.isClusterWide ? `${name} fell silent` : `losing contact with ${name}`,
     message: `${follower} heard nothing from the leader, ${name}, for an election timeout.`,
     lines: [timeout.event],
   };

@@ -482,7 +482,7 @@ function describeLivelock({ asItWas, upgraded }: Columns): string[] {
   const tail = findEstimate(asItWas)?.atLeast[0];
   if (tail !== undefined)
     sentences.push(
-      `The livelock ends by chance: ${formatChance(tail.chance)} last ${tail.ms / 1000} s or more.`,
+      `The livelock ends by chance: ${formatChance(tail.chance)} of such outages last ${tail.ms / 1000} s or more.`,
     );
   if (upgraded !== null && verdictOf(upgraded) === "violated")
     sentences.push(`The upgrade alone leaves ${tail ? "it" : "the livelock"} in place.`);
