@@ -284,7 +284,7 @@ const limitOptions: Record<keyof SearchLimitOptions, OptionDefinition> = {
   maxSeconds: {
     schema: Type.Number({ description: "a positive number of seconds", exclusiveMinimum: 0 }),
     syntax: "seconds",
-    help: "stop the check after this time, such as 90s or 10m; default: 60s, or 3m for etcd-library",
+    help: "stop after this time, such as 90s or 10m; default: no limit for a default check, otherwise 60s (etcd-library: 3m)",
   },
 };
 
