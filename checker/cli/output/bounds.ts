@@ -21,7 +21,7 @@ export interface LabeledFields {
 export function nameBriefly({ kind, scenarioSettings }: CheckConfigurationSummary): string {
   if (kind === "anyNetwork") return "any network";
   if (kind === "anyState") return "any state";
-  return kind === "sample" ? "random steps" : scenarioSettings.name;
+  return kind === "sample" ? "sample" : scenarioSettings.name;
 }
 
 /** Returns the distinct bounds of some scopes. */

@@ -16,6 +16,7 @@ import {
   wrapText,
 } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
+import { listUnexpectedResults } from "../../check/expectations.ts";
 import {
   summarizeCheck,
   type CheckSummary,
@@ -28,7 +29,6 @@ import { explainCulprit, explainVerdict } from "./headline.ts";
 import { formatRecoveryDistribution } from "./recovery-time.ts";
 import { describeEvidence, describeVerdict, listQualifications } from "./result-text.ts";
 import { colorVerdict, formatTerminalTable } from "./table.ts";
-import { listUnexpectedResults } from "../../check/expectations.ts";
 
 type FindTrace = (result: PropertyResult) => Trace | undefined;
 
@@ -57,7 +57,7 @@ export function formatCheckReport(
 const maxLinesOfPass = 16;
 
 function formatSummary(
-  { variants, culprit, verdict }: CheckSummary,
+  { variants, culprit }: CheckSummary,
   report: CheckReport,
   findTrace: FindTrace,
 ) {
@@ -68,12 +68,11 @@ function formatSummary(
   const notes = listNotes(rows, culprit).map(
     (note) => `${isComparison ? `${note.variant}: ` : ""}${note.text}`,
   );
-  if (verdict === "pass" && shown.some(({ check }) => check?.kind === "sample"))
-    notes.push("a sample can miss a bug; --effort N takes N times the usual steps");
-  // The size of a sample is in its row, and a counterexample needs no bounds on any network.
-  const bounded = shown.filter(
-    ({ check, verdict }) =>
-      check?.kind !== "sample" && (check?.kind !== "anyNetwork" || verdict === "holds"),
+  // A random counterexample needs no bounds, and a failed proof covers nothing.
+  const bounded = shown.filter(({ check, verdict }) =>
+    check?.kind === "sample"
+      ? verdict !== "violated"
+      : check?.kind !== "anyNetwork" || verdict === "holds",
   );
   return [
     isComparison ? tabulateComparison(variants) : tabulateRows(rows),

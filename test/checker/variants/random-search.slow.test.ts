@@ -202,7 +202,9 @@ test("the scope names reads only if the schedules contain them", () => {
   const question = resolveSample(readLocal);
   const namesReads = (base: string): boolean => {
     const setup = { ...question.setup, variant: resolveVariant(base) };
-    return describeAssumptions({ ...question, setup }).summary.includes("reads");
+    return describeAssumptions({ ...question, setup })
+      .faults.join()
+      .includes("reads");
   };
   assert.deepEqual(["etcd-3.6", "etcd-3.1.1"].map(namesReads), [true, false]);
 });

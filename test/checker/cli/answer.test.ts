@@ -1,0 +1,39 @@
+/** Tests that every form of a check's answer agrees with its summary. */
+
+import assert from "node:assert/strict";
+
+import { test } from "vitest";
+
+import type { CheckReport } from "../../../traces/format/documents.ts";
+import { check } from "../../support/api.ts";
+import { runQuorate } from "./in-process.ts";
+
+const question = "--scenario rejoin --election-tick 3 --property EventuallyStableLeader --quiet";
+
+test.for([
+  ["etcd-3.5", "pass", 0],
+  ["etcd-3.4", "fail", 1],
+  ["etcd-3.4 --expect EventuallyStableLeader=violated", "pass", 0],
+  ["etcd-3.5 --expect EventuallyStableLeader=violated", "fail", 1],
+  ["etcd-3.4 --max-states 1", "unknown", 3],
+  ["etcd-3.5 etcd-3.4 etcd-3.1.4", "fail", 1],
+] as const)("the first line, exit code and JSON of %s say %s", async ([args, verdict, code]) => {
+  const command = `check ${args} ${question}`.split(" ");
+  const [text, json] = [await runQuorate(...command), await runQuorate(...command, "--json")];
+  assert.deepEqual([text.code, json.code], [code, code]);
+  assert.equal((JSON.parse(json.out) as CheckReport).verdict, verdict);
+  assert.ok(text.out.startsWith(`${verdict.toUpperCase()}  `), text.out);
+  const lines = text.out.trimEnd().split("\n");
+  if (verdict === "unknown") assert.match(lines.pop()!, / check etcd-3.4 /);
+  assert.deepEqual(
+    lines.filter((line) => line.length > 80),
+    [],
+  );
+});
+
+test("the API has the same verdict", async () => {
+  const options = { properties: ["EventuallyStableLeader"] };
+  const judge = async (variant: string) =>
+    (await check({ variant, electionTick: 3 }, options)).verdict;
+  assert.deepEqual([await judge("etcd-3.5"), await judge("etcd-3.4")], ["pass", "fail"]);
+});
