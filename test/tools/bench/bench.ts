@@ -171,7 +171,7 @@ function measure(checkout: string, args: string, maxCpuSeconds: number): string 
 const cases = join(root, "test/checker/variants/cases");
 
 /** Each folder holds only broken modules. */
-const detectionRates = ["unsafe", "beyond-bound", "default-check", "rare", "stuck"].map(
+const detectionRates = ["unsafe", "beyond-bound", "default-check", "rare", "stuck", "everyday"].map(
   (folder) => ({ name: `detection: ${folder}`, target: "95 %", folder }),
 );
 

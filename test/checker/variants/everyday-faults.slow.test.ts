@@ -1,0 +1,62 @@
+/** Tests that a default check fails a variant which does worse than its base under an everyday fault. */
+
+import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
+
+import { replay } from "../../../checker/api.ts";
+import { check } from "../../../checker/check/check.ts";
+import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { buildCheckReport } from "../../../checker/check/results.ts";
+import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import type { Question } from "../../../checker/methods/method.ts";
+import { resolveExampleVariantPath } from "./support.ts";
+
+const findCase = (name: string): string =>
+  fileURLToPath(new URL(`cases/everyday/${name}.variant.mjs`, import.meta.url));
+
+const listEverydayFaults = (variant: string): Question[] =>
+  resolveQuestions(variant, {}).filter(({ isEverydayFault }) => isEverydayFault);
+
+test.for([
+  ["fixed-timeout", "the leader stays down and votes split", "EventuallyStableLeader"],
+  ["hands-over-to-dead-favourite", "mn-0 stays down", "EventuallyCommitted"],
+  ["no-lease-prevote", "a follower is cut off and returns", "StepDowns:0"],
+] as const)("%s fails if %s, unless that is expected", async ([name, scope, property]) => {
+  const result = await check(listEverydayFaults(findCase(name)), new Budget());
+  assert.equal(result.verdict, "fail");
+  const violated = result.results.filter(({ verdict }) => verdict === "violated");
+  assert.deepEqual(
+    violated.map((each) => [each.scope, each.property, each.base?.verdict]),
+    [[scope, property, "holds"]],
+  );
+  assert.ok(replay(result.traces[property]!).ok);
+  const text = formatCheckReport(buildCheckReport([result]), () => undefined, false).join(" ");
+  assert.match(text.replaceAll(/ +/g, " "), new RegExp(`^FAIL .* if ${scope}, unlike etcd-3.6`));
+  assert.ok(text.includes(`--expect ${property}=violated`), text);
+  assert.equal(buildCheckReport([result], new Map([[property, "violated"]])).verdict, "pass");
+});
+
+test("a violation that the base has too does not fail the check", async () => {
+  const questions = listEverydayFaults(resolveExampleVariantPath("keep-timer.variant.ts"));
+  const { verdict, results } = await check(questions, new Budget());
+  const stepDowns = results.find(({ property }) => property === "StepDowns:0")!;
+  assert.deepEqual([stepDowns.verdict, stepDowns.base?.verdict], ["violated", "violated"]);
+  assert.equal(verdict, "pass");
+});
+
+test("a search that reaches its cap on states is named, and does not fail the check", async () => {
+  const questions = listEverydayFaults(findCase("hands-over-to-dead-favourite"));
+  const capped = questions.map((question) => ({ ...question, maxStates: 1 }));
+  const result = await check(capped, new Budget());
+  assert.equal(result.verdict, "pass");
+  const text = formatCheckReport(buildCheckReport([result]), () => undefined, false).join("\n");
+  assert.match(text, /too many states to decide if mn-0 stays down/);
+});
+
+test("a JSON variant is compared with its base, and a release is not", () => {
+  assert.ok(listEverydayFaults(resolveExampleVariantPath("../without-lead-fix.json")).length > 0);
+  assert.deepEqual(listEverydayFaults("etcd-3.6"), []);
+});
