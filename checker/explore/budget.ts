@@ -145,7 +145,7 @@ export class Budget {
   }
 
   /** Combines {@link yieldIfDue} and {@link findStopReason}. A search must call it regularly. */
-  async poll(states = 0): Promise<SearchStopReason | null> {
+  async poll(states?: number): Promise<SearchStopReason | null> {
     const nowMs = this.options.nowMs();
     if (nowMs - this.#yieldedMs >= msBetweenYields) await this.yieldIfDue(states);
     return this.findStopReason(states, 0, nowMs);

@@ -12,6 +12,7 @@ import {
   recoveryGoals,
   type RecoveryGoal,
 } from "../../properties/recovery.ts";
+import { isPlainDataEqual } from "../../variants/plain-data.ts";
 import { rarely, sometimes, type Dice } from "../dice.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../sampling/runner.ts";
 
@@ -20,6 +21,9 @@ const maxTimeouts = 16;
 
 /** The limit on deliveries between two ticks, for messages that would circulate without end. */
 const maxDeliveries = 300;
+
+/** The longest period of an exchange that is recognized as a repetition before that limit. */
+const deliveriesPerComparison = 16;
 
 /** Returns the members at the end of an execution, if those in `down` then crash. */
 export const listMembers = ({ nodes, reads }: Execution, down: readonly NodeId[]): Member[] =>
@@ -142,10 +146,15 @@ export class RecoveryAttempt {
     }
   }
 
+  /** Loses a message that returns to an unchanged member, because that exchange may never end. */
   #deliverAll(lossPercent = 0): void {
-    for (let i = 0; i < maxDeliveries && this.#pending.length > 0; i += 1) {
+    let earlier: unknown = null;
+    for (let i = 1; i <= maxDeliveries && this.#pending.length > 0; i += 1) {
       const message = this.#pending.shift()!;
       if (this.down.includes(message.to) || this.dice.happens(lossPercent)) continue;
+      const delivery = [message, this.execution.nodes[message.to - 1]];
+      if (isPlainDataEqual(delivery, earlier)) continue;
+      if (i % deliveriesPerComparison === 0) earlier = delivery;
       this.#apply({ kind: "deliver", member: message.to, message, draw: this.#draw() });
     }
     this.#pending.length = 0;

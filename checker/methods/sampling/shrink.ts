@@ -59,6 +59,7 @@ export async function shrinkFailure(
   let best: Failure & Candidate = { runner, execution, down, steps };
 
   function attempt(change: Partial<Candidate>, fitsAppends = false): boolean {
+    if (budget.isSpent()) return false;
     try {
       const result = runCandidate({ ...best, ...change }, best, fitsAppends);
       if (stillFails(result)) best = result;
