@@ -186,8 +186,10 @@ async function runCheckCommand(
     );
     known[i] = await files.saveTraces(result);
   });
-  const finished = known.filter((_, i) => outcomes[i]!.status === "fulfilled");
-  const report = finished.length > 0 ? buildReport(finished) : null;
+  // A variant that ended in an error stays in the report as unknown, so that the answer is not PASS.
+  const isFinished = outcomes.map(({ status }) => status === "fulfilled");
+  const results = known.map((each, i) => (isFinished[i] ? each : buildUnstartedResult(checks[i]!)));
+  const report = isFinished.includes(true) ? buildReport(results) : null;
   // Print what was computed before reporting that a variant or a file failed.
   if (report !== null) out(report.text);
   for (const outcome of outcomes) if ("reason" in outcome) throw outcome.reason;

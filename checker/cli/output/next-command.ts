@@ -24,6 +24,7 @@ interface CheckArguments extends SearchLimitOptions {
   readonly checks: readonly (readonly Question[])[];
   readonly modelOptions: ModelOptions;
   readonly property: readonly string[];
+  readonly expect: readonly string[];
 }
 
 interface Suggestion {
@@ -50,7 +51,9 @@ export function formatNextCommand(report: CheckReport, given: CheckArguments): s
     maxSeconds: given.maxSeconds,
     ...changes,
   };
-  const args = [given.variants[i]!, ...toCliArguments(options)].map(quoteForShell);
+  // An expectation is an error unless its property is checked.
+  const expected = "property" in changes ? [] : given.expect.flatMap((each) => ["--expect", each]);
+  const args = [given.variants[i]!, ...toCliArguments(options), ...expected].map(quoteForShell);
   return ["", `${purpose}:`, `  ${formatCommandHint(`check ${args.join(" ")}`)}`];
 }
 

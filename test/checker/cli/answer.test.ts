@@ -37,3 +37,11 @@ test("the API has the same verdict", async () => {
     (await check({ variant, electionTick: 3 }, options)).verdict;
   assert.deepEqual([await judge("etcd-3.5"), await judge("etcd-3.4")], ["pass", "fail"]);
 });
+
+test("the command that follows UNKNOWN keeps the expectations", async () => {
+  const expectation = "--expect EventuallyStableLeader=violated";
+  const { out } = await runQuorate(
+    ...`check etcd-3.4 --max-states 1 ${expectation} ${question}`.split(" "),
+  );
+  assert.ok(out.trimEnd().endsWith(expectation), out);
+});
