@@ -11,7 +11,7 @@ import type {
   PropertyResult,
 } from "../../traces/format/documents.ts";
 import { groupToMap } from "../../traces/util/group.ts";
-import { safetyProperties } from "../properties/properties.ts";
+import { rankByHarm, safetyProperties, visibleHarms } from "../properties/properties.ts";
 import { isInconclusiveVerdict, isSafetyResult, listUnexpectedResults } from "./expectations.ts";
 
 export const exitCodes = { pass: 0, fail: 1, unknown: 3 } as const;
@@ -71,8 +71,7 @@ function judge(results: readonly ScopedResult[]): Pick<VariantSummary, "verdict"
 
 /** Harm that a client can see comes before a broken internal rule, and a cause before its effects. */
 const propertiesByImportance = uniq([
-  ...["ElectionSafety", "StateMachineSafety", "CommittedEntriesSurvive", "LinearizableReads"],
-  ...["LeaderCompleteness", "LogMatching", "NoPanic", ...safetyProperties.map(({ name }) => name)],
+  ...sortBy([...visibleHarms, ...safetyProperties], [rankByHarm]).map(({ name }) => name),
   ...["EventuallyRecovers", "EventuallyStableLeader"],
 ]).reverse();
 

@@ -108,6 +108,7 @@ export function describeRow(
     const count = (results: readonly ScopedResult[]) =>
       uniqBy(results, ({ scope }) => scope).length;
     const [all, open] = [count(row.results), count(row.results.filter(isUndecided))];
+    if (open === all) return [{ verdict: "not decided", basis: `in ${all} searches of 3 members` }];
     const searches = open === 0 ? all : `${all - open} of ${all}`;
     return [{ verdict: "no worse", basis: `than the base in ${searches} searches of 3 members` }];
   }
@@ -197,7 +198,8 @@ function listNotes(rows: readonly SummaryRow[], culprit: ScopedResult | undefine
       const isExplained = result.optional
         ? check?.kind !== "scenario"
         : reason === culprit?.reason || (variant === culprit?.variant && !result.basis?.states);
-      return isExplained ? [] : [`${row.title}: ${reason}`];
+      // The rows of one sample share their reason, which then appears once.
+      return isExplained ? [] : [`${check?.kind === "sample" ? "sample" : row.title}: ${reason}`];
     });
     const vacuous = row.results.filter(
       (each) => each.scope === scope && each.verdict === "vacuous",
