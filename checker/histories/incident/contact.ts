@@ -2,7 +2,7 @@
 
 import { quorumSize } from "../../../model/raft/node.ts";
 import { sliceByTime, type TimeInterval } from "../../../traces/logs/history/intervals.ts";
-import { findStall } from "./lifecycle.ts";
+import { findStall, listMembers, type LogEvidence } from "./lifecycle.ts";
 import type { TimedObservations } from "./thresholds.ts";
 
 /** Tests whether the voters other than `unavailable` are too few to elect a leader at a time. */
@@ -37,9 +37,10 @@ export function findMinority(member: string, period: TimeInterval, logs: TimedOb
 
 /**
  * Returns a member and those that were cut off with it, or none if it was not. Since it last lost
- * its leader before `timeMs`, one of them must have campaigned unheard by the rest, without a stall.
+ * its leader before `timeMs`, one of them must have campaigned unheard by the rest, without a stall,
+ * and while a quorum was running.
  */
-export function findCutOffMembers(member: string, timeMs: number, logs: TimedObservations) {
+export function findCutOffMembers(member: string, timeMs: number, logs: LogEvidence) {
   const { leaderless, roundTripMs, reactionMs, heartbeatGapMs } = logs;
   const loss = leaderless.findLast((own) => own.member === member && own.startMs <= timeMs);
   if (loss === undefined) return [];
@@ -48,6 +49,7 @@ export function findCutOffMembers(member: string, timeMs: number, logs: TimedObs
     sliceByTime(campaigns, loss.startMs - roundTripMs, endMs),
   );
   for (const { member: candidate, timeMs: startMs } of campaigns) {
+    if (leavesNoQuorum(listMembers(logs.downtimes, startMs), logs, startMs)) continue;
     const group = findMinority(candidate.id, { startMs, endMs: startMs + reactionMs }, logs);
     if (group.includes(member) && !findStall(candidate.id, startMs - heartbeatGapMs, logs))
       return group;

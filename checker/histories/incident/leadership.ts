@@ -353,11 +353,10 @@ function endsByNewFault(
   const deposer = findDeposer(tenure, logs);
   if (deposer === undefined)
     return ![previous, tenure].every((own) => findStall(own.leader, own.endMs, logs));
-  const away = listMembers(
-    [...logs.leaderless, ...logs.downtimes],
-    previous.endMs - logs.electionMs,
-  );
-  return away.includes(deposer) && findDeposer(previous, logs) === undefined;
+  const absences = [...logs.leaderless, ...logs.downtimes];
+  const wasAway = (ms: number): boolean => listMembers(absences, ms).includes(deposer);
+  if (findDeposer(previous, logs) !== undefined) return false;
+  return wasAway(previous.endMs - logs.electionMs) && wasAway(previous.endMs);
 }
 
 /** Begins a new outage where a second fault takes the quorum before any leader is elected. */
