@@ -145,7 +145,7 @@ async function runCheckCommand(
 
   const startMs = performance.now();
   const files = new TraceFileSaver(options.out);
-  function buildReport(finished: readonly CheckResult[]): PartialReport {
+  function buildReport(finished: readonly CheckResult[], hasError = false): PartialReport {
     const report: CheckReport = {
       ...buildCheckReport(finished, expectations),
       ...(files.directory !== null && { traceDirectory: files.directory }),
@@ -163,7 +163,7 @@ async function runCheckCommand(
       text: () =>
         [
           ...formatCheckReport(report, findTrace, options.verbose),
-          ...formatNextCommand(report, given),
+          ...(hasError ? [] : formatNextCommand(report, given)),
           ...formatExportCommand(report, given, findTrace),
         ].join("\n"),
     };
@@ -189,7 +189,9 @@ async function runCheckCommand(
   // A variant that ended in an error stays in the report as unknown, so that the answer is not PASS.
   const isFinished = outcomes.map(({ status }) => status === "fulfilled");
   const results = known.map((each, i) => (isFinished[i] ? each : buildUnstartedResult(checks[i]!)));
-  const report = isFinished.includes(true) ? buildReport(results) : null;
+  const report = isFinished.includes(true)
+    ? buildReport(results, isFinished.includes(false))
+    : null;
   // Print what was computed before reporting that a variant or a file failed.
   if (report !== null) out(report.text);
   for (const outcome of outcomes) if ("reason" in outcome) throw outcome.reason;
