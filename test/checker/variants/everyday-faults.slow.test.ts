@@ -20,23 +20,28 @@ const findCase = (name: string): string =>
 const listEverydayFaults = (variant: string): Question[] =>
   resolveQuestions(variant, {}).filter(({ isEverydayFault }) => isEverydayFault);
 
+const disruption = ["a follower is cut off and returns", "StepDowns:0"] as const;
+
 test.for([
-  ["fixed-timeout", "the leader stays down and votes split", "EventuallyStableLeader"],
-  ["hands-over-to-dead-favourite", "mn-0 stays down", "EventuallyCommitted"],
-  ["no-lease-prevote", "a follower is cut off and returns", "StepDowns:0"],
-] as const)("%s fails if %s, unless that is expected", async ([name, scope, property]) => {
+  ["fixed-timeout", [["the leader stays down and votes split", "EventuallyStableLeader"]]],
+  // The hand-over itself deposes a healthy leader.
+  ["hands-over-to-dead-favourite", [["mn-0 stays down", "EventuallyCommitted"], disruption]],
+  ["no-lease-prevote", [disruption]],
+] as const)("%s fails under everyday faults, unless that is expected", async ([name, faults]) => {
+  const [[scope, property]] = faults;
   const result = await check(listEverydayFaults(findCase(name)), new Budget());
   assert.equal(result.verdict, "fail");
   const violated = result.results.filter(({ verdict }) => verdict === "violated");
   assert.deepEqual(
     violated.map((each) => [each.scope, each.property, each.base?.verdict]),
-    [[scope, property, "holds"]],
+    faults.map((fault) => [...fault, "holds"]),
   );
   assert.ok(replay(result.traces[property]!).ok);
   const text = formatCheckReport(buildCheckReport([result]), () => undefined, false).join(" ");
   assert.match(text.replaceAll(/ +/g, " "), new RegExp(`^FAIL .* if ${scope}, unlike etcd-3.6`));
   assert.ok(text.includes(`--expect ${property}=violated`), text);
-  assert.equal(buildCheckReport([result], new Map([[property, "violated"]])).verdict, "pass");
+  const expectations = new Map(faults.map(([, each]) => [each, "violated"] as const));
+  assert.equal(buildCheckReport([result], expectations).verdict, "pass");
 });
 
 test("a violation that the base has too does not fail the check", async () => {
