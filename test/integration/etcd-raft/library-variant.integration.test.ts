@@ -212,6 +212,7 @@ const undoneFixes: readonly {
     name: "2902537, a membership change can commit entries",
     property: "EventuallyRecovers",
     reason: /whole log/,
+    seed: 2,
     edit: [/if r\.maybeCommit\(\) \{\s+\/\/ If the configuration[^}]+\} else /, ""],
   },
   {
