@@ -7,6 +7,20 @@ import { findFirstAfterTime } from "./intervals.ts";
 const isStartupLine = ({ kind, fields }: RaftLogLine["parsed"]): boolean =>
   kind === "becameFollower" || kind === "newRaft" || "voters" in fields;
 
+/** A starting member handles messages while it replays its changes of membership this fast. */
+const maxReplayGap = { lines: 20, ms: 500 };
+
+/** Tests whether another configuration of the same process follows the line `raft[i]` at once. */
+const isReplayUnfinished = (raft: readonly RaftLogLine[], i: number): boolean =>
+  raft
+    .slice(i + 1, i + 1 + maxReplayGap.lines)
+    .some(
+      ({ parsed, process, timestamp }) =>
+        "voters" in parsed.fields &&
+        process === raft[i]!.process &&
+        (timestamp?.ms ?? Infinity) - (raft[i]!.timestamp?.ms ?? 0) < maxReplayGap.ms,
+    );
+
 /** Returns the lines of a member that complete a list of the voters, each with the voters' IDs. */
 export function listLoggedVoters({ id, raft }: MemberHistory): Map<RaftLogLine, readonly string[]> {
   const lists = new Map<RaftLogLine, readonly string[]>();
@@ -30,9 +44,11 @@ export function listLoggedVoters({ id, raft }: MemberHistory): Map<RaftLogLine, 
       // A starting member adds the voters one at a time, and its log may end before the last.
       const isLast =
         next === undefined ? lists.size > 0 && fields.voters.length > 1 : !isStartupLine(next);
-      if (isLast || !isStarting) voters = fields.voters.filter((voter) => voter !== "0");
+      if (!isStarting || (isLast && !isReplayUnfinished(raft, i)))
+        voters = fields.voters.filter((voter) => voter !== "0");
     }
-    if (!("voters" in fields)) isStarting = isStartupLine(line.parsed);
+    if (!("voters" in fields))
+      isStarting = isStartupLine(line.parsed) || (isStarting && isReplayUnfinished(raft, i));
     if (voters.length > 0) lists.set(line, [...new Set(voters)]);
   }
   return lists;
