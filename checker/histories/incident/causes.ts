@@ -4,7 +4,7 @@
  * paused or partitioned, so no statement claims either.
  */
 
-import { maxBy, sortBy, uniq } from "es-toolkit";
+import { difference, maxBy, sortBy, uniq } from "es-toolkit";
 
 import type { OutageCause, OutageEvent } from "../../../traces/format/incident.ts";
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
@@ -124,13 +124,29 @@ function findCause(context: OutageContext): Cause {
         findLeaderDown(leader, context) ??
         findLeaderOutOfContact(leader, context) ??
         findLeaderDisconnected(leader, context)));
-  if (found !== null) return found;
+  if (found !== null) return addEarlierExits(found, context);
   const message =
     leader === undefined
       ? "The logs begin without a stable leader."
       : `The logs do not show why ${context.nameOf(leader)} ceased to lead.`;
   const lines = [findLogEventAtOrAfter(context.analysis, context.outage.startMs)];
   return { kind: "unknown", members: [], clause: null, message, lines };
+}
+
+/** Names the members that were already down, if a loss of contact left no quorum only with them. */
+function addEarlierExits(cause: Cause, { outage, downtimes, analysis }: OutageContext): Cause {
+  const down = downtimes.filter((downtime) => containsTime(downtime, outage.startMs));
+  const others = difference(listMembers(down, outage.startMs), cause.members);
+  const isDecisive =
+    ["leaderLostQuorum", "leaderSilent", "leaderStalled"].includes(cause.kind) &&
+    others.length > 0 &&
+    leavesNoQuorum([...cause.members, ...others], analysis, outage.startMs);
+  if (!isDecisive) return cause;
+  return {
+    ...cause,
+    message: `${cause.message} With ${analysis.formatNames(others)} already down, no quorum was left.`,
+    lines: [...cause.lines, ...down.map((downtime) => listDowntimeLines(downtime)[0]!)],
+  };
 }
 
 /** Tests whether the logs show no leader because fatal errors ended too many members. */
@@ -392,10 +408,13 @@ function findLeaderOutOfContact(leader: string, context: OutageContext): Cause |
       (down) =>
         down.member === member && down.endMs <= timeMs && timeMs < down.endMs + analysis.electionMs,
     );
-  const timeout = listCampaigns(onset).find(
-    (campaign) =>
-      campaign.member !== leader && campaign.by === "timeout" && !hasJustRestarted(campaign),
-  );
+  const missesOtherLeader = ({ event }: Campaign): boolean =>
+    analysis.leaderless.some(
+      ({ campaigns, lostLeader }) => campaigns.includes(event) && (lostLeader ?? leader) !== leader,
+    );
+  const timeout = listCampaigns(onset)
+    .filter(({ member, by }) => member !== leader && by === "timeout")
+    .find((campaign) => !hasJustRestarted(campaign) && !missesOtherLeader(campaign));
   if (stepDown !== undefined) {
     const side = findCutOffMembers(leader, stepDown.timeMs + analysis.failoverMs, analysis);
     const isSplit = side.length > 1 && !side.includes(outage.next?.leader ?? leader);
@@ -409,12 +428,15 @@ function findLeaderOutOfContact(leader: string, context: OutageContext): Cause |
     };
   }
   if (timeout === undefined) return null;
-  const follower = nameOf(timeout.member);
+  const doubt =
+    analysis.summaries.has(leader) || findDisconnection(leader, context)
+      ? ""
+      : ` Only the log of ${name} can show whether it failed or was deposed.`;
   return {
     kind: "leaderSilent",
     members: [leader],
-    clause: outage.isClusterWide ? `${name} fell silent` : `losing contact with ${name}`,
-    message: `${follower} heard nothing from the leader, ${name}, for an election timeout.`,
+    clause: outage.isClusterWide ? `${name} fell silent` : `the last message from ${name}`,
+    message: `${nameOf(timeout.member)} heard nothing from the leader, ${name}, for an election timeout.${doubt}`,
     lines: [timeout.event],
   };
 }

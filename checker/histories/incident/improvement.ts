@@ -393,20 +393,23 @@ type Conclusion = Pick<IncidentImprovement, "preVote" | "conclusion" | "command"
 
 const alreadyOn: Conclusion = { preVote: "alreadyOn", conclusion: "PreVote is already on." };
 
-const doesNotHelp = (reason: string): Conclusion => ({
+const doesNotHelp = (reason: string, when = ""): Conclusion => ({
   preVote: "doesNotHelp",
-  conclusion: `PreVote would not have helped: ${reason}`,
+  conclusion: `PreVote would not have helped${when}: ${reason}`,
 });
 
 /** Returns the conclusion if it needs no search, and otherwise null. */
 function concludeFromLogs({ scenario, outage, rounds, isStateKnown }: ImprovementRequest) {
   const { kind } = outage.cause;
   const [size, running] = [scenario.cluster!.length, countRunning(scenario)];
+  // The elections that follow the return of a quorum are not checked.
+  const when = " before a quorum was back";
   if (running < quorumSize(size) && (isStateKnown || kind === "quorumDown"))
     return doesNotHelp(
       `no leader can be elected while ${size - running} of ${size} members are down or cut off.`,
+      when,
     );
-  if (kind === "quorumUnreachable") return doesNotHelp("no quorum of members was in contact.");
+  if (kind === "quorumUnreachable") return doesNotHelp("the members were not in contact.", when);
   if (kind === "transfer") return doesNotHelp("a leadership transfer skips the pre-vote.");
   if (rounds === 1 && outage.clusterWide && kind !== "higherTerm" && kind !== "unknown")
     return doesNotHelp("the cluster needed an election, and the first one succeeded.");

@@ -336,6 +336,13 @@ function findDeposer({ leader, endMs }: LeaderTenure, logs: LogEvidence) {
     ?.by?.from;
 }
 
+/** Returns the line in which a peer saw the connection to a leader close as its tenure ended. */
+function findLeaderExit({ leader, startMs, endMs }: LeaderTenure, logs: LogEvidence) {
+  const { failoverMs, electionMs } = logs;
+  const period = { startMs: Math.max(startMs, endMs - failoverMs), endMs: endMs + electionMs };
+  return findClosedConnection(leader, period, logs);
+}
+
 /**
  * Tests whether the logs show that a tenure fell to another fault than `previous` did. Stalls and fatal
  * errors recur, and any outage leaves higher terms behind, except in a member that was away before.
@@ -348,7 +355,9 @@ function endsByNewFault(
   const { leader, endMs, first } = tenure;
   const down = logs.downtimes.find((any) => any.member === leader && containsTime(any, endMs));
   if (down !== undefined) return down.exit !== "crashed" || leader !== previous?.leader;
-  if (first.member.id !== leader) return findClosedConnection(leader, tenure, logs) !== undefined;
+  // Without the leader's log, the faults are known to differ only if one of the two leaders exited.
+  if (first.member.id !== leader)
+    return [tenure, previous].some((own) => own !== null && findLeaderExit(own, logs));
   if (previous === null || previous.term === tenure.term) return false;
   const deposer = findDeposer(tenure, logs);
   if (deposer === undefined)

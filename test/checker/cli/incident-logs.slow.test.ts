@@ -42,3 +42,10 @@ test("says so if PreVote is already on", async (context) => {
   const { improvement } = parseReport((await runIncident(context, findLogs(530017), "--json")).out);
   assert.deepEqual([improvement!.preVote, improvement!.columns.length], ["alreadyOn", 1]);
 });
+
+test("the screen for five members fits in 50 lines", async (context) => {
+  for (const seed of [6232, 4021510]) {
+    const { out } = await runIncident(context, findLogs(seed));
+    assert.ok(out.trimEnd().split("\n").length <= 50, out);
+  }
+});

@@ -171,3 +171,17 @@ test("does not say that the logs show no election beside a member's campaigns", 
   assert.match(described.course, /campaigned \d+ times/);
   assert.match(reproductions.get(0)!.message, /^Reproduced/);
 });
+
+test("a kill and a partition are two outages, even without the log of either leader", async () => {
+  const logs = readRecording(4021510);
+  assert.match((await explain(logs)).outage.cause.message, /With kv2 already down, no quorum/);
+  const followers = await explain({ "kv3.log": logs["kv3.log"]!, "kv4.log": logs["kv4.log"]! });
+  assert.equal(followers.findings.outages.length, 2);
+  assert.match(followers.title, /at least 8\.0 s after the last message from kv1$/);
+  assert.match(followers.outage.cause.message, /Only the log of kv1 can show/);
+});
+
+test("a member that handles a message while it replays its membership loses no voter", async () => {
+  const { logs } = await explain(readRecording(4021506));
+  for (const { timeMs } of logs.electionEvents) assert.equal(logs.listVoters(timeMs)!.length, 3);
+});

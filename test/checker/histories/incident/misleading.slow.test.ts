@@ -10,7 +10,9 @@ test("the trace and the advice refer to the second fault", async () => {
   expect((await findTrace(samples["second-fault"]!)).message).toMatch(
     /timestamps\. It assumes that kv1 and kv2 stop\.$/,
   );
-  expect(model.improvement.conclusion).toMatch(/would not have helped: .* 2 of 3 members are down/);
+  expect(model.improvement.conclusion).toMatch(
+    /helped before a quorum was back: .* 2 of 3 members are down/,
+  );
 });
 
 test("a member that takes part in the election is not down", async () => {
