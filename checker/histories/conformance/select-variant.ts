@@ -32,6 +32,9 @@ export async function validateLogsAgainstVariants(
   budget: Budget,
 ): Promise<LogValidationReport> {
   const ticks = electionTick ?? inferElectionTick(history);
+  const unchecked = (history.otherClusterMembers ?? []).map(
+    (name) => `${name} belongs to another cluster, so its log needs a command of its own`,
+  );
   /** Validates against each variant in turn, and yields to the event loop in between. */
   const validateEach = async (names: readonly string[], allowsAnyGap = false) => {
     const results: VariantValidation[] = [];
@@ -52,8 +55,10 @@ export async function validateLogsAgainstVariants(
         "Provide info-level logs that include a restart or an election.",
     );
   }
-  if (violations.length > 0)
-    return { ...found, verdict: "nonconforming", violations, otherConformingVariants: [] };
+  if (violations.length > 0) {
+    const notes = [...unchecked, ...(found.notes ?? [])];
+    return { ...found, verdict: "nonconforming", violations, otherConformingVariants: [], notes };
+  }
 
   let others = budget.isSpent() ? [] : await validateEach(etcdVariants.map(({ name }) => name));
   const fitting = maxBy(
@@ -80,11 +85,13 @@ export async function validateLogsAgainstVariants(
   );
   const stopReason = found.verdict === "unknown" ? budget.findStopReason() : null;
   const stopNotes = stopReason === null ? [] : [`the check ${stopDescriptions[stopReason]}`];
+  const isPartial = unchecked.length > 0 && found.verdict === "conforming";
   return {
     ...found,
+    verdict: isPartial ? "unknown" : found.verdict,
     violations,
-    otherConformingVariants: others.map((other) => other.variant),
-    notes: [...stopNotes, ...(found.notes ?? [])],
+    otherConformingVariants: isPartial ? [] : others.map((other) => other.variant),
+    notes: [...stopNotes, ...unchecked, ...(found.notes ?? [])],
   };
 }
 

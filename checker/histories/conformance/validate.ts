@@ -97,8 +97,6 @@ export function validateHistory(
     notes.push(
       'there are no "raft.node:" lines, as is usual for users of RawNode, so changes of leader were not checked',
     );
-  for (const name of history.otherClusterMembers ?? [])
-    notes.push(`${name} belongs to another cluster, so its log was not checked`);
   return {
     format: "quorate-validation",
     version: 2,

@@ -14,6 +14,8 @@ import {
   type ValidateLogsCommandOptions,
 } from "../../../../checker/cli/commands/validate.ts";
 import { parseQuorateDocument } from "../../../../traces/format/read.ts";
+import { createTempDirectory } from "../../../support/temp-directory.ts";
+import { findRecording } from "../incident/incidents.support.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "incident.txt");
 const options: ValidateLogsCommandOptions = {
@@ -82,4 +84,13 @@ test("throws UsageError for unreadable logs and invalid options", async (context
       return true;
     });
   }
+});
+
+test("does not exit 0 if a log of another cluster is left unchecked", async (context) => {
+  const directory = createTempDirectory(context);
+  for (const seed of [4021506, 4021510])
+    writeFileSync(join(directory, `${seed}.log`), findRecording(seed).logs[0]!.text);
+  const { code, out } = await run([directory], {});
+  assert.equal(code, 3);
+  assert.match(out, /belongs to another cluster/);
 });
