@@ -138,7 +138,7 @@ export class Budget {
   /** From time to time, reports progress and yields to the event loop, where other threads report. */
   async yieldIfDue(states?: number): Promise<void> {
     if (this.options.nowMs() - this.#yieldedMs < msBetweenYields) return;
-    if (states !== undefined)
+    if (states !== undefined && states > 1)
       this.progress.note(`${this.options.label}: ${states.toLocaleString("en")} states`);
     await new Promise((resume) => setImmediate(resume));
     this.#yieldedMs = this.options.nowMs();

@@ -65,9 +65,10 @@ function formatSummary(
   const rows = variants.flatMap((variant) => variant.rows);
   const shown = rows.flatMap(selectShown);
   const trace = culprit?.verdict === "violated" ? findTrace(culprit) : undefined;
-  const notes = listNotes(rows, culprit).map(
-    (note) => `${isComparison ? `${note.variant}: ` : ""}${note.text}`,
-  );
+  const notes = [...groupToMap(listNotes(rows, culprit), ({ text }) => text)].map(([text, all]) => {
+    const names = uniq(all.map(({ variant }) => variant));
+    return names.length === variants.length ? text : `${formatList(names)}: ${text}`;
+  });
   // A random counterexample needs no bounds, and a failed proof covers nothing.
   const bounded = shown.filter(({ check, verdict }) =>
     check?.kind === "sample"
@@ -82,7 +83,7 @@ function formatSummary(
     [
       ...formatFooter("Basis", isComparison ? listBases(variants) : []),
       ...formatFooter("Bounds", formatBriefBounds(compact(bounded.map(({ check }) => check)))),
-      ...formatFooter("Note", uniq(notes)),
+      ...formatFooter("Note", notes),
       ...formatTracePaths(culprit?.trace ? [culprit] : shown, report),
     ],
   ];

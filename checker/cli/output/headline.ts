@@ -3,6 +3,7 @@
 import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
+import { noQuorumReason } from "../../check/results.ts";
 import type { CheckSummary, ScopedResult, VariantSummary } from "../../check/summary.ts";
 import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
 import { summarizeRecoveryTime } from "./recovery-time.ts";
@@ -10,6 +11,9 @@ import { isSafetyResult } from "../../check/expectations.ts";
 
 export const isLivelock = ({ reason }: PropertyResult): boolean =>
   reason === eventuallyStableLeader.violation;
+
+export const lacksQuorum = ({ reason = "" }: PropertyResult): boolean =>
+  reason.startsWith(`${noQuorumReason}: `);
 
 /** Returns the sentences that follow PASS, FAIL or UNKNOWN. */
 export function explainVerdict({ variants, culprit }: CheckSummary): string {
@@ -36,6 +40,7 @@ function describeOutcome(culprit: ScopedResult | undefined, count = 1): string {
   const { property, verdict, expected } = culprit;
   switch (verdict) {
     case "violated":
+      if (lacksQuorum(culprit)) return `can be left with ${noQuorumReason}`;
       return isLivelock(culprit) ? "can livelock" : `violate${s} ${property}`;
     case "vacuous":
       return `never put${s} ${property} to the test`;
@@ -56,6 +61,7 @@ export function explainCulprit(culprit: ScopedResult): string {
   if (culprit.verdict === "violated" && base?.verdict === "violated")
     text += `, like ${base.variant}`;
   if (isLivelock(culprit)) return `${text}: no leader becomes stable`;
+  if (lacksQuorum(culprit)) return text + reason!.slice(noQuorumReason.length);
   return reason === undefined ? text : `${text}: ${reason.replace(/\.$/, "")}`;
 }
 

@@ -13,6 +13,7 @@ import {
 import { quoteForShell } from "../../../traces/util/format.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
 import type { Question } from "../../methods/method.ts";
+import { isModulePath } from "../../variants/compile.ts";
 import { findCheckoutDirectory, listModuleStatements } from "../../variants/load.ts";
 import { formatCommandHint } from "../../command-hint.ts";
 import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
@@ -34,28 +35,42 @@ interface Suggestion {
 }
 
 /**
- * Returns the last paragraph of the report, which has no lines unless the answer is UNKNOWN. The
- * options that the user gave for the model are part of the question, so the command keeps them.
+ * Returns the last paragraphs of the report, which lead on from an answer that settles little. The
+ * options that the user gave for the model are part of the question, so a command keeps them.
  */
 export function formatNextCommand(report: CheckReport, given: CheckArguments): string[] {
   const { verdict, culprit } = summarizeCheck(report);
-  if (verdict !== "unknown" || culprit === undefined) return [];
+  const format = (variants: readonly string[], { purpose, changes }: Suggestion): string[] => {
+    const options = {
+      ...given.modelOptions,
+      property: given.property.length > 0 ? given.property : undefined,
+      maxSeconds: given.maxSeconds,
+      ...changes,
+    };
+    // An expectation is an error unless its property is checked.
+    const expected =
+      "property" in changes ? [] : given.expect.flatMap((each) => ["--expect", each]);
+    const args = [...variants, ...toCliArguments(options), ...expected].map(quoteForShell);
+    return ["", `${purpose}:`, `  ${formatCommandHint(`check ${args.join(" ")}`)}`];
+  };
+  const meetsNoFault =
+    verdict !== "fail" &&
+    given.property.some(isModulePath) &&
+    toCliArguments(given.modelOptions).length === 0;
+  const withFaults = meetsNoFault ? format(given.variants, addFaults) : [];
+  if (verdict !== "unknown" || culprit === undefined) return withFaults;
   const i = given.checks.findIndex(([first]) => first!.setup.variant.name === culprit.variant);
   // No option makes a search cover more of the library's state.
   const statements = listModuleStatements(given.checks[i]![0]!.setup.variant) ?? [];
   if (culprit.check?.kind === "sample" && statements.some(({ uncovered }) => uncovered)) return [];
-  const { purpose, changes } = suggest(culprit, report, given);
-  const options = {
-    ...given.modelOptions,
-    property: given.property.length > 0 ? given.property : undefined,
-    maxSeconds: given.maxSeconds,
-    ...changes,
-  };
-  // An expectation is an error unless its property is checked.
-  const expected = "property" in changes ? [] : given.expect.flatMap((each) => ["--expect", each]);
-  const args = [given.variants[i]!, ...toCliArguments(options), ...expected].map(quoteForShell);
-  return ["", `${purpose}:`, `  ${formatCommandHint(`check ${args.join(" ")}`)}`];
+  return [...withFaults, ...format([given.variants[i]!], suggest(culprit, report, given))];
 }
+
+/** By default, a user's property is checked only in a scenario in which no further fault occurs. */
+const addFaults: Suggestion = {
+  purpose: "To check it with a partition and a reboot",
+  changes: { scenario: "partition" },
+};
 
 /** Returns a paragraph for each failed checkout that has a saved trace that can become a Go test. */
 export function formatExportCommand(

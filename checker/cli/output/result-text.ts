@@ -13,7 +13,7 @@ import {
   findProperty,
   presupposesStableLeader,
 } from "../../properties/properties.ts";
-import { isLivelock } from "./headline.ts";
+import { isLivelock, lacksQuorum } from "./headline.ts";
 import { summarizeRecoveryTime } from "./recovery-time.ts";
 
 /** Returns a verdict or, where it says more, a value such as "at most 1". */
@@ -24,6 +24,7 @@ export function describeVerdict(result: PropertyResult): string {
   if (result.optional && verdict === "unknown" && basis.kind !== "exhaustive")
     return basis.kind === "sample" ? "none found" : "not proved";
   if (verdict === "estimated") return summarizeRecoveryTime(recovery!);
+  if (lacksQuorum(result)) return verdict;
   if (worst === "unbounded") return worst;
   // A number within the limit is not the violation, which is the lack of a stable leader.
   if (isLivelock(result)) return verdict;
@@ -61,6 +62,7 @@ export function describeEvidence(result: ScopedResult, hasSize: boolean): string
     case "latency":
       return "in a simulated sample";
     case "scenario":
+      if (lacksQuorum(result)) return `without a quorum, in the scenario ${scenario}`;
       if (isLivelock(result) && property !== "EventuallyStableLeader") return "by a livelock";
       if (verdict === "holds" && basis.kind === "exhaustive")
         return `in all ${size}states of ${scenario}`;

@@ -158,7 +158,8 @@ test("a cycle in which no time passes is a gap, for a proof as well", async () =
 test("a lasso without a majority of running members is not blamed on the protocol", async () => {
   const config = { variant: "etcd-3.5", ...healthy, crashes: 2, targets: ["1", "2"] };
   const { results } = await check(config, { properties: ["EventuallyStableLeader"] });
-  assert.match(results[0]!.notes!.join(), /^2 of 3 members stay down or isolated/);
+  assert.match(results[0]!.reason!, /^no quorum: 2 of 3 members stay down or isolated/);
+  assert.match(results[0]!.notes!.join(), /allow faults on only a minority/);
 });
 
 test("a search that has not started reports neither its size nor an empty trace", async () => {

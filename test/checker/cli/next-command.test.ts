@@ -31,3 +31,9 @@ test("shortens the logs on any network, unless the user chose their length", asy
     "--network async --max-entries 2 --property safety --max-seconds 3600",
   );
 });
+
+test("offers faults for a user's property, unless the user chose the model", async () => {
+  const args = ["check", "etcd-3.5", "--property", "checker/examples/no-false-lead.mjs"];
+  assert.match((await runQuorate(...args)).out, /check etcd-3.5 .* --scenario partition$/m);
+  assert.doesNotMatch((await runQuorate(...args, "--election-tick", "3")).out, /partition/);
+});
