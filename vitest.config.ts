@@ -9,6 +9,10 @@ import { defineConfig, type Plugin } from "vitest/config";
 const slowFiles = "test/**/*.slow.test.ts";
 const integrationFiles = "test/**/*.integration.test.ts";
 
+/** Real servers miss heartbeats under CPU contention, and the documents also build the package. */
+const exclusiveFiles =
+  "test/integration/{etcd-cluster/*,redis/*,incidents,package}.integration.test.ts";
+
 /** The files of the fast suite that have larger sizes for the slow one. */
 const sizedFiles = readdirSync(join(import.meta.dirname, "test"), {
   recursive: true,
@@ -83,9 +87,19 @@ export default defineConfig({
           name: "integration",
           provide: { suite: "integration" },
           include: [integrationFiles],
+          exclude: [exclusiveFiles],
           isolate: true,
-          // Real servers miss heartbeats under CPU contention.
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: "integration-exclusive",
+          provide: { suite: "integration" },
+          include: [exclusiveFiles],
+          isolate: true,
           fileParallelism: false,
+          sequence: { groupOrder: 1 },
         },
       },
     ],

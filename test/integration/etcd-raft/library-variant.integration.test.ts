@@ -216,6 +216,12 @@ const undoneFixes: readonly {
     edit: [/if r\.maybeCommit\(\) \{\s+\/\/ If the configuration[^}]+\} else /, ""],
   },
   {
+    name: "8e6b989, a follower answers an append below its commit index",
+    property: "EventuallyRecovers",
+    reason: /whole log/,
+    edit: [/if a\.prev\.index < r\.raftLog\.committed \{[^]+?return\s+\}/, ""],
+  },
+  {
     name: "92bfec1, a sole voter answers a forwarded read",
     property: "EventuallyRecovers",
     reason: /read at a follower/,
