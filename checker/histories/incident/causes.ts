@@ -139,7 +139,7 @@ function addEarlierExits(cause: Cause, { outage, downtimes, analysis }: OutageCo
   const others = difference(listMembers(down, outage.startMs), cause.members);
   const isDecisive =
     ["leaderLostQuorum", "leaderSilent", "leaderStalled"].includes(cause.kind) &&
-    others.length > 0 &&
+    !leavesNoQuorum(cause.members, analysis, outage.startMs) &&
     leavesNoQuorum([...cause.members, ...others], analysis, outage.startMs);
   if (!isDecisive) return cause;
   return {
@@ -245,7 +245,7 @@ function findWitnessDown({ outage, downtimes, nameOf }: OutageContext): Cause | 
   return {
     kind: wasLeader ? "leaderDown" : "unknown",
     members: [downtime.member],
-    clause: `it ${phrase}`,
+    clause: `${outage.witnesses.length === 1 ? "it" : name} ${phrase}`,
     message: `${wasLeader ? `The leader, ${name},` : name} ${phrase}. The logs do not show whether the others had a leader meanwhile.`,
     lines: listDowntimeLines(downtime).slice(0, 1),
   };

@@ -336,11 +336,11 @@ function findDeposer({ leader, endMs }: LeaderTenure, logs: LogEvidence) {
     ?.by?.from;
 }
 
-/** Returns the line in which a peer saw the connection to a leader close as its tenure ended. */
-function findLeaderExit({ leader, startMs, endMs }: LeaderTenure, logs: LogEvidence) {
+/** Tests whether a peer saw the connection to a leader close as its tenure ended. */
+function hasLeaderExited({ leader, startMs, endMs }: LeaderTenure, logs: LogEvidence): boolean {
   const { failoverMs, electionMs } = logs;
   const period = { startMs: Math.max(startMs, endMs - failoverMs), endMs: endMs + electionMs };
-  return findClosedConnection(leader, period, logs);
+  return findClosedConnection(leader, period, logs) !== undefined;
 }
 
 /**
@@ -355,9 +355,12 @@ function endsByNewFault(
   const { leader, endMs, first } = tenure;
   const down = logs.downtimes.find((any) => any.member === leader && containsTime(any, endMs));
   if (down !== undefined) return down.exit !== "crashed" || leader !== previous?.leader;
-  // Without the leader's log, the faults are known to differ only if one of the two leaders exited.
-  if (first.member.id !== leader)
-    return [tenure, previous].some((own) => own !== null && findLeaderExit(own, logs));
+  if (first.member.id !== leader) {
+    // Its log is missing. A member that never followed it may have deposed it.
+    const wasAccepted = listMembers(logs.leaderless, (tenure.startMs + endMs) / 2).length === 0;
+    const followsExit = wasAccepted && previous !== null && hasLeaderExited(previous, logs);
+    return followsExit || hasLeaderExited(tenure, logs);
+  }
   if (previous === null || previous.term === tenure.term) return false;
   const deposer = findDeposer(tenure, logs);
   if (deposer === undefined)
