@@ -6,7 +6,7 @@
 import { availableParallelism } from "node:os";
 
 import { Option, type Command } from "commander";
-import { groupBy, intersection, sumBy, uniq } from "es-toolkit";
+import { groupBy, intersection, sumBy, uniq, uniqBy } from "es-toolkit";
 
 import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
@@ -31,6 +31,7 @@ import { createInterruptSignal, createProgressReporter } from "../output/supervi
 import { formatCsvTable, formatTerminalTable, type TextTable } from "../output/table.ts";
 import { exitCodes, summarizeCheck } from "../../check/summary.ts";
 import { describeRow } from "../output/check-report.ts";
+import { describeVerdict } from "../output/result-text.ts";
 
 interface SweepCommandOptions {
   readonly jobs?: number;
@@ -141,11 +142,12 @@ async function runSweepJobs(
   const store = openResultCache(directory, sourceVersion);
   const startMs = performance.now();
   const outcomes = new Map<string, JobOutcome>();
-  for (const { id } of cells) {
+  const distinct = uniqBy(cells, ({ id }) => id);
+  for (const { id } of distinct) {
     const result = store.get(id);
     if (result !== null) outcomes.set(id, { result });
   }
-  const missing = cells.filter(({ id }) => !outcomes.has(id));
+  const missing = distinct.filter(({ id }) => !outcomes.has(id));
   const progress = createProgressReporter(quiet);
   const execute =
     queue === undefined
@@ -163,7 +165,7 @@ async function runSweepJobs(
     hasUsageError ||= isUsageError;
     outcomes.set(id, outcome);
     if (outcome.result !== null) store.put(id, outcome.result);
-    progress.note(`${outcomes.size} of ${cells.length} jobs done`);
+    progress.note(`${outcomes.size} of ${distinct.length} jobs done`);
   };
   if (missing.length > 0) await execute(missing, onOutcome, createInterruptSignal(3));
   progress.done();
@@ -190,7 +192,7 @@ function formatFooter({ cells, run = {} }: SweepReport): readonly string[] {
   const seconds = (Number(run["elapsedMs"]) / 1000).toFixed(1);
   return [
     ...[...failures].map((message) => `A job failed: ${message}`),
-    `The sweep of ${formatCountWithNoun(cells.length, "job")} (${run["uncachedJobs"]} not cached) took ${seconds} s.`,
+    `The sweep of ${formatCountWithNoun(new Set(cells.map(({ id }) => id)).size, "job")} (${run["uncachedJobs"]} not cached) took ${seconds} s.`,
   ];
 }
 
@@ -226,21 +228,30 @@ function formatSweepBounds({ cells }: SweepReport): string[] {
 }
 
 /** Builds a table with one row for each combination of the parameters. */
-function buildSweepTable(report: SweepReport, hasStates: boolean): TextTable {
+function buildSweepTable(report: SweepReport, isCsv: boolean): TextTable {
   const varied = listVariedParameters(report);
   const listValues = ({ parameters }: SweepCell) =>
     varied.map((name) => String(parameters[name] ?? ""));
   const groups = Object.values(groupBy(report.cells, (cell) => JSON.stringify(listValues(cell))));
-  const measurements = groups.map((cells) => new Map(cells.flatMap(listMeasurements)));
+  const measurements = groups.map(
+    (cells) => new Map(cells.flatMap((cell) => listMeasurements(cell, isCsv))),
+  );
   const measures = uniq(measurements.flatMap((row) => [...row.keys()]));
   return {
-    head: [...varied, ...measures, ...(hasStates ? ["states"] : [])],
+    head: [...varied, ...measures, ...(isCsv ? ["states"] : [])],
     rows: groups.map((cells, i) => [
-      ...listValues(cells[0]!),
+      ...listValues(renameVariant(cells[0]!)),
       ...measures.map((name) => measurements[i]!.get(name) ?? ""),
-      ...(hasStates ? [formatStates(cells)] : []),
+      ...(isCsv ? [formatStates(cells)] : []),
     ]),
   };
+}
+
+/** Names the variant as `check` does if a parameter overrides its PreVote. */
+function renameVariant(cell: SweepCell): SweepCell {
+  const variant = cell.result?.results[0]?.variant;
+  if (variant === undefined || cell.parameters.preVote === undefined) return cell;
+  return { ...cell, parameters: { ...cell.parameters, variant } };
 }
 
 /** Counts the states of the searches. A sample has steps instead. */
@@ -258,27 +269,22 @@ function formatStates(cells: readonly SweepCell[]): string {
   return isStopped ? `${states} (incomplete)` : String(states);
 }
 
-function listMeasurements({ result, error }: SweepCell): [string, string][] {
+function listMeasurements({ result, error }: SweepCell, isCsv: boolean): [string, string][] {
   if (result === null) return [["job", error === undefined ? "not run" : "failed"]];
   return summarizeCheck(result).variants[0]!.rows.flatMap((row) =>
     row.topic === "property" && !row.evidence[0]!.optional
-      ? listResultCells(row.evidence[0]!)
+      ? listResultCells(row.evidence[0]!, isCsv)
       : [[row.topic === "safety" ? "safety" : row.title, describeRow(row, false)[0]!.verdict]],
   );
 }
 
-/** Returns the title and text of each column of a result. A value replaces "holds" or "estimated". */
-function listResultCells({
-  property,
-  verdict,
-  worst,
-  recovery,
-}: PropertyResult): [string, string][] {
-  if (typeof worst === "number" && verdict === "violated")
-    return [[property, `violated, up to ${worst}`]];
+/** Returns the title and text of each column of a result. In CSV, an exact value stands alone. */
+function listResultCells(result: PropertyResult, isCsv: boolean): [string, string][] {
+  const { property, verdict, worst, recovery } = result;
+  if (isCsv && verdict === "holds" && worst !== undefined) return [[property, String(worst)]];
   if (recovery !== undefined && recovery.unrecovered.value > 0)
     return [[property, `${verdict}, ${formatChance(recovery.unrecovered)} do not recover`]];
-  if (verdict !== "estimated") return [[property, String(worst ?? verdict)]];
+  if (verdict !== "estimated") return [[property, describeVerdict(result)]];
   const { atLeast, meanMs, p99Ms } = recovery!;
   if (atLeast[0] !== undefined) return [[property, formatChance(atLeast[0].chance)]];
   return [

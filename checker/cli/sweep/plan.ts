@@ -63,21 +63,28 @@ export function readSweepPlan(path: string): {
 }
 
 /**
- * Returns the distinct jobs of a plan, in order.
+ * Returns a job for each combination of a plan, in order. Equivalent jobs have the same ID.
  *
  * @param directory - The base for relative paths of variant and scenario files.
  */
 export function expandSweepPlan(plan: SweepPlan, directory: string): readonly SweepJob[] {
   const { limits = {}, overrides = [] } = plan;
-  const cells = expandMatrix(plan).map((parameters) => {
+  const combinations = uniqBy(expandMatrix(plan), toCanonicalJson);
+  const cells = combinations.map((parameters, i) => {
     const override = overrides.findLast(({ match }) => matchesFilter(parameters, match));
-    return createSweepJob(parameters, override?.limits ?? limits, directory);
+    try {
+      return createSweepJob(parameters, override?.limits ?? limits, directory);
+    } catch (error) {
+      if (!(error instanceof UsageError) || i === 0) throw error;
+      const cell = JSON.stringify(parameters);
+      throw new UsageError(`${error.message} That is the cell ${cell}; "exclude" can omit it.`);
+    }
   });
   if (cells.length === 0)
     throw new UsageError(
       'the plan has no cells. Check whether "exclude" matches every cell of the matrix.',
     );
-  return uniqBy(cells, ({ id }) => id);
+  return cells;
 }
 
 function createSweepJob(
@@ -126,6 +133,9 @@ function expandMatrix({
   let all: readonly SweepParameters[] = [{}];
   for (const [name, values] of axes)
     all = all.flatMap((cell) => values.map((value) => ({ ...cell, [name]: value })));
+  const idle = exclude.findIndex((match) => !all.some((cell) => matchesFilter(cell, match)));
+  if (idle !== -1)
+    throw new UsageError(`exclude[${idle}]: no cell matches. Expected values from "matrix".`);
   return [
     ...all.filter((cell) => !exclude.some((match) => matchesFilter(cell, match))),
     ...include,

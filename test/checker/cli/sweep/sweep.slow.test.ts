@@ -91,7 +91,27 @@ test("the table of a sweep shows that a bound is violated", async (context) => {
   );
   const { code, out } = await runQuorate("sweep", path, "--store", directory, "--format", "csv");
   assert.equal(code, 1);
-  assert.match(out, /^TimeToStableLeader:2,ElectionRounds,states\n"violated, up to 6",1,\d+\n$/);
+  assert.match(
+    out,
+    /^TimeToStableLeader:2,ElectionRounds,states\n"violated, up to 6 ticks",1,\d+\n$/,
+  );
+});
+
+test("a sweep has a row for each combination, with the variant and the bound that check prints", async (context) => {
+  const directory = createTempDirectory(context);
+  const path = join(directory, "plan.json");
+  const matrix = {
+    variant: ["etcd-3.4", "etcd-3.6"],
+    preVote: [true],
+    scenario: ["leader-crash"],
+    property: ["ElectionRounds"],
+    heartbeatInterval: [100],
+    electionTimeout: [300, 390],
+  };
+  writeFileSync(path, JSON.stringify(createPlan({ matrix })));
+  const { out } = await runQuorate("sweep", path, "--store", directory, "--quiet");
+  assert.match(out, /^etcd-3.4\+prevote +300 +at most 1\netcd-3.4\+prevote +390 +at most 1$/m);
+  assert.match(out, /sweep of 2 jobs/);
 });
 
 test("the result cache does not reuse a corrupt or timed-out result", async (context) => {

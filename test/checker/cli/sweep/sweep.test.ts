@@ -152,6 +152,11 @@ test("reports the location of an error in a plan", () => {
     ],
     [{ ...plan, matrix: { variant: ["etcd-3.4"], property: ["Luck"] } }, /unknown property "Luck"/],
     [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cells/],
+    [{ ...plan, exclude: [{ variant: "etcd-3" }] }, /exclude\[0\]: no cell matches/],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], restarts: [0, 1] } },
+      /add --crashes.* the cell {"variant":"etcd-3.4","restarts":1}; "exclude"/,
+    ],
     [
       {
         ...plan,
