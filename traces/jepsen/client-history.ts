@@ -205,7 +205,13 @@ function inferLayout(
   notes: Set<string>,
 ): Layout {
   const invocations = events.filter((event) => event.type === "invoke" && !isNemesis(event));
-  const independent = options.independent ?? usesKeyTuples(invocations);
+  // With a key, a versioned write has the form [key [version value]].
+  const lacksKey = ({ f, value }: ClientEvent): boolean =>
+    options.dataType === "versioned-register" &&
+    f === "write" &&
+    !(isPair(value) && isPair(value[1]));
+  const independent =
+    options.independent ?? (usesKeyTuples(invocations) && !invocations.some(lacksKey));
   const hasPairs = invocations.some(({ f, value }) => f !== "cas" && isPair(value));
   let inferred: DataTypeName = "register";
   if (functionsByDataType.kv.some((f) => f === invocations[0]?.f)) inferred = "kv";

@@ -43,8 +43,9 @@ function abbreviateAfterCommonPrefix([first = "", ...others]: readonly string[])
 export function formatHistoryVerdict({ file, verdict, stopReason }: LinearizabilityResult): string {
   if (verdict === "linearizable") return `${file} is linearizable`;
   if (verdict === "not-linearizable") return `${file} is not linearizable`;
+  if (stopReason === null) return `${file} is unknown, because no operation has a result to check`;
   if (stopReason === "interrupted") return `${file} is unknown, because the search was interrupted`;
-  const limit = { states: "--max-states", time: "--max-seconds", memory: "memory" }[stopReason!];
+  const limit = { states: "--max-states", time: "--max-seconds", memory: "memory" }[stopReason];
   return `${file} is unknown, because the search reached the ${limit} limit`;
 }
 

@@ -50,9 +50,9 @@ export function checkLinearizability(
     .filter((outcome) => typeof outcome !== "string")
     .sort((a, b) => compareCompletions(a.operation, b.operation));
   const undecidedKeys = outcomes.filter((outcome) => outcome === "unknown").length;
-  const verdictWithoutViolation = undecidedKeys > 0 ? "unknown" : "linearizable";
+  const verdictWithoutViolation =
+    undecidedKeys > 0 || !operations.some(hasResult) ? "unknown" : "linearizable";
   const allNotes = [...notes];
-  if (!operations.some(hasResult)) allNotes.push("no operation has a result to check");
   if (violations.some(({ operation }) => operation.expected === "nil"))
     allNotes.push("a successful read of nil is checked like any other");
   if (violations.some(({ possibleValues }) => possibleValues.includes(initialState)))

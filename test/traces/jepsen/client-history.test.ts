@@ -160,6 +160,8 @@ test("says what it assumes, unless an option decides", () => {
   assert.deepEqual(summarize(versioned), ["0 cas 7 3 4 2 ok"]);
   assert.match(listNotes(versioned), /as \[key value\].*as \[version value\]/s);
   assert.equal(listNotes(versioned, { dataType: "versioned-register", independent: true }), "");
+  const versionedWrite = "0 :invoke :write [1 5]\n0 :ok :write [1 5]\n1 :invoke :read [nil nil]";
+  assert.doesNotMatch(listNotes(versionedWrite, { dataType: "versioned-register" }), /key value/);
   assert.deepEqual(summarize("0 :invoke :write [nil 3]\n0 :ok :write [1 3]"), ["0 write 3 1 ok"]);
   assert.deepEqual(summarize("0 :invoke :write [1 3]", { independent: false }), [
     "0 write [1 3] info",

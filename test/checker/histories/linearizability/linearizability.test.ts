@@ -100,6 +100,7 @@ for (const dataType of dataTypeNames)
       });
       const history = toHistory(events, dataType);
       const { verdict, violations } = checkLinearizability(history, new Budget());
+      if (!history.operations.some(isRequired)) return assert.equal(verdict, "unknown");
       verdicts.add(verdict);
       const first = history.operations
         .filter(isRequired)
