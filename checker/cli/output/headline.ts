@@ -3,7 +3,7 @@
 import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
-import { noQuorumReason } from "../../check/results.ts";
+import { noQuorumReason } from "../../check/blame.ts";
 import type { CheckSummary, ScopedResult, VariantSummary } from "../../check/summary.ts";
 import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
 import { summarizeRecoveryTime } from "./recovery-time.ts";

@@ -162,6 +162,34 @@ test("a lasso without a majority of running members is not blamed on the protoco
   assert.match(results[0]!.notes!.join(), /allow faults on only a minority/);
 });
 
+test("broken links and an impossible start are not blamed on the protocol either", async () => {
+  const explain = async (fields: object, property: string) => {
+    const scenario = {
+      format: "quorate-scenario",
+      version: 2,
+      electionTick: 3,
+      ...fields,
+    } as const;
+    const { results } = await check({ variant: "etcd-3.5", scenario }, { properties: [property] });
+    return results[0]!.reason!;
+  };
+  const broken = ["mn-0--mn-1", "mn-0--sn-2", "mn-1->sn-2"];
+  assert.match(await explain({ broken }, "EventuallyStableLeader"), /^no quorum: the broken links/);
+  const member = (name: string, last: number) => ({
+    name,
+    term: 1,
+    commit: last,
+    log: [{ term: 1, last }],
+  });
+  const cluster = [member("a", 2), member("b", 1), member("c", 1)];
+  assert.match(
+    await explain({ cluster }, "LeaderCompleteness"),
+    /entry 2 committed on a, but on no/,
+  );
+  const leaders = cluster.map((each) => ({ ...each, role: "leader" }));
+  assert.match(await explain({ cluster: leaders }, "ElectionSafety"), /scenario starts that way$/);
+});
+
 test("a search that has not started reports neither its size nor an empty trace", async () => {
   const config = { variant: "etcd-3.5", ...healthy };
   const { results, traces } = await check(config, { properties: ["ElectionRounds"], maxStates: 1 });

@@ -123,3 +123,12 @@ test("a verdict supersedes the earlier files on its property, and no others", as
   assert.deepEqual(await run("etcd-3.4", liveness, "--max-states", "1"), saved);
   assert.deepEqual(await run("etcd-3.4+prevote", liveness), []);
 });
+
+test("a pass fits in 16 lines, and a failure traces its rows to the livelock", async () => {
+  const run = async (variant: string) => (await runQuorate("check", variant, "--no-out")).out;
+  for (const variant of ["etcd-3.6", "checker/examples/variants/keep-timer.variant.ts"]) {
+    const out = await run(variant);
+    assert.ok(out.startsWith("PASS") && out.trimEnd().split("\n").length <= 16, out);
+  }
+  assert.match(await run("etcd-3.1.4"), /EventuallyCommitted +violated +by a livelock/);
+});

@@ -36,7 +36,7 @@ test("prints the livelock that violates a limit", async () => {
     "etcd-3.5 --scenario bootstrap --members 2 --crashes 0 --broken 1--2 --property StepDowns:0",
   );
   assert.equal(code, 1);
-  assert.match(out, /StepDowns:0 +violated +by a livelock[^]*repeats every/);
+  assert.match(out, /StepDowns:0 +violated +without a quorum[^]*repeats every/);
 });
 
 test("a variant for which every property is vacuous fails the check beside one that passes", async () => {

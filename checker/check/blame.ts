@@ -1,0 +1,72 @@
+/** Recognizes the counterexamples that the scenario causes, whatever the variant does. */
+
+import { listTargetedBudgets } from "../../model/cluster/budgets.ts";
+import {
+  scenarioHasMembershipChanges,
+  type InitialMemberSpec,
+  type Scenario,
+} from "../../model/cluster/scenarios.ts";
+import { quorumSize } from "../../model/raft/node.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import type { TraceMemberState } from "../../traces/format/model-schema.ts";
+import type { Finding, Question } from "../methods/method.ts";
+import { safetyProperties } from "../properties/properties.ts";
+
+/** Begins the reason for a livelock whose faults leave no quorum. */
+export const noQuorumReason = "no quorum";
+
+/** Returns the finding with a reason that names the scenario's part, if that is decisive. */
+export function blameScenario(finding: Finding, { scope, setup: { scenario } }: Question): Finding {
+  const { trace, violation, notes = [] } = finding;
+  if (!trace || scope.kind !== "scenario") return finding;
+  if (scenario.voters !== undefined || scenarioHasMembershipChanges(scenario)) return finding;
+  if (safetyProperties.some(({ name }) => name === finding.property.name)) {
+    const flaw = trace.steps.length === 0 ? "that way" : describeUnsafeCommit(scenario);
+    if (flaw === null) return finding;
+    return { ...finding, violation: `${violation}. The scenario starts ${flaw}` };
+  }
+  const isLivelock =
+    trace.claim.kind === "lasso" && trace.claim.property === "EventuallyStableLeader";
+  const loss = isLivelock && !scenario.unlimitedFaults ? describeLostQuorum(trace) : null;
+  if (loss === null) return finding;
+  const advice = "restarts and heals need not happen, so allow faults on only a minority";
+  return {
+    ...finding,
+    violation: `${noQuorumReason}: ${loss}`,
+    notes: listTargetedBudgets(scenario.budgets).length > 0 ? [...notes, advice] : notes,
+  };
+}
+
+/** Describes an entry that is committed at the start, although only a minority has it. */
+function describeUnsafeCommit({ cluster = [] }: Scenario): string | null {
+  const findTerm = ({ log }: InitialMemberSpec, index: number) =>
+    log.find(({ last }) => last >= index)?.term;
+  const unsafe = cluster.find((member) => {
+    const term = findTerm(member, member.commit);
+    const holders = cluster.filter((peer) => findTerm(peer, member.commit) === term);
+    return member.commit > 0 && holders.length < quorumSize(cluster.length);
+  });
+  return unsafe
+    ? `with entry ${unsafe.commit} committed on ${unsafe.name}, but on no quorum`
+    : null;
+}
+
+/** Says why no member can be elected at the end of a trace, or returns null if one can. */
+function describeLostQuorum({ initial, steps }: Trace): string | null {
+  const read = <Field extends "up" | "isolated" | "broken">(name: string, field: Field) => {
+    const change = steps.findLast(({ changes }) => changes.members[name]?.[field] !== undefined);
+    const value = change ? change.changes.members[name]![field]![1] : initial.members[name]![field];
+    return value as TraceMemberState[Field] | null;
+  };
+  const names = Object.keys(initial.members);
+  const present = names.filter((name) => read(name, "up") && !read(name, "isolated"));
+  const quorum = quorumSize(names.length);
+  if (present.length < quorum)
+    return `${names.length - present.length} of ${names.length} members stay down or isolated, so no protocol could elect a leader`;
+  const isCut = (from: string, peer: string) => read(from, "broken")?.some(({ to }) => to === peer);
+  const countLinked = (name: string): number =>
+    present.filter((peer) => !isCut(name, peer) && !isCut(peer, name)).length;
+  return present.some((name) => countLinked(name) >= quorum)
+    ? null
+    : "the broken links separate every member from a majority, so none can be elected";
+}
