@@ -41,7 +41,7 @@ export const everydayFaults: readonly EverydayFault[] = [
     properties: ["EventuallyStableLeader"],
   },
   {
-    name: "a follower is cut off and returns",
+    name: "a follower drops out and returns",
     options: { scenario: "partition" },
     properties: ["StepDowns:0"],
   },

@@ -3,7 +3,7 @@
  * and messages, because a module can change those without changing the log lines of its base.
  */
 
-import { groupBy, uniq } from "es-toolkit";
+import { groupBy, uniq, without } from "es-toolkit";
 
 import type { TraceStep } from "../format/documents.ts";
 import type { TraceMessage } from "../format/model-schema.ts";
@@ -61,18 +61,26 @@ function describeResponse({ traceStep: { sent }, events }: TracedStep): string {
 /** Returns a verb phrase if the member begins or wins a campaign, or stops leading. */
 function describeRoleChange(step: TracedStep): string | null {
   const [before, after] = statesOf(step);
-  if (before.role !== "leader" && after.role === "leader") {
-    const message = receivedMessageOf(step);
-    const voters = before.votes!.filter(({ granted }) => granted).map(({ from }) => from);
-    if (message?.type.endsWith("VoteResp") && !message.reject) voters.push(message.from);
-    const others = uniq(voters).filter((voter) => voter !== step.member);
-    return `is elected by ${others.join(", ") || "its own vote"}`;
-  }
+  if (before.role !== "leader" && after.role === "leader")
+    return `is elected by ${listSupporters(step) || "its own vote"}`;
   const request = step.traceStep.sent.find(isVoteRequest);
-  if (request !== undefined) return request.type === "MsgVote" ? "campaigns" : "requests pre-votes";
+  if (request?.type === "MsgPreVote") return "requests pre-votes";
+  if (request !== undefined) {
+    const supporters = receivedMessageOf(step)?.type === "MsgPreVoteResp" && listSupporters(step);
+    return supporters ? `campaigns (pre-vote: ${supporters})` : "campaigns";
+  }
   if (before.role !== "leader" || after.role === "leader" || !after.up) return null;
   if (step.events.some(({ kind }) => kind === "lostQuorum")) return "steps down (CheckQuorum)";
   return "steps down";
+}
+
+/** Names the other members that have granted a candidate's requests by the end of a step. */
+function listSupporters(step: TracedStep): string {
+  const [{ votes }] = statesOf(step);
+  const message = receivedMessageOf(step);
+  const voters = votes!.filter(({ granted }) => granted).map(({ from }) => from);
+  if (message?.type.endsWith("VoteResp") && !message.reject) voters.push(message.from);
+  return without(uniq(voters), step.member).join(", ");
 }
 
 /** Describes the input of one step and its effects. */

@@ -20,7 +20,7 @@ const findCase = (name: string): string =>
 const listEverydayFaults = (variant: string): Question[] =>
   resolveQuestions(variant, {}).filter(({ isEverydayFault }) => isEverydayFault);
 
-const disruption = ["a follower is cut off and returns", "StepDowns:0"] as const;
+const disruption = ["a follower drops out and returns", "StepDowns:0"] as const;
 
 test.for([
   ["fixed-timeout", [["the leader stays down and votes split", "EventuallyStableLeader"]]],
