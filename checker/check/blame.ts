@@ -1,6 +1,5 @@
 /** Recognizes the counterexamples that the scenario causes, whatever the variant does. */
 
-import { listTargetedBudgets } from "../../model/cluster/budgets.ts";
 import {
   scenarioHasMembershipChanges,
   type InitialMemberSpec,
@@ -23,17 +22,19 @@ export function blameScenario(finding: Finding, { scope, setup: { scenario } }: 
   if (safetyProperties.some(({ name }) => name === finding.property.name)) {
     const flaw = trace.steps.length === 0 ? "that way" : describeUnsafeCommit(scenario);
     if (flaw === null) return finding;
-    return { ...finding, violation: `${violation}. The scenario starts ${flaw}` };
+    const sentence = violation!.replace(/(?<![.?])$/, ".");
+    return { ...finding, violation: `${sentence} The scenario starts ${flaw}` };
   }
   const isLivelock =
     trace.claim.kind === "lasso" && trace.claim.property === "EventuallyStableLeader";
   const loss = isLivelock && !scenario.unlimitedFaults ? describeLostQuorum(trace) : null;
   if (loss === null) return finding;
   const advice = "restarts and heals need not happen, so allow faults on only a minority";
+  const hasFaults = trace.steps.some(({ action }) => ["crash", "isolate"].includes(action.kind));
   return {
     ...finding,
     violation: `${noQuorumReason}: ${loss}`,
-    notes: listTargetedBudgets(scenario.budgets).length > 0 ? [...notes, advice] : notes,
+    notes: hasFaults ? [...notes, advice] : notes,
   };
 }
 
@@ -43,7 +44,10 @@ function describeUnsafeCommit({ cluster = [] }: Scenario): string | null {
     log.find(({ last }) => last >= index)?.term;
   const unsafe = cluster.find((member) => {
     const term = findTerm(member, member.commit);
-    const holders = cluster.filter((peer) => findTerm(peer, member.commit) === term);
+    // A snapshot does not keep the terms of its entries.
+    const holders = cluster.filter(
+      (peer) => (peer.compacted ?? 0) >= member.commit || findTerm(peer, member.commit) === term,
+    );
     return member.commit > 0 && holders.length < quorumSize(cluster.length);
   });
   return unsafe

@@ -190,6 +190,21 @@ test("broken links and an impossible start are not blamed on the protocol either
   assert.match(await explain({ cluster: leaders }, "ElectionSafety"), /scenario starts that way$/);
 });
 
+test("an entry that the others hold in their snapshots is not an impossible start", async () => {
+  const compacted = { term: 5, commit: 9, compacted: 9, log: [{ term: 5, last: 9 }] };
+  const cluster = [
+    { name: "a", term: 5, commit: 5, log: [{ term: 3, last: 5 }] },
+    { name: "b", ...compacted, role: "leader", progress: { e: { match: 9 } } },
+    { name: "c", ...compacted },
+    { name: "d", ...compacted },
+    { name: "e", term: 0, log: [] },
+  ] as const;
+  const scenario = { format: "quorate-scenario", version: 2, electionTick: 3, cluster } as const;
+  const { results } = await check({ variant: "etcd-3.6", scenario }, { properties: ["NoPanic"] });
+  assert.equal(results[0]!.verdict, "violated");
+  assert.doesNotMatch(results[0]!.reason!, /The scenario starts/);
+});
+
 test("a search that has not started reports neither its size nor an empty trace", async () => {
   const config = { variant: "etcd-3.5", ...healthy };
   const { results, traces } = await check(config, { properties: ["ElectionRounds"], maxStates: 1 });
