@@ -14,7 +14,6 @@ import { knowsLeader } from "../../model/cluster/member.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Trace, TraceClaim } from "../../traces/format/documents.ts";
-import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { formatCountWithNoun } from "../../traces/util/format.ts";
 import { recordsAction, type ModelClusterState } from "../../traces/format/record.ts";
 import {
@@ -54,15 +53,14 @@ import {
 } from "../methods/exhaustive/concretize.ts";
 import { deriveTrapClaim, withStopOfFaults } from "../methods/recovery/trap.ts";
 import { recoveryGoals, type RecoveryGoal } from "../properties/recovery.ts";
-import { findBuiltInVariant } from "./options/user-files.ts";
+import { findMisusedName, nameVariant } from "./trace-names.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import { UsageError } from "../usage-error.ts";
-import { hasUserModule } from "../variants/mutants.ts";
 
-/** The result of a replay. `reason` words the verified claim, whatever the trace's own wording. */
+/** The result of a replay. `reason` and `variant` say what was verified, whatever the file says. */
 type Verification =
-  | (Extract<TraceReplayResult, { ok: true }> & { readonly reason: string })
+  | (Extract<TraceReplayResult, { ok: true }> & Pick<Trace, "reason" | "variant">)
   | Extract<TraceReplayResult, { ok: false }>;
 
 /** What the steps of a trace demonstrate, or why they cannot demonstrate its kind of claim. */
@@ -80,11 +78,8 @@ export function verifyTrace(
   property: ClusterInvariant | UserLivenessProperty | null,
 ): Verification {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
-  const builtIn = findBuiltInVariant(trace.variant);
-  if (builtIn !== null && !hasUserModule(trace.rules) && !isJsonEqual(builtIn.rules, trace.rules)) {
-    const problem = `the trace's rules do not match the variant ${trace.variant}; correct either "rules" or "variant".`;
-    return { ok: false, step: -1, error: problem };
-  }
+  const misuse = findMisusedName(trace);
+  if (misuse !== null) return { ok: false, step: -1, error: misuse };
   const cluster = createClusterForTrace(trace);
   const system =
     property?.kind === "user" ? withFullStateObservation(cluster, cluster.members) : cluster;
@@ -107,7 +102,7 @@ export function verifyTrace(
   const { propertyFile, ...claim } = trace.claim;
   const difference = describeDifference(claim, found.claim);
   if (difference !== null) return { ok: false, step: -1, error: `claim${difference}` };
-  return { ...replayed, reason: found.reason };
+  return { ...replayed, reason: found.reason, variant: nameVariant(trace) };
 }
 
 /** Repeats the exhaustive search from the state in which the faults of a trace stop. */
@@ -192,7 +187,11 @@ function deriveProgressClaim(
     return { claim: { ...claim, count, unit: property.unit }, reason };
   }
   const last = states.at(-1)!;
-  if (kind === "deadlock" && (isHalted(last) || !keepsTicking(cluster, last))) {
+  if (kind === "deadlock") {
+    if (!isHalted(last) && keepsTicking(createUnboundedCluster(trace), last))
+      return {
+        problem: "there is no deadlock: only the trace's bounds can keep time from passing",
+      };
     const missesGoal =
       isHalted(last) && isGoalProperty(property) && !property.goal(last.localStates);
     const isViolated = missesGoal || expectation === "alwaysReachable";
@@ -208,6 +207,19 @@ function deriveProgressClaim(
     (submitsWrite(property) && dropsLastWrite(trace, stepLabels, states));
   if (!isRefuted) return { problem: `the cycle does not violate ${name}` };
   return { claim: { ...claim, cycle: { start, end } }, reason: violation };
+}
+
+/** Returns the model of a trace with clocks that count time, and without the bounds that stop them. */
+function createUnboundedCluster(trace: Trace): ClusterTransitionSystem {
+  const { timers, skew, ...network } = trace.network;
+  const { soloCampaigns, ...budgets } = trace.scenarioSettings.budgets;
+  return createClusterForTrace({
+    ...trace,
+    scenarioSettings: { ...trace.scenarioSettings, budgets },
+    network: { ...network, skew: skew === "async" ? 1 : Math.max(1, skew) },
+    bounds: { ...trace.bounds, capacity: Infinity, maxCampaigns: null },
+    reductions: { ...trace.reductions, abstraction: "none" },
+  });
 }
 
 /**

@@ -84,5 +84,6 @@ export async function verifyAndExportTrace(
   const found = verifyTrace(trace, findInvariant(trace.claim.property));
   if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
   // The wording in the file is not verified, so it must not be shown as a result.
-  return await exporter.write({ ...trace, reason: found.reason }, found.states, directory);
+  const { reason, variant, states } = found;
+  return await exporter.write({ ...trace, reason, variant }, states, directory);
 }

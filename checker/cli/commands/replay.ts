@@ -4,16 +4,15 @@ import type { Command } from "commander";
 
 import type { Trace } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
+import { quoteForShell } from "../../../traces/util/format.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../../check/replay.ts";
-import {
-  findBuiltInVariant,
-  loadUserProperties,
-  readTextFile,
-} from "../../check/options/user-files.ts";
+import { loadUserProperties, readTextFile } from "../../check/options/user-files.ts";
 import { findInvariant } from "../../properties/properties.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
 import { resolveVariant } from "../../check/options/setup.ts";
+import { formatFields } from "../output/bounds.ts";
 import type { CommandContext } from "./options.ts";
 
 export const variantHelp = "the variant module, or etcd-library, with which the trace was recorded";
@@ -66,8 +65,6 @@ export function runReplayCommand(
   out(
     `${path}: ${steps.length} steps replayed${cycleNote}; every state, message and log line matches.`,
   );
-  if (trace.rules.module === undefined && findBuiltInVariant(trace.variant) === null)
-    out("The rules are those in the file. The variant's name was not checked against them.");
   if (trace.history !== undefined)
     out('The trace was not compared with the original logs. Use "quorate validate" to check them.');
   if (kind === "witness" || kind === "deadlock")
@@ -77,7 +74,7 @@ export function runReplayCommand(
   if (kind === "walk") out("No property was checked, because the trace is not a counterexample.");
   if (propertyFile !== undefined && property === null) {
     out(
-      `${name} is defined in ${propertyFile} and was not checked. To check the property, add --property ${propertyFile}.`,
+      `${name} is defined in ${quoteForShell(propertyFile)} and was not checked. To check the property, add --property ${quoteForShell(propertyFile)}.`,
     );
   } else if (kind === "counterexample") {
     out(`${name} is violated at step ${(step ?? -1) + 1}: ${found.reason}`);
@@ -86,6 +83,8 @@ export function runReplayCommand(
   }
   if (steps.some(({ differs }) => differs !== undefined))
     out("The differences from the base (*) are those in the file, and were not checked.");
+  const fields = describeTraceConfiguration({ ...trace, variant: found.variant });
+  for (const line of ["", ...formatFields([{ label: path, fields }])]) out(line);
   if (kind !== "walk") for (const line of ["", ...formatCounterexample(trace)]) out(line);
   return 0;
 }

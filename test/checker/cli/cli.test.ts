@@ -178,12 +178,12 @@ test("a violation exits with 1 and saves a trace that replays only if it is unmo
   writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
   assert.match(
     (await runQuorate("replay", path)).out,
-    /: 4 election rounds were started\n\ntime\/s /,
+    /: 4 election rounds were started\n\n {2}Rules [^]+\n\n.*time\/s /,
   );
   writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-3.5.9" }));
   assert.match((await runQuorate("replay", path)).out, /rules do not match the variant/);
   writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-library" }));
-  assert.match((await runQuorate("replay", path)).out, /name was not checked/);
+  assert.match((await runQuorate("replay", path)).out, /Rules +etcd-3\.1\.4\n/);
   const claim = { ...trace.value.claim, step: 0 };
   writeFileSync(path, JSON.stringify({ ...trace.value, claim }));
   const exported = await runQuorate("export", path, "--to", "log");

@@ -1,0 +1,53 @@
+/** Anyone can edit the names in a trace. Here a built-in name is held to mean the built-in thing. */
+
+import { builtInScenarios } from "../../model/cluster/scenarios.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import { findClosestVariant } from "../../traces/render/configuration.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
+import { findProperty } from "../properties/properties.ts";
+import { isLibraryVariant } from "../variants/load.ts";
+import { hasUserModule, mutantVariants } from "../variants/mutants.ts";
+import { findBuiltInVariant } from "./options/user-files.ts";
+
+/** What neither an option nor a search changes in a built-in scenario. A replay prints the rest. */
+const definingFields = ["start", "cluster", "memberOverrides", "voters", "learners"] as const;
+
+/** Describes a built-in name that a trace gives to something else. Returns null if there is none. */
+export function findMisusedName({ variant, rules, scenarioSettings, claim }: Trace): string | null {
+  const builtIn = findBuiltInVariant(variant);
+  if (builtIn !== null && !hasUserModule(rules) && !isJsonEqual(builtIn.rules, rules))
+    return `the trace's rules do not match the variant ${variant}; correct either "rules" or "variant".`;
+  const scenario = builtInScenarios.find(({ name }) => name === scenarioSettings.name);
+  const field =
+    scenario && definingFields.find((name) => !isJsonEqual(scenario[name], scenarioSettings[name]));
+  if (field !== undefined)
+    return `scenarioSettings.${field}: this is not the built-in scenario ${scenarioSettings.name}; expected another name.`;
+  if (claim.propertyFile !== undefined && findProperty(claim.property) !== null)
+    return `claim.propertyFile: ${claim.property} is a built-in property; expected no file.`;
+  return null;
+}
+
+/** Matches the letters and digits of a name that reads as a built-in one, such as "etcd 3.6.14". */
+const builtInLookalike =
+  /^etcdlibrary|^((etcd)?v?3\d{1,3}|etcd|raftbasic)((no|late)?(prevote|tickadvance|checkquorum|leasereads|leadfix))*$/;
+
+/**
+ * Returns the name under which to show a trace's variant. If the file's name hides a mutant, or
+ * could be mistaken for a built-in one, the name is derived from the rules.
+ */
+export function nameVariant({ variant: name, rules }: Trace): string {
+  if (isJsonEqual(findBuiltInVariant(name)?.rules, rules)) return name;
+  if (isLibraryVariant({ name, rules, description: "" }) && name.startsWith("etcd-library"))
+    return name;
+  const mutant = mutantVariants.find((known) => known.rules.module === rules.module);
+  if (mutant !== undefined)
+    return isJsonEqual(mutant.rules, rules) ? mutant.name : `a change of ${mutant.name}`;
+  // Outside ASCII, a character can be invisible, or look like another.
+  const isMistakable =
+    /[^ -~]|^mutant:/i.test(name) ||
+    builtInLookalike.test(name.toLowerCase().replaceAll(/[\W_]/g, ""));
+  if (!isMistakable) return name;
+  const closest = findClosestVariant(rules);
+  const isChanged = closest.changes.length > 0 || rules.module !== undefined;
+  return isChanged ? `a change of ${closest.name}` : closest.name;
+}

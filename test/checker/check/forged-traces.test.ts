@@ -1,0 +1,75 @@
+/** Tests traces whose steps are valid, but whose names or bounds make them pose as something else. */
+
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
+
+import { test } from "vitest";
+
+import { verifyTrace } from "../../../checker/check/replay.ts";
+import { nameVariant } from "../../../checker/check/trace-names.ts";
+import { verifyAndExportTrace } from "../../../checker/histories/export-trace.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import { buildPageHeaderData } from "../../../traces/render/html/page-data.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+import { runQuorate } from "../cli/in-process.ts";
+
+function readForged(name: string): Trace {
+  const packed = readFileSync(new URL(`cases/forged-${name}.trace.json.gz`, import.meta.url));
+  return JSON.parse(gunzipSync(packed).toString()) as Trace;
+}
+
+function assertRejected(trace: Trace, error: RegExp): void {
+  const found = verifyTrace(trace, null);
+  assert.match(found.ok ? "accepted" : found.error, error);
+}
+
+const renameScenario = (trace: Trace, name: string): Trace => ({
+  ...trace,
+  scenario: name,
+  scenarioSettings: { ...trace.scenarioSettings, name },
+});
+
+test("a built-in scenario has its own start and no overrides; another shows them", () => {
+  const trace = readForged("prevote-livelock");
+  assertRejected(trace, /memberOverrides: this is not the built-in scenario rejoin/);
+  assertRejected(renameScenario(trace, "bootstrap"), /start: this is not the built-in scenario/);
+  const renamed = renameScenario(trace, "mine");
+  assert.ok(verifyTrace(renamed, null).ok);
+  const { subtitle } = buildPageHeaderData({ kind: "trace", trace: renamed });
+  assert.match(subtitle, /etcd-3.4\+prevote, but mn-0 has preVote=false/);
+});
+
+test("a bound that stops time is no deadlock", () => {
+  const trace = readForged("deadlock");
+  const bounds = { ...trace.bounds, maxCampaigns: null };
+  for (const edit of [
+    {},
+    { bounds: { ...bounds, capacity: 0 } },
+    { bounds, network: { ...trace.network, skew: 0 } },
+    { bounds, network: { ...trace.network, skew: "async" as const } },
+  ])
+    assertRejected({ ...trace, ...edit }, /there is no deadlock/);
+});
+
+test("a mutant or a lookalike of a built-in name is named after its rules", async () => {
+  const html = await verifyAndExportTrace(readForged("mutant"), "html");
+  assert.match(html, /<title>[^<]*mutant:no-log-comparison-in-votes violates/);
+  assert.ok(!html.includes("etcd 3.6.14"));
+  const trace = readForged("deadlock");
+  for (const variant of ["etcd 3.6.14", "ETCD-3.6 + PreVote", "\u0435tcd-3.6", "etcd-library"])
+    assert.equal(nameVariant({ ...trace, variant }), "etcd-3.4+prevote");
+  assert.equal(nameVariant({ ...trace, variant: "etcd-8501" }), "etcd-8501");
+});
+
+test("replay quotes a property's file, and states the overrides", async (context) => {
+  const trace = readForged("file-name");
+  const path = join(createTempDirectory(context), "trace.json");
+  writeFileSync(path, JSON.stringify(trace));
+  const { out } = await runQuorate("replay", path);
+  assert.match(out, /--property 'x\.mjs; echo ran'/);
+  assert.match(out, /Overrides +mn-0 has preVote=false/);
+  const claim = { ...trace.claim, property: "EventuallyRecovers" };
+  assertRejected({ ...trace, claim }, /is a built-in property/);
+});

@@ -1,0 +1,87 @@
+/** States the model of a trace. It reads the fields that a replay verifies, and trusts no name. */
+
+import { minBy, pickBy, union } from "es-toolkit";
+
+import { budgetDefinitions } from "../../model/cluster/budgets.ts";
+import { etcdVariants } from "../../model/cluster/variants.ts";
+import type { VersionRules } from "../../model/raft/rules.ts";
+import type { Trace } from "../format/documents.ts";
+import { formatCountWithNoun } from "../util/format.ts";
+
+/** Returns the built-in variant that is closest to some rules, and the rules that differ from it. */
+export function findClosestVariant({ module, ...rules }: VersionRules) {
+  const candidates = etcdVariants.map(({ name, rules: known }) => {
+    const fields = union(Object.keys(rules), Object.keys(known)) as (keyof typeof rules)[];
+    const changed = fields.filter((field) => rules[field] !== known[field]);
+    return { name, changes: changed.map((field) => `${field}=${rules[field] ?? "default"}`) };
+  });
+  return minBy(candidates, ({ changes }) => changes.length)!;
+}
+
+/** Describes the model of a trace as labeled values. */
+export function describeTraceConfiguration(trace: Trace) {
+  const { electionTick, tickMs, memberOverrides = {} } = trace.scenarioSettings;
+  const { delay, order, skew, timers, fairTimeouts } = trace.network;
+  const timing =
+    typeof delay === "number"
+      ? `bounded delay (${formatCountWithNoun(delay, "tick")})`
+      : { sync: "synchronous", async: "asynchronous" }[delay];
+  const clocks = [
+    timers === "free" ? "timers expire at any time" : `timeout ${electionTick} × ${tickMs} ms`,
+    skew === "async" ? "unbounded skew" : `skew up to ${formatCountWithNoun(skew, "tick")}`,
+  ];
+  if (fairTimeouts === false) clocks.push("timeouts may collide forever");
+  const overrides = Object.entries(memberOverrides).map(
+    ([name, rules]) => `${name} has ${listSettings(rules).join(", ")}`,
+  );
+  return {
+    Rules: describeRules(trace),
+    Overrides: overrides.join("; ") || "none",
+    Start: describeStart(trace),
+    Network: `${timing}, ${order === "fifo" ? "FIFO" : "with reordering"}`,
+    Clocks: clocks.join(", "),
+    Bounds: describeBounds(trace),
+  };
+}
+
+const listSettings = (settings: object): string[] =>
+  Object.entries(settings).map(([name, value]) => `${name}=${value}`);
+
+function describeRules({ variant, rules }: Trace): string {
+  const { name, changes } = findClosestVariant(rules);
+  if (rules.module !== undefined) changes.push(`module ${rules.module.slice(0, 8)}`);
+  const actual = changes.length === 0 ? name : `${name} with ${changes.join(", ")}`;
+  return actual === variant ? variant : `${variant} (${actual})`;
+}
+
+function describeStart({ scenarioSettings }: Trace): string {
+  const { name, start, members, term, cluster, voters, broken, flappingLinks } = scenarioSettings;
+  const size = formatCountWithNoun(members, "member");
+  let origin = name === start ? name : `${name} (the state of ${start})`;
+  if (cluster !== undefined) origin = `${name} (a state given in the trace)`;
+  const parts = [origin, cluster === undefined ? `${size}, term ${term}` : size];
+  if (voters !== undefined) parts.push(formatCountWithNoun(voters.length, "voter"));
+  for (const [state, links = []] of Object.entries({ broken, flapping: flappingLinks })) {
+    for (const { from, to, oneWay } of links)
+      parts.push(`${from}${oneWay ? "->" : "--"}${to} ${state}`);
+  }
+  return parts.join(", ");
+}
+
+function describeBounds({ scenarioSettings, network, bounds }: Trace): string {
+  const { budgets, steps, pauseTicks, maxInflight, removedMembers } = scenarioSettings;
+  const counts = budgetDefinitions.flatMap(({ name, nouns }) => {
+    const count = budgets[name];
+    const isShown = count !== undefined && (count > 0 || name === "soloCampaigns");
+    return isShown ? `${count} ${nouns[count === 1 ? 0 : 1]}` : [];
+  });
+  if (steps) counts.push(formatCountWithNoun(steps.length, "planned membership change"));
+  if (network.loss > 0) counts.push(formatCountWithNoun(network.loss, "lost message"));
+  if (network.dup > 0) counts.push(formatCountWithNoun(network.dup, "duplicated message"));
+  if (bounds.maxCampaigns !== null)
+    counts.push(formatCountWithNoun(bounds.maxCampaigns, "election round"));
+  counts.push(`${formatCountWithNoun(bounds.capacity, "message")} per channel`);
+  const switches = Object.keys(pickBy(scenarioSettings, (value) => value === true));
+  const settings = listSettings(pickBy({ pauseTicks, maxInflight, removedMembers }, Boolean));
+  return [`up to ${counts.join(", ")}`, ...switches, ...settings].join("; ");
+}
