@@ -12,10 +12,7 @@ import type {
   TimeoutDrawOutcome,
 } from "../../model/cluster/variant-modules.ts";
 import { createNumbering } from "../../model/memoize.ts";
-import type { RaftEvent } from "../../model/raft/events.ts";
-import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
-import { copyWith } from "../../model/raft/update.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
 import {
@@ -24,19 +21,19 @@ import {
   runWithoutCoverage,
   type ModuleCoverage,
 } from "./coverage.ts";
+import { reconcileEvents } from "./module-step.ts";
 import { auditTermNormalization } from "./normalization-audit.ts";
 import { isRaftEventFormattable } from "./result-schema.ts";
 import type { TermAndIndexConstants } from "./source-constants.ts";
 import {
   callStepForAllTimeouts,
   groupStepResultsIgnoringTimeout,
-  mergeOutcomesByTimeoutRange,
+  listOutcomes,
 } from "./timeouts.ts";
 import {
   VariantModuleContractError,
   describeFirstDifference,
   isSameStepResult,
-  type InputWithChosenTimeouts,
   type ConcreteTimeoutStepFunction,
   type StepFunctionCall,
 } from "./step-call.ts";
@@ -92,14 +89,7 @@ export function createCheckedVariantTransitions(
       for (const group of groups)
         audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
     });
-    const computed =
-      options.timeouts === "lazy"
-        ? groups.flatMap(mergeOutcomesByTimeoutRange)
-        : calls.map(({ input: { draws }, result, probability }) => ({
-            step: result,
-            draws: draws.slice(0, result.drawn),
-            probability,
-          }));
+    const computed = listOutcomes(calls, options.timeouts, groups);
     cache.set(key, { ...coverage, outcomes: computed });
     return computed;
   };
@@ -190,33 +180,4 @@ function extractRestartedNode(
     `${file}: the scenario begins just after a restart, so the module's restart step must produce a single state with ` +
       "a single range of timeouts. The step must also preserve the member's term, vote and log, and must not send messages. To check this module, use --scenario partition, which begins before the restart.",
   );
-}
-
-/**
- * Adds or removes events so that they match the state change. Searches count campaigns, elections
- * and step-downs from events, and these counts must not depend on what a module logs.
- */
-export function reconcileEvents(
-  before: NodeState,
-  input: InputWithChosenTimeouts,
-  result: RaftStepResult,
-): RaftStepResult {
-  const { id, role, term } = result.node;
-  const hasEnteredRole = role !== before.role || term !== before.term;
-  const isElected = role === "leader" && hasEnteredRole;
-  const hasCampaigned =
-    (role === "candidate" && hasEnteredRole) || (isElected && term > before.term);
-
-  let events: readonly RaftEvent[] = result.events;
-  for (const [kind, hasHappened] of [
-    ["becameCandidate", hasCampaigned],
-    ["becameLeader", isElected],
-  ] as const) {
-    const isLogged = events.some((event) => event.kind === kind);
-    if (hasHappened && !isLogged) events = [...events, { kind, node: id, term }];
-    if (!hasHappened && isLogged) events = events.filter((event) => event.kind !== kind);
-  }
-  if (input.kind !== "tick" && events.some(({ kind }) => kind === "quorumNotActive"))
-    events = events.filter(({ kind }) => kind !== "quorumNotActive");
-  return events === result.events ? result : copyWith(result, { events });
 }

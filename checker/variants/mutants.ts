@@ -25,7 +25,6 @@ import { createMessage, type Message, type MessageType } from "../../model/raft/
 import type { NodeState } from "../../model/raft/node.ts";
 import { quorumMatchIndex } from "../../model/raft/peer-progress.ts";
 import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
-import { hashSourceTexts } from "./compile.ts";
 import { isMessage, update } from "./helpers.ts";
 import type { ConcreteTimeoutStepFunction, InputWithChosenTimeouts } from "./step-call.ts";
 import type { VariantModule } from "./types.ts";
@@ -39,6 +38,8 @@ type MutantStep = (
 ) => RaftStepResult;
 
 interface Mutant extends RaftVariant {
+  /** Its identity in traces. It is fixed, so that it is the same in the sources, a bundle and a page. */
+  readonly hash: string;
   /** The property that the mutant violates. */
   readonly caughtBy: string;
   /** A scenario in which it does so. The `check` command does not select it automatically. */
@@ -123,6 +124,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
   [
     {
       name: "mutant:vote-not-kept-over-restart",
+      hash: "c86700f1c1af58d41f98dc1d",
       description: "A member loses its vote when it restarts.",
       caughtBy: "VoteOncePerTerm",
       scenario: "bootstrap",
@@ -130,6 +132,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
     },
     {
       name: "mutant:term-not-kept-over-restart",
+      hash: "e11f9fb552a5e0096bab310e",
       description: "A member loses its term when it restarts.",
       caughtBy: "TermMonotonic",
       scenario: "bootstrap",
@@ -137,6 +140,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
     },
     {
       name: "mutant:two-votes-in-one-term",
+      hash: "333d6dd2ceae3ecee99a5d97",
       description:
         "A member votes for every candidate whose log is up to date, even if it has already voted.",
       caughtBy: "ElectionSafety",
@@ -150,6 +154,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
     },
     {
       name: "mutant:no-log-comparison-in-votes",
+      hash: "2254c543722428a86bf4ab20",
       description: "A vote is granted to a candidate with a stale log.",
       caughtBy: "LeaderCompleteness",
       scenario: "rejoin",
@@ -161,6 +166,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
     },
     {
       name: "mutant:minority-quorum",
+      hash: "9091b867ebafa346ec3f63a1",
       description: "The quorum for elections and commits is one member short of a majority.",
       caughtBy: "ElectionSafety",
       scenario: "bootstrap",
@@ -168,6 +174,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
     },
     {
       name: "mutant:commits-older-term-by-counting",
+      hash: "ad809cdc33044e6002fd8fc5",
       description: "A leader commits an entry of an older term by counting replicas (Figure 8).",
       caughtBy: "StateMachineSafety",
       scenario: "figure-8",
@@ -181,6 +188,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
     },
     {
       name: "mutant:append-without-consistency-check",
+      hash: "8835e2359639f9b58eff18b1",
       description: "A follower accepts entries without checking the preceding entry.",
       caughtBy: "LogMatching",
       scenario: "figure-8",
@@ -188,6 +196,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
     },
     {
       name: "mutant:truncates-committed-entries",
+      hash: "80dd6ccdf4edcb687f24fa84",
       description: "A follower truncates its log on every append, and removes one entry too many.",
       caughtBy: "CommittedEntriesSurvive",
       scenario: "rejoin",
@@ -201,6 +210,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
     // rejoins and deposes a healthy leader.
     {
       name: "mutant:pre-vote-changes-term",
+      hash: "970c65ed107fb48ca0cf708b",
       description: "A pre-candidate increments its term before it requests pre-votes.",
       caughtBy: "StepDowns:0",
       scenario: "partition",
@@ -213,6 +223,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
     },
     {
       name: "mutant:leader-overwrites-its-log",
+      hash: "d6d86610faa9920d62d96a8f",
       description: "A proposal overwrites the leader's uncommitted entries.",
       caughtBy: "LeaderAppendOnly",
       scenario: "figure-8",
@@ -225,6 +236,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
     },
     {
       name: "mutant:commit-taken-from-message",
+      hash: "527c4beb66e417addb23955a",
       description:
         "A follower adopts the commit index of a heartbeat or append, even if it is lower than its own.",
       caughtBy: "CommitMonotonic",
@@ -233,17 +245,16 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
     },
   ];
 
-/** A mutant's hash covers only its name, so that it is the same in the sources and in a bundle. */
 export const mutantVariants: readonly Mutant[] = definitions.map(
   ({ step, rules = defaultRules, ...mutant }) => ({
     ...mutant,
-    rules: { ...rules, module: hashSourceTexts([mutant.name]) },
+    rules: { ...rules, module: mutant.hash },
   }),
 );
 
 /** Returns the module of the mutant with this hash, if there is one. */
 export function findMutantModule(hash: string): VariantModule<unknown> | undefined {
-  const mutant = definitions.find(({ name }) => hashSourceTexts([name]) === hash);
+  const mutant = definitions.find((definition) => definition.hash === hash);
   if (mutant === undefined) return undefined;
   const step: MutantStep = (node, input, rules, base) => {
     const result = mutant.step(node, input, rules, base);

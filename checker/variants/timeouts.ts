@@ -81,8 +81,22 @@ export function groupStepResultsIgnoringTimeout(
   return Object.values(groups);
 }
 
+/** Converts the calls for one input to the model's outcomes. With "lazy", timeouts stay ranges. */
+export function listOutcomes(
+  calls: readonly StepCallWithProbability[],
+  timeouts: "lazy" | "eager",
+  groups = groupStepResultsIgnoringTimeout(calls),
+): TimeoutDrawOutcome[] {
+  if (timeouts === "lazy") return groups.flatMap(mergeOutcomesByTimeoutRange);
+  return calls.map(({ input: { draws }, result, probability }) => ({
+    step: result,
+    draws: draws.slice(0, result.drawn),
+    probability,
+  }));
+}
+
 /** Merges a group into one branch for each range of consecutive, equally likely timeouts. */
-export function mergeOutcomesByTimeoutRange(
+function mergeOutcomesByTimeoutRange(
   group: readonly StepCallWithProbability[],
 ): TimeoutDrawOutcome[] {
   const byTimeout = new Map<number, number>();

@@ -30,7 +30,7 @@ import type { RaftRules } from "../../../../model/raft/rules.ts";
 import { copyNode, copyWith } from "../../../../model/raft/update.ts";
 import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
 import { listOrderings } from "../../../../model/reductions/symmetry.ts";
-import { reconcileEvents } from "../../../variants/audited-transitions.ts";
+import { reconcileEvents } from "../../../variants/module-step.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
 import { isSameStepResult } from "../../../variants/step-call.ts";
 import { ProofFailure } from "../../method.ts";

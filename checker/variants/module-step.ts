@@ -1,0 +1,174 @@
+/**
+ * What a variant module's step means to the model, apart from the checks of its contract. It uses
+ * nothing of Node.js, so that a page computes the same steps as a search.
+ */
+
+import { pick } from "es-toolkit";
+
+import type { RaftEvent } from "../../model/raft/events.ts";
+import { withTimeoutDraws, type RaftStepResult } from "../../model/raft/inputs.ts";
+import { mergeEntryRuns } from "../../model/raft/log.ts";
+import type { NodeState, VariantModuleState } from "../../model/raft/node.ts";
+import type { RaftRules } from "../../model/raft/rules.ts";
+import { stepNodeUnfrozen } from "../../model/raft/step.ts";
+import { copyNode, copyWith } from "../../model/raft/update.ts";
+import { freeze } from "../freeze.ts";
+import { update } from "./helpers.ts";
+import { findMutantModule, mutantVariants } from "./mutants.ts";
+import type {
+  ConcreteTimeoutStepFunction,
+  InputWithChosenTimeouts,
+  StepFunctionCall,
+} from "./step-call.ts";
+import type { VariantModule } from "./types.ts";
+
+/** Gives a module a `base` that has the bug of the mutant it extends, and that keeps its durable fields. */
+export function extendBase(module: VariantModule<unknown>): VariantModule<unknown> {
+  const extended = mutantVariants.find(({ name }) => name === module.extends.split("+")[0]);
+  const mutant = extended && findMutantModule(extended.hash);
+  const { durable = [] } = module;
+  if (mutant === undefined && durable.length === 0) return module;
+  const step: typeof module.step = (current, currentInput, currentRules, base) =>
+    module.step(current, currentInput, currentRules, (node, input, rules) => {
+      const result = mutant?.step(node, input, rules, base) ?? base(node, input, rules);
+      if (input.kind !== "restart") return result;
+      const kept = pick(node.own as Record<string, unknown>, durable);
+      return update(result, { own: { ...(module.own as object), ...kept } });
+    });
+  return { ...module, step };
+}
+
+/** Returns the initial value of a module's own state, and a function that normalizes its nodes. */
+export function createOwnStateCodec(variant: VariantModule<unknown>) {
+  const initialOwn = sortKeys((variant.own ?? {}) as VariantModuleState);
+  const initialOwnKey = JSON.stringify(initialOwn);
+  /**
+   * Returns the canonical form of a state. The module's custom state (`own`) is omitted if it has
+   * its initial value.
+   */
+  function canonicalize(state: NodeState): NodeState {
+    const { log, own = initialOwn } = state;
+    const node = copyNode(state);
+    const runs = mergeEntryRuns(log.runs);
+    if (runs !== log.runs) node.log = { base: log.base, runs };
+    node.timeoutOpen = false;
+    if (own !== initialOwn) node.own = sortKeys(own);
+    if (own === initialOwn || JSON.stringify(node.own) === initialOwnKey) delete node.own;
+    return node;
+  }
+  return { initialOwn, canonicalize };
+}
+
+/** Returns a copy of an input, and a function that counts the draws that were read from it. */
+export function watchDraws(input: InputWithChosenTimeouts) {
+  let drawn = 0;
+  const countDraw = (key: string | symbol): void => {
+    if (typeof key === "string" && Number(key) >= drawn) drawn = Number(key) + 1;
+    if (drawn > input.draws.length)
+      throw new RangeError(`input.draws has only ${input.draws.length} values`);
+  };
+  const draws = new Proxy(input.draws, {
+    get(target, key) {
+      countDraw(key);
+      return Reflect.get(target, key) as unknown;
+    },
+    getOwnPropertyDescriptor(target, key) {
+      countDraw(key);
+      return Reflect.getOwnPropertyDescriptor(target, key);
+    },
+  });
+
+  const countedInput = Object.freeze(withTimeoutDraws(input, draws));
+  return { countedInput, countDrawn: () => drawn };
+}
+
+/**
+ * Adds or removes events so that they match the state change. Searches count campaigns, elections
+ * and step-downs from events, and these counts must not depend on what a module logs.
+ */
+export function reconcileEvents(
+  before: NodeState,
+  input: InputWithChosenTimeouts,
+  result: RaftStepResult,
+): RaftStepResult {
+  const { id, role, term } = result.node;
+  const hasEnteredRole = role !== before.role || term !== before.term;
+  const isElected = role === "leader" && hasEnteredRole;
+  const hasCampaigned =
+    (role === "candidate" && hasEnteredRole) || (isElected && term > before.term);
+
+  let events: readonly RaftEvent[] = result.events;
+  for (const [kind, hasHappened] of [
+    ["becameCandidate", hasCampaigned],
+    ["becameLeader", isElected],
+  ] as const) {
+    const isLogged = events.some((event) => event.kind === kind);
+    if (hasHappened && !isLogged) events = [...events, { kind, node: id, term }];
+    if (!hasHappened && isLogged) events = events.filter((event) => event.kind !== kind);
+  }
+  if (input.kind !== "tick" && events.some(({ kind }) => kind === "quorumNotActive"))
+    events = events.filter(({ kind }) => kind !== "quorumNotActive");
+  return events === result.events ? result : copyWith(result, { events });
+}
+
+/**
+ * Stops the election timer where every timeout and lease has expired.
+ * Differs from etcd: a member that is not a voter counts on, which would give it endless states.
+ */
+export function boundElectionTimer(
+  node: NodeState,
+  result: RaftStepResult,
+  rules: RaftRules,
+): RaftStepResult {
+  const isStopped =
+    result.node.electionElapsed > node.electionElapsed &&
+    node.electionElapsed >= Math.max(node.timeout, 2 * rules.electionTick);
+  if (!isStopped) return result;
+  return copyWith(result, {
+    node: copyNode(result.node, { electionElapsed: node.electionElapsed }),
+  });
+}
+
+export const stepWithBoundedTimer: ConcreteTimeoutStepFunction = (node, input, rules) =>
+  boundElectionTimer(node, stepNodeUnfrozen(node, input, rules), rules);
+
+/**
+ * Returns a version of the built-in step that caches the result of the last message delivery. A
+ * module's step function is called once for each possible value of the current election timeout and
+ * of the newly drawn timeouts. The built-in handling of a message does not depend on those values,
+ * so the cached result is reused with only its timeout replaced.
+ */
+export function createBaseStep(): ConcreteTimeoutStepFunction {
+  let last: StepFunctionCall | undefined;
+  return (node, input, rules) => {
+    if (rules === undefined || typeof input.draws !== "object")
+      throw new TypeError("base() expects (node, input, rules), with input.draws unchanged");
+    if (input.kind !== "deliver") return freeze(stepWithBoundedTimer(node, input, rules));
+    if (
+      last?.rules !== rules ||
+      !equalExcept("draws", last.input, input) ||
+      !equalExcept("timeout", last.node, node)
+    ) {
+      // Freeze the input shallowly first, so that the deep freeze below skips it. Otherwise, the
+      // deep freeze would access `input.draws`, and all draws would be counted as used.
+      Object.freeze(input);
+      freeze(input.message);
+      last = freeze({ node, input, rules, result: stepNodeUnfrozen(node, input, rules) });
+    }
+    const { result } = last;
+    const timeout =
+      result.drawn === 0 ? node.timeout : (input.draws[result.drawn - 1] ?? rules.electionTick);
+    if (timeout === result.node.timeout) return result;
+    return freeze(copyWith(result, { node: copyNode(result.node, { timeout }) }));
+  };
+}
+
+/** Returns whether two objects are shallowly equal, except for the field `ignored`. */
+function equalExcept<T extends object>(ignored: keyof T, a: T, b: T): boolean {
+  for (const key in a) if (key !== ignored && a[key] !== b[key]) return false;
+  return Object.keys(a).length === Object.keys(b).length;
+}
+
+function sortKeys(own: VariantModuleState): VariantModuleState {
+  return Object.fromEntries(Object.entries(own).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
