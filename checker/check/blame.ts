@@ -5,7 +5,7 @@ import {
   type InitialMemberSpec,
   type Scenario,
 } from "../../model/cluster/scenarios.ts";
-import { quorumSize } from "../../model/raft/node.ts";
+import { quorumSize } from "../../model/raft/quorum.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import type { TraceMemberState } from "../../traces/format/model-schema.ts";
 import type { Finding, Question } from "../methods/method.ts";

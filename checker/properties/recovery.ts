@@ -4,7 +4,8 @@ import { isEqual, maxBy } from "es-toolkit";
 
 import type { FaultBudgets } from "../../model/cluster/budgets.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import type { NodeState } from "../../model/raft/node.ts";
+import type { NodeState, Membership } from "../../model/raft/node.ts";
+import type { EveryField } from "../../model/raft/update.ts";
 import type { RecoveryGoalName } from "../../traces/format/documents.ts";
 import { hasLeaderWithQuorum, lastEntryOf, listMembersLinkedToLeader } from "./invariants.ts";
 
@@ -136,9 +137,8 @@ export const isRemovedLeader = ({ id, role, progress }: NodeState): boolean =>
  * membership is given as an empty object.
  */
 function listMemberships({ log, applied }: NodeState, index: number = applied ?? 0) {
-  const memberships: { voters?: readonly number[]; learners?: readonly number[] }[] = [
-    log.base.membership ?? {},
-  ];
+  const initial: Partial<EveryField<Membership, "voters" | "learners">> = log.base.membership ?? {};
+  const memberships: { voters?: readonly number[]; learners?: readonly number[] }[] = [initial];
   for (const { change, last } of log.runs) {
     if (change === undefined) continue;
     const { voters = [], learners = [] } = last <= index ? memberships.pop()! : memberships.at(-1)!;

@@ -16,14 +16,13 @@ import {
   minIndex,
   noNode,
   noTerm,
-  type LogIndex,
 } from "../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import * as logs from "../../model/raft/log.ts";
-import { voterQuorumSize, votersOf } from "../../model/raft/membership.ts";
+import { votersOf, membershipOf } from "../../model/raft/membership.ts";
 import { createMessage, type Message, type MessageType } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
-import { quorumMatchIndex } from "../../model/raft/peer-progress.ts";
+import { findQuorumMatchIndex, quorumSizeOf } from "../../model/raft/quorum.ts";
 import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
 import { isMessage, update } from "./helpers.ts";
 import type { ConcreteTimeoutStepFunction, InputWithChosenTimeouts } from "./step-call.ts";
@@ -80,18 +79,12 @@ const afterAccepting =
     return isAccepted ? update(result, edit(result.node, input.message)) : result;
   };
 
-/** Returns the highest index that `count` voters have, as far as a leader knows. */
-function findReplicatedIndex(leader: NodeState, rules: RaftRules, count: number): LogIndex {
-  const voters = leader.progress.filter(({ id }) => votersOf(leader, rules).includes(id));
-  return quorumMatchIndex(voters, count);
-}
-
 const useMinorityQuorum: MutantStep = (before, input, rules, base) => {
   const result = base(before, input, rules);
   const { node } = result;
-  const quorum = Math.max(1, voterQuorumSize(node, rules) - 1);
+  const quorum = Math.max(1, quorumSizeOf(membershipOf(node, rules)) - 1);
   if (node.role === "leader") {
-    const commit = findReplicatedIndex(node, rules, quorum);
+    const commit = findQuorumMatchIndex(membershipOf(node, rules), node.progress, quorum);
     const isCommitted = commit > node.commit && logs.termAt(node.log, commit) === node.term;
     return isCommitted ? update(result, { commit }) : result;
   }
@@ -182,7 +175,7 @@ const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; ste
         const result = base(before, input, rules);
         const { node } = result;
         if (node.role !== "leader") return result;
-        const commit = findReplicatedIndex(node, rules, voterQuorumSize(node, rules));
+        const commit = findQuorumMatchIndex(membershipOf(node, rules), node.progress);
         return commit > node.commit ? update(result, { commit }) : result;
       },
     },

@@ -6,7 +6,7 @@ import { Ajv2020, type ErrorObject, type ValidateFunction } from "ajv/dist/2020.
 
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { ReadIndexResult, RaftStepResult } from "../../model/raft/inputs.ts";
-import { messageTypes, type Message, type MessageType } from "../../model/raft/message.ts";
+import { messageTypes, messageTraits, type Message } from "../../model/raft/message.ts";
 import type {
   ReceivedVote,
   CompactionPoint,
@@ -156,12 +156,6 @@ function createResultSchema(members: number): object {
 const validatorsBySize: ValidateFunction<RaftStepResult>[] = [];
 
 /**
- * The message types that a follower forwards to its leader. Their `from` field may be the original
- * sender.
- */
-const forwardedTypes: readonly MessageType[] = ["MsgProp", "MsgTransferLeader", "MsgReadIndex"];
-
-/**
  * Describes the first problem in the result of a step, or returns null if the result is valid.
  * `before` is the node that was passed to the step.
  */
@@ -194,7 +188,8 @@ export function findStepResultProblem(
     return "node.applied: must be present if and only if the input node has it";
   }
   for (const [i, { type, from, index, entries }] of sent.entries()) {
-    if (forwardedTypes.includes(type)) continue;
+    // A forwarded message may keep its original sender.
+    if (messageTraits[type].kind === "forwarded") continue;
     if (from !== node.id) return `sent[${i}].from: expected ${node.id}, got ${from}`;
     if (!hasAscendingIndexes(index, entries))
       return `sent[${i}].entries: expected ascending indexes after ${index}`;

@@ -8,6 +8,7 @@
  * checker drops it for rules and timers that lack such randomness.
  */
 
+import { isElectionType } from "../raft/message.ts";
 import type { NetworkModel } from "./config.ts";
 import type { Member } from "./member.ts";
 
@@ -22,6 +23,6 @@ export const assumesFairTimeouts = ({ delay, fairTimeouts }: NetworkModel): bool
 export function awaitsElectionMessage({ node, inbox }: Member): boolean {
   return inbox.some(({ message: { type, term, from } }) => {
     if (type === "MsgApp") return term > node.term || (term === node.term && node.lead !== from);
-    return ["MsgVote", "MsgVoteResp", "MsgPreVote", "MsgPreVoteResp"].includes(type);
+    return isElectionType(type);
   });
 }

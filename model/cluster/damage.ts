@@ -5,7 +5,7 @@
  */
 
 import { noNode } from "../raft/ids.ts";
-import { quorumSize } from "../raft/node.ts";
+import { quorumSize } from "../raft/quorum.ts";
 import type { MemberSpec, Scenario } from "./scenarios.ts";
 
 type Cluster = readonly MemberSpec[];

@@ -18,7 +18,7 @@ import type { SearchConfig } from "./config.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import { crashMember } from "./member-transition.ts";
 import { createRun, lastIndex, mergeEntryRuns, termAt } from "../raft/log.ts";
-import { compactLog, membershipOf } from "../raft/membership.ts";
+import { compactLog, listTrackedMembers } from "../raft/membership.ts";
 import { getVariantModuleTransitions } from "./variant-modules.ts";
 import {
   initialStatesByScenario,
@@ -190,8 +190,8 @@ function createLeaderNode(
   rules: RaftRules,
 ): NodeState {
   const node = createNode(id, { term, vote: id, commit, log }, rules, "open");
-  const { voters, learners } = membershipOf(node, rules);
-  const known = rules.members.filter((peer) => voters.includes(peer) || learners.includes(peer));
+  const tracked = listTrackedMembers(node, rules);
+  const known = rules.members.filter((peer) => tracked.includes(peer));
   // A leader accepts no membership change while another is uncommitted.
   const pending = log.runs.findLast(({ change, last }) => change !== undefined && last > commit);
   const pendingConfIndex = pending?.last ?? noIndex;

@@ -4,8 +4,9 @@ import { noNode } from "../raft/ids.ts";
 import { canProposeConfChange } from "../raft/leader.ts";
 import { lastIndex } from "../raft/log.ts";
 import { isConfChangeInEffect, membershipOf } from "../raft/membership.ts";
-import type { ConfChange, NodeState } from "../raft/node.ts";
+import type { ConfChange, NodeState, Membership } from "../raft/node.ts";
 import type { RaftRules } from "../raft/rules.ts";
+import type { EveryField } from "../raft/update.ts";
 
 /**
  * Returns the positions in a scenario's sequence of the changes that a leader would accept now. A
@@ -40,7 +41,10 @@ export function findAcceptableChanges(
  */
 export function listArbitraryChanges(node: NodeState, rules: RaftRules): ConfChange[] {
   if (node.role !== "leader" || node.applied === undefined) return [];
-  const { voters, learners } = membershipOf(node, rules);
+  const { voters, learners }: EveryField<Membership, "voters" | "learners"> = membershipOf(
+    node,
+    rules,
+  );
   return rules.members.flatMap((member): ConfChange[] => {
     if (voters.includes(member)) return voters.length > 1 ? [{ kind: "remove", member }] : [];
     const other = learners.includes(member) ? "remove" : "addLearner";

@@ -8,6 +8,7 @@
  */
 
 import type { TimeoutDraws, InputWithoutTimeoutDraws, RaftStepResult } from "../raft/inputs.ts";
+import { isVoteRequestType } from "../raft/message.ts";
 import type { NodeState } from "../raft/node.ts";
 import type { RaftRules, VersionRules } from "../raft/rules.ts";
 
@@ -71,7 +72,7 @@ export function getVariantModuleTransitions(rules: VersionRules): VariantModuleT
  * module may repeat its requests while the election timer keeps running.
  */
 export function startsElection({ step }: Pick<TimeoutDrawOutcome, "step">): boolean {
-  if (!step.sent.some(({ type }) => type === "MsgVote" || type === "MsgPreVote")) return false;
+  if (!step.sent.some(({ type }) => isVoteRequestType(type))) return false;
   return (
     step.node.electionElapsed === 0 ||
     step.events.some(({ kind }) => kind === "becameCandidate" || kind === "becamePreCandidate")

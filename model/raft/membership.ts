@@ -4,17 +4,11 @@
  * takes effect as soon as it is appended.
  */
 
-import {
-  quorumSize,
-  type ConfChange,
-  type RaftLog,
-  type Membership,
-  type NodeState,
-} from "./node.ts";
+import type { ConfChange, RaftLog, Membership, NodeState } from "./node.ts";
 import type { LogIndex, NodeId } from "./ids.ts";
 import { entriesAfter, lastIndex, termAt } from "./log.ts";
-import { copyNode } from "./update.ts";
-import type { RaftRules, ClusterSettings } from "./rules.ts";
+import { copyNode, type EveryField } from "./update.ts";
+import type { ClusterSettings } from "./rules.ts";
 
 /** Returns the voters and learners that are in effect at this member. */
 export function membershipOf(
@@ -34,12 +28,19 @@ export function membershipAt(log: RaftLog, index: LogIndex): Membership | undefi
   return current;
 }
 
-export const votersOf = (node: NodeState, settings: ClusterSettings): readonly NodeId[] =>
-  membershipOf(node, settings).voters;
+export function votersOf(node: NodeState, settings: ClusterSettings): readonly NodeId[] {
+  const { voters }: EveryField<Membership, "voters" | "learners"> = membershipOf(node, settings);
+  return voters;
+}
 
-/** Returns the size of a majority of the voters (Raft §5.2, §5.3). */
-export const voterQuorumSize = (node: NodeState, rules: RaftRules): number =>
-  quorumSize(votersOf(node, rules).length);
+/** Lists the members whose progress a leader tracks, in ascending order. */
+export function listTrackedMembers(node: NodeState, settings: ClusterSettings): readonly NodeId[] {
+  const { voters, learners }: EveryField<Membership, "voters" | "learners"> = membershipOf(
+    node,
+    settings,
+  );
+  return learners.length === 0 ? voters : [...voters, ...learners].sort((a, b) => a - b);
+}
 
 /** Tests whether the member is a voter, and so may campaign (raft.go `promotable`). */
 export const isPromotable = (node: NodeState, settings: ClusterSettings): boolean =>
@@ -51,7 +52,7 @@ interface IndexedConfChange {
 }
 
 /** Returns the membership changes at indexes above `after`, up to and including `to`. */
-const changesWithin = (
+export const listConfChanges = (
   { runs }: RaftLog,
   after: LogIndex,
   to: LogIndex,
@@ -66,14 +67,14 @@ export const listUnappliedConfChanges = ({
   applied,
   commit,
 }: NodeState): readonly IndexedConfChange[] =>
-  applied === undefined || applied === commit ? [] : changesWithin(log, applied, commit);
+  applied === undefined || applied === commit ? [] : listConfChanges(log, applied, commit);
 
 /**
  * Applies a membership change. Adding an existing voter as a learner demotes that voter, although
  * the etcd server never requests such a change.
  */
 export function applyConfChange(
-  { voters, learners }: Membership,
+  { voters, learners }: EveryField<Membership, "voters" | "learners">,
   { kind, member }: ConfChange,
 ): Membership {
   const withoutMember = (ids: readonly NodeId[]): readonly NodeId[] =>
@@ -92,7 +93,7 @@ export function applyConfChange(
 
 /** Tests whether applying a change would leave the membership as it is. */
 export function isConfChangeInEffect(
-  { voters, learners }: Membership,
+  { voters, learners }: EveryField<Membership, "voters" | "learners">,
   { kind, member }: ConfChange,
 ): boolean {
   if (voters.includes(member)) return kind === "addVoter";

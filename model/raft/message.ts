@@ -4,25 +4,70 @@ import type { CompactionPoint, Membership, NodeState, LogEntryRun } from "./node
 import { noIndex, noTerm, type LogIndex, type NodeId, type Term } from "./ids.ts";
 import type { Writable } from "./update.ts";
 
-export const messageTypes = [
-  "MsgProp",
-  "MsgApp",
-  "MsgAppResp",
-  "MsgVote",
-  "MsgVoteResp",
-  "MsgPreVote",
-  "MsgPreVoteResp",
-  "MsgHeartbeat",
-  "MsgHeartbeatResp",
-  "MsgTransferLeader",
-  "MsgTimeoutNow",
-  "MsgSnap",
-  "MsgSnapStatus",
-  "MsgReadIndex",
-  "MsgReadIndexResp",
-] as const;
+/**
+ * A request comes from a leader or a candidate, and a response goes back to it or to a reader. A
+ * follower forwards its clients' messages to the leader. A local message comes from the server.
+ */
+type MessageKind = "request" | "response" | "forwarded" | "local";
+type MessageTopic = "election" | "replication" | "proposal" | "transfer" | "read";
+/** `stepLeader`, `stepCandidate` or `stepFollower`. Vote requests are answered before these run. */
+type Handler = "leader" | "candidate" | "follower";
 
-export type MessageType = (typeof messageTypes)[number];
+const traits = <Kind extends MessageKind, const By extends Handler[], Reply extends string | null>(
+  kind: Kind,
+  topic: MessageTopic,
+  handlers: By,
+  response: Reply,
+) => ({ kind, topic, handlers, response });
+
+/** Every message type, with its traits (util.go). CONTRIBUTING.md explains how to add one. */
+export const messageTraits = {
+  MsgProp: traits("forwarded", "proposal", ["leader", "candidate", "follower"], null),
+  MsgApp: traits("request", "replication", ["candidate", "follower"], "MsgAppResp"),
+  MsgAppResp: traits("response", "replication", ["leader"], null),
+  MsgVote: traits("request", "election", [], "MsgVoteResp"),
+  MsgVoteResp: traits("response", "election", ["candidate"], null),
+  MsgPreVote: traits("request", "election", [], "MsgPreVoteResp"),
+  MsgPreVoteResp: traits("response", "election", ["candidate"], null),
+  MsgHeartbeat: traits("request", "replication", ["candidate", "follower"], "MsgHeartbeatResp"),
+  MsgHeartbeatResp: traits("response", "replication", ["leader"], null),
+  MsgTransferLeader: traits("forwarded", "transfer", ["leader", "follower"], null),
+  MsgTimeoutNow: traits("request", "transfer", ["candidate", "follower"], null),
+  MsgSnap: traits("request", "replication", ["candidate", "follower"], "MsgAppResp"),
+  MsgSnapStatus: traits("local", "replication", ["leader"], null),
+  MsgReadIndex: traits("forwarded", "read", ["leader", "follower"], "MsgReadIndexResp"),
+  MsgReadIndexResp: traits("response", "read", ["follower"], null),
+};
+
+type Traits = typeof messageTraits;
+export type MessageType = keyof Traits;
+export const messageTypes = Object.keys(messageTraits) as readonly MessageType[];
+
+export type ResponseType = {
+  [Type in MessageType]: Traits[Type]["kind"] extends "response" ? Type : never;
+}[MessageType];
+
+/** The types for which a handler needs no case. */
+export type IgnoredBy<By extends Handler> = {
+  [Type in MessageType]: By extends Traits[Type]["handlers"][number] ? never : Type;
+}[MessageType];
+
+export const isMessageType = (name: string): name is MessageType =>
+  Object.hasOwn(messageTraits, name);
+
+export const isResponseType = (type: MessageType): type is ResponseType =>
+  messageTraits[type].kind === "response";
+
+/** Tests whether a type is a request or a response of a vote or a pre-vote. */
+export const isElectionType = (type: MessageType): boolean =>
+  messageTraits[type].topic === "election";
+
+export const isVoteRequestType = (type: MessageType): boolean =>
+  isElectionType(type) && messageTraits[type].kind === "request";
+
+/** Tests whether the receiver of this type takes the sender as its leader. */
+export const announcesLeader = (type: MessageType): boolean =>
+  messageTraits[type].topic === "replication" && messageTraits[type].kind === "request";
 
 /** A Raft message. As in raftpb, the fields that its type does not use are zero, false or empty. */
 export interface Message {

@@ -67,7 +67,7 @@ export interface NodeState {
   readonly leadTransferee: NodeId;
   /**
    * The index of the last entry that may be an unapplied membership change. A new leader sets it to
-   * its last index, or to 0 in etcd 3.1.
+   * its last index or, up to etcd 3.3, to that of its uncommitted change.
    */
   readonly pendingConfIndex: LogIndex;
   readonly commit: LogIndex;
@@ -167,9 +167,6 @@ export interface RaftLog {
    */
   readonly runs: readonly LogEntryRun[];
 }
-
-/** Returns the size of a majority of `members` members. */
-export const quorumSize = (members: number): number => Math.floor(members / 2) + 1;
 
 export function assertNever(value: never): never {
   throw new Error(`unhandled case: ${JSON.stringify(value)}`);

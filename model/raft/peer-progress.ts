@@ -205,11 +205,3 @@ const withCappedCommit = (peer: PeerProgress): PeerProgress =>
   peer.sentCommit === undefined
     ? peer
     : copyProgress(peer, { sentCommit: minIndex(peer.sentCommit, decrementIndex(peer.next)) });
-
-/**
- * Returns the highest index that a quorum of these voters has replicated (raft.go `maybeCommit`).
- */
-export function quorumMatchIndex(progress: readonly PeerProgress[], quorum: number): LogIndex {
-  const matches = progress.map(({ match }) => match).sort((a, b) => b - a);
-  return matches[quorum - 1] ?? noIndex;
-}

@@ -4,15 +4,10 @@
  * earlier ones.
  */
 
-import {
-  quorumSize,
-  type NodeState,
-  type PendingRead,
-  type ReadRequest,
-  type ReadIndexQueue,
-} from "./node.ts";
+import type { NodeState, PendingRead, ReadRequest, ReadIndexQueue } from "./node.ts";
 import type { NodeId } from "./ids.ts";
-import { votersOf } from "./membership.ts";
+import { membershipOf } from "./membership.ts";
+import { hasQuorum } from "./quorum.ts";
 import type { RaftRules } from "./rules.ts";
 
 type WritableNode = { -readonly [Field in keyof NodeState]: NodeState[Field] };
@@ -67,9 +62,9 @@ export function receiveReadAck(
   const isNumbered = rules.heartbeatContext === "number";
   const isAcknowledged = (read: PendingRead): boolean =>
     isNumbered ? read.number <= Number(context) : read.context === context;
-  const voters = votersOf(node, rules);
+  const membership = membershipOf(node, rules);
   const isConfirmed = ({ acks }: PendingRead): boolean =>
-    acks.filter((id) => voters.includes(id)).length >= quorumSize(voters.length);
+    hasQuorum(membership, (id) => acks.includes(id));
   const after = pending.map((read) =>
     isAcknowledged(read) && !read.acks.includes(from)
       ? { ...read, acks: [...read.acks, from].sort((a, b) => a - b) }

@@ -72,7 +72,7 @@ export const requiredRuleDefinitions = {
     "atLeast",
   ),
   newLeader: rule(
-    "How a new leader initializes its own progress: probing (3.1), replicating (3.4), or replicating and already active (3.6).",
+    "How a new leader initializes its own progress: probing (3.1), replicating (3.4), or replicating and already active (3.6). It refuses a membership change until it has applied its uncommitted one (3.1), or else its whole log.",
     "3.1",
     "3.4",
     "3.6",

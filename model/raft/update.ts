@@ -11,6 +11,12 @@ export type Writable<T> = { -readonly [Field in keyof T]: T[Field] };
 export type Copy<T, Optional extends keyof T> = Record<Exclude<keyof T, Optional>, unknown> &
   Writable<T>;
 
+/**
+ * `T`, for code that must consider all of its fields, such as a key. If the compiler points here,
+ * handle the field that it names, and then add that field to the list.
+ */
+export type EveryField<T extends Record<Exclude<keyof T, Field>, never>, Field extends keyof T> = T;
+
 /** Returns a shallow copy of any object. The functions below are faster, and keep one hidden class. */
 export const copyWith = <T extends object>(value: T, changes?: NoInfer<Partial<T>>): Writable<T> =>
   Object.assign({}, value, changes);

@@ -20,11 +20,18 @@ import { nodeStateKey, type Member } from "../cluster/member.ts";
 import { scenarioHasMembershipChanges, type Scenario } from "../cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "../cluster/system.ts";
 import { memoizeByObject } from "../memoize.ts";
-import type { Message } from "../raft/message.ts";
+import { isResponseType, type Message, type ResponseType } from "../raft/message.ts";
 import { noTerm } from "../raft/ids.ts";
 import type { NodeState } from "../raft/node.ts";
 
-const responseTypes: readonly Message["type"][] = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp"];
+/** The responses that the last case covers. A follower can yet start a pre-vote or a read. */
+const isCovered: Record<ResponseType, boolean> = {
+  MsgAppResp: true,
+  MsgHeartbeatResp: true,
+  MsgVoteResp: true,
+  MsgPreVoteResp: false,
+  MsgReadIndexResp: false,
+};
 
 /**
  * Returns a function that removes the dead messages from a member's inbox. The member's timers must
@@ -46,7 +53,8 @@ export function createDeadMessageFilter(
     const isReadResponse = message.type === "MsgReadIndexResp" && message.term <= node.term;
     if (isReadResponse && serverReads?.waiting.includes(message.context) !== true) return true;
     const isOld = message.term !== noTerm && message.term < node.term;
-    const isResponse = message.term === node.term && responseTypes.includes(message.type);
+    const isResponse =
+      message.term === node.term && isResponseType(message.type) && isCovered[message.type];
     const mayMatterLater =
       node.role === "leader" && (keepsAllResponses || (reusesReadIds && message.context !== ""));
     if (!isOld && (!isResponse || mayMatterLater)) return false;

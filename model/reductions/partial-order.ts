@@ -31,18 +31,20 @@
 
 import { getMaxMessageDelayTicks } from "../cluster/config.ts";
 import type { RaftStepResult } from "../raft/inputs.ts";
-import type { Message, MessageType } from "../raft/message.ts";
+import { isResponseType, messageTraits, type Message, type ResponseType } from "../raft/message.ts";
 import type { ModelMemberTransition } from "../cluster/member-transition.ts";
 import { nodeStateKey, type Member } from "../cluster/member.ts";
 import type { TransitionContext } from "../cluster/transition-context.ts";
 import type { NodeState } from "../raft/node.ts";
 
-const responseTypes: readonly MessageType[] = [
-  "MsgAppResp",
-  "MsgHeartbeatResp",
-  "MsgVoteResp",
-  "MsgPreVoteResp",
-];
+/** The responses that case 2 covers. */
+const isCovered: Record<ResponseType, boolean> = {
+  MsgAppResp: true,
+  MsgHeartbeatResp: true,
+  MsgVoteResp: true,
+  MsgPreVoteResp: true,
+  MsgReadIndexResp: false,
+};
 
 const requestBudgets = [
   "proposals",
@@ -118,7 +120,8 @@ export function isAmpleDelivery(
   if (message.term > node.term && isGrantedPreVote && node.role !== "preCandidate") {
     return deliversBeforeTick && nodeStateKey(step.node) === nodeStateKey(node);
   }
-  const isCurrentResponse = message.term === node.term && responseTypes.includes(message.type);
+  const isCurrentResponse =
+    message.term === node.term && isResponseType(message.type) && isCovered[message.type];
   const after = mayLose ? node : markSenderActive(node, message);
   return (
     isCurrentResponse && areResponsesIndependent && nodeStateKey(step.node) === nodeStateKey(after)
@@ -127,7 +130,7 @@ export function isAmpleDelivery(
 
 /** Returns the node with the message's sender marked as recently active. */
 function markSenderActive(node: NodeState, { from, type }: Message): NodeState {
-  const isCounted = type === "MsgAppResp" || type === "MsgHeartbeatResp";
+  const isCounted = isResponseType(type) && messageTraits[type].topic === "replication";
   const index = node.progress.findIndex(({ id, recentActive }) => id === from && !recentActive);
   if (!isCounted || index === -1) return node;
   const peer = { ...node.progress[index]!, recentActive: true };

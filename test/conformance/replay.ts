@@ -21,6 +21,7 @@ import {
 } from "../../model/cluster/variants.ts";
 import { asLogIndex, asNodeId } from "../../model/raft/ids.ts";
 import { stepWithoutOutput, type NodeInput, type RaftStepResult } from "../../model/raft/inputs.ts";
+import { canProposeConfChange } from "../../model/raft/leader.ts";
 import { compactLog } from "../../model/raft/membership.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
@@ -313,7 +314,7 @@ function toStateOfVersion(node: NodeState, version: string, rules: RaftRules): J
   const progress = (state["prs"] ?? {}) as Record<string, { state: string; sentCommit?: number }>;
   if (version === "3.1.4") {
     delete state["pendingConfIndex"];
-    state["pendingConf"] = false;
+    state["pendingConf"] = !canProposeConfChange(node);
     for (const peer of Object.values(progress)) peer.state = `Progress${peer.state}`;
   } else if (version.startsWith("3.6.") && node.role === "leader") {
     for (const { id, sentCommit = 0 } of node.progress) progress[id]!.sentCommit = sentCommit;

@@ -3,13 +3,19 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
+import {
+  buildMessage,
+  buildNode,
+  buildPeerProgress,
+  type FixtureOverrides,
+} from "../support/builders.ts";
 import { buildModel } from "../../checker/check/options/setup.ts";
 import {
   environmentKey,
   createInitialEnvironment,
   type ClusterEnvironment,
+  type ReadLinearizabilityState,
 } from "../../model/cluster/environment.ts";
-import { asLogIndex, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import {
   memberKey,
   createInternedMemberKeyFunction,
@@ -18,131 +24,120 @@ import {
   getStateInterners,
   nodeStateKey,
   type Member,
+  type BrokenLink,
+  type InFlightMessage,
+  type ReadIndexLoopState,
 } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
-import type { NodeState, PeerProgress } from "../../model/raft/node.ts";
+import type {
+  NodeState,
+  PeerProgress,
+  CompactionPoint,
+  ConfChange,
+  LogEntryRun,
+  Membership,
+  PendingRead,
+  RaftLog,
+  ReadIndexQueue,
+  ReadRequest,
+  ReceivedVote,
+} from "../../model/raft/node.ts";
 import { defaultSearchConfig } from "../../model/cluster/config.ts";
-import { zeroFaultBudgets } from "../../model/cluster/budgets.ts";
+import { zeroFaultBudgets, budgetDefinitions } from "../../model/cluster/budgets.ts";
 
-const peer: PeerProgress = {
-  id: asNodeId(1),
-  match: asLogIndex(2),
-  next: asLogIndex(3),
-  state: "probe",
-  paused: false,
-  recentActive: false,
-  inflights: [asLogIndex(2)],
-};
+/** Returns a value, and copies that differ from it in one field. Every field must be varied. */
+function vary<Value extends object>(
+  value: FixtureOverrides<Value>,
+  others: Record<keyof Value, readonly unknown[]>,
+): [Value, ...Value[]] {
+  const copies = Object.entries<readonly unknown[]>(others).flatMap(([field, values]) => {
+    assert.ok(values.length > 0, field);
+    return values.map((other) => ({ ...value, [field]: other }) as Value);
+  });
+  return [value as Value, ...copies];
+}
 
-const node: NodeState = {
-  id: asNodeId(1),
-  term: asTerm(1),
-  vote: asNodeId(1),
-  lead: asNodeId(1),
-  role: "leader",
-  electionElapsed: 0,
-  heartbeatElapsed: 0,
-  timeout: 3,
-  timeoutOpen: true,
-  votes: [],
-  leadTransferee: asNodeId(0),
-  pendingConfIndex: asLogIndex(0),
-  commit: asLogIndex(1),
-  log: {
-    base: { term: asTerm(0), last: asLogIndex(0) },
-    runs: [{ term: asTerm(1), last: asLogIndex(2) }],
-  },
-  progress: [peer],
-};
+/** Returns a list of each value, and a list of two. */
+const toLists = <Value>(values: readonly Value[]): Value[][] => [
+  ...values.map((value) => [value]),
+  values.slice(0, 2),
+];
 
-const read = {
-  context: "a",
-  from: asNodeId(1),
-  index: asLogIndex(1),
-  acks: [asNodeId(1)],
-  number: 0,
-};
+const memberships = vary<Membership>(
+  { voters: [1], learners: [] },
+  { voters: [[], [2], [1, 2]], learners: [[1], [2]] },
+);
+const changes = vary<ConfChange>(
+  { kind: "remove", member: 1 },
+  { kind: ["addVoter", "addLearner"], member: [2] },
+);
+const runs = vary<LogEntryRun>({ term: 1, last: 2 }, { term: [2], last: [3], change: changes });
+const [base, ...otherBases] = vary<CompactionPoint>(
+  { term: 0, last: 0 },
+  { term: [1], last: [1], membership: memberships },
+);
+const peers = vary<PeerProgress>(buildPeerProgress(1), {
+  id: [2],
+  match: [1],
+  next: [1],
+  state: ["probe", "snapshot"],
+  paused: [true],
+  recentActive: [true],
+  inflights: toLists([1, 2]),
+  sentCommit: [0, 1],
+  pendingSnapshot: [0, 1],
+});
+const request = { context: "a", from: 1 };
+const otherRequests = { context: ["b"], from: [2] };
+const pendingReads = vary<PendingRead>(
+  { ...request, index: 1, acks: [], number: 0 },
+  { ...otherRequests, index: [2], acks: toLists([1, 2]), number: [1] },
+);
 
-/** Copies of the node that each differ from it in one field. */
-const otherNodes: readonly NodeState[] = [
-  { id: asNodeId(2) },
-  { term: asTerm(2) },
-  { vote: asNodeId(2) },
-  { lead: asNodeId(2) },
-  { role: "follower" as const },
-  { electionElapsed: 1 },
-  { heartbeatElapsed: 1 },
-  { timeout: 4 },
-  { timeoutOpen: false },
-  { leadTransferee: asNodeId(2) },
-  ...[true, false].map((granted) => ({ votes: [{ from: asNodeId(1), granted }] })),
-  { votes: [1, 2].map((from) => ({ from: asNodeId(from), granted: true })) },
-  { pendingConfIndex: asLogIndex(1) },
-  { commit: asLogIndex(2) },
-  { applied: asLogIndex(0) },
-  { maxTimeout: 4 },
-  { own: { losses: 1 } },
-  { own: { losses: 2 } },
-  { log: { ...node.log, base: { term: asTerm(1), last: asLogIndex(0) } } },
-  { log: { ...node.log, base: { term: asTerm(0), last: asLogIndex(1) } } },
-  { log: { ...node.log, runs: [{ term: asTerm(1), last: asLogIndex(3) }] } },
-  { log: { ...node.log, runs: [] } },
-  { progress: [] },
-  { progress: [peer, peer] },
-  ...[
-    { id: asNodeId(2) },
-    { match: asLogIndex(1) },
-    { next: asLogIndex(4) },
-    { state: "replicate" as const },
-    { sentCommit: asLogIndex(1) },
-    { pendingSnapshot: asLogIndex(1) },
-  ].map((change) => ({ progress: [{ ...peer, ...change }] })),
-  { reads: { pending: [read], postponed: [], count: 0 } },
-  ...[
-    { context: "b" },
-    { from: asNodeId(2) },
-    { index: asLogIndex(2) },
-    { acks: [] },
-    { number: 1 },
-  ].map((change) => ({ reads: { pending: [{ ...read, ...change }], postponed: [], count: 0 } })),
-  { reads: { pending: [], postponed: [read], count: 0 } },
-  { reads: { pending: [], postponed: [], count: 1 } },
-  ...[
-    { paused: true },
-    { recentActive: true },
-    { inflights: [] },
-    { inflights: [asLogIndex(9)] },
-  ].map((change) => ({ progress: [{ ...peer, ...change }] })),
-].map((change) => ({ ...node, ...change }));
+const [node, ...otherNodes] = vary<NodeState>(buildNode(), {
+  id: [2],
+  term: [2],
+  vote: [3],
+  lead: [3],
+  role: ["leader", "candidate", "preCandidate"],
+  electionElapsed: [1],
+  heartbeatElapsed: [1],
+  timeout: [99],
+  timeoutOpen: [!buildNode().timeoutOpen],
+  maxTimeout: [0, 1],
+  own: [{ losses: 1 }, { losses: 2 }],
+  votes: toLists(vary<ReceivedVote>({ from: 1, granted: true }, { from: [2], granted: [false] })),
+  leadTransferee: [2],
+  pendingConfIndex: [1],
+  commit: [1],
+  applied: [0, 1],
+  isApplyPaused: [true],
+  log: vary<RaftLog>({ base, runs: [] }, { base: otherBases, runs: toLists(runs) }),
+  progress: toLists(peers),
+  reads: vary<ReadIndexQueue>(
+    { pending: [], postponed: [], count: 0 },
+    {
+      pending: toLists(pendingReads),
+      postponed: toLists(vary<ReadRequest>(request, otherRequests)),
+      count: [1],
+    },
+  ),
+});
 
-const message: Message = {
-  type: "MsgApp",
-  from: asNodeId(1),
-  to: asNodeId(2),
-  term: asTerm(1),
-  logTerm: asTerm(1),
-  index: asLogIndex(1),
-  commit: asLogIndex(1),
-  reject: false,
-  rejectHint: asLogIndex(0),
-  entries: [{ term: asTerm(1), last: asLogIndex(2) }],
-  context: "",
-};
-
-const otherMessages: readonly Message[] = [
-  { type: "MsgAppResp" as const },
-  { from: asNodeId(2) },
-  { to: asNodeId(1) },
-  { term: asTerm(2) },
-  { logTerm: asTerm(2) },
-  { index: asLogIndex(2) },
-  { commit: asLogIndex(2) },
-  { reject: true },
-  { rejectHint: asLogIndex(1) },
-  { entries: [] },
-  { context: "CampaignTransfer" as const },
-  { entries: [1, 2].map((term) => ({ term: asTerm(term), last: asLogIndex(term + 1) })) },
-].map((change) => ({ ...message, ...change }));
+const [message, ...otherMessages] = vary<Message>(buildMessage("MsgApp"), {
+  type: ["MsgAppResp"],
+  from: [3],
+  to: [3],
+  term: [2],
+  logTerm: [2],
+  index: [2],
+  commit: [2],
+  reject: [true],
+  rejectHint: [2],
+  entries: toLists(runs),
+  context: ["CampaignTransfer"],
+  membership: memberships,
+});
 
 test("nodes and messages that differ in any field have different keys", () => {
   const nodeKeys = [node, ...otherNodes].map(nodeStateKey);
@@ -156,56 +151,56 @@ test("equal nodes and messages have equal keys", () => {
   assert.equal(messageKey(message), messageKey(structuredClone(message)));
 });
 
-const member: Member = { ...createMember(node), inbox: [{ message, age: 0 }] };
-
-const otherMembers: readonly Member[] = [
-  { node: { ...node, term: asTerm(9) } },
-  { up: false },
-  { isolated: true },
-  { paused: 1 },
-  { pendingAdvanceTicks: 1 },
-  { advancing: true },
-  { peerWaitTicks: 1 },
-  { serverReads: { count: 1, waiting: [] } },
-  { serverReads: { count: 2, waiting: [] } },
-  { serverReads: { count: 2, waiting: ["1.2"] } },
-  { panic: "" },
-  { panic: "null" },
-  { inbox: [] },
-  { inbox: [{ message, age: 1 }] },
-  { inbox: [0, 0].map((age) => ({ message, age })) },
-  ...otherMessages.map((other) => ({ inbox: [{ message: other, age: 0 }] })),
-].map((change) => ({ ...member, ...change }));
-
-const budgets = {
-  ...zeroFaultBudgets,
-  crashes: 2,
-  restarts: 2,
-  partitions: 2,
-  heals: 2,
-  soloCampaigns: 2,
-};
-const environment = createInitialEnvironment([true, true, false], budgets, defaultSearchConfig);
-
-const stale = { processIndex: 0, index: asLogIndex(1), floor: asLogIndex(2) };
-const noClients = { committed: asLogIndex(0), floors: [0, 0, 0].map(asLogIndex), stale: null };
-
-const otherEnvironments: readonly ClusterEnvironment[] = [
-  { clocks: [0, 1, -1] },
-  { clocks: [1, 0, -1] },
-  { clocks: [0, 0, 0] },
-  { campaigns: 1 },
-  { stepDowns: 1 },
-  { inFlight: 1 },
-  ...[{}, { committed: asLogIndex(1) }, { floors: [0, 1, 0].map(asLogIndex) }, { stale }].map(
-    (change) => ({
-      clients: { ...noClients, ...change },
-    }),
+const [member, ...otherMembers] = vary<Member>(createMember(node), {
+  node: otherNodes,
+  up: [false],
+  isolated: [true],
+  broken: toLists(vary<BrokenLink>({ to: 2, oneWay: true }, { to: [3], oneWay: [false] })),
+  paused: [1, 2],
+  pendingAdvanceTicks: [1, 2],
+  advancing: [true],
+  peerWaitTicks: [1, 2],
+  snapshotTicks: [1, 2],
+  panic: ["", "null"],
+  isInStableCluster: [true],
+  serverReads: vary<ReadIndexLoopState>(
+    { count: 1, waiting: [] },
+    { count: [2], waiting: [["1.2"]] },
   ),
-  ...Object.keys(environment.remainingBudget).map((name) => ({
-    remainingBudget: { ...environment.remainingBudget, [name]: 7 },
-  })),
-].map((change) => ({ ...environment, ...change }));
+  inbox: toLists(vary<InFlightMessage>({ message, age: 0 }, { message: otherMessages, age: [1] })),
+});
+
+const initial = createInitialEnvironment(
+  [true, true, false],
+  zeroFaultBudgets,
+  defaultSearchConfig,
+);
+const stale = vary<NonNullable<ReadLinearizabilityState["stale"]>>(
+  { processIndex: 0, index: 1, floor: 2 },
+  { processIndex: [1], index: [0], floor: [3] },
+);
+const [clients, ...otherClients] = vary<ReadLinearizabilityState>(
+  { committed: 0, floors: [0, 0, 0], stale: null },
+  { committed: [1], floors: [[0, 1, 0]], stale },
+);
+const budgetNames = ["losses", "dups", ...budgetDefinitions.map(({ name }) => name)];
+
+const [environment, ...otherEnvironments] = vary<ClusterEnvironment>(
+  { ...initial, clients },
+  {
+    clocks: [
+      [0, 1, -1],
+      [1, 0, -1],
+      [0, 0, 0],
+    ],
+    remainingBudget: budgetNames.map((name) => ({ ...initial.remainingBudget, [name]: 7 })),
+    campaigns: [1],
+    stepDowns: [1],
+    inFlight: [1],
+    requestedChanges: [1, 7],
+    clients: [undefined, ...otherClients],
+  },
+);
 
 test("cluster states that differ in any field have different keys", () => {
   for (const keys of [

@@ -1,5 +1,6 @@
 /** Interprets Raft log lines as state changes and election events. */
 
+import { isElectionType, isMessageType, messageTraits } from "../../model/raft/message.ts";
 import type { TraceMemberState } from "./model-schema.ts";
 import { isCandidateLogStale, type ParsedRaftLine } from "./raft-lines.ts";
 
@@ -374,4 +375,4 @@ function interpretOtherLine(line: ParsedRaftLine, member: string): ElectionEvent
 
 /** Tests whether only a leader sends messages of this type. */
 export const isLeaderMessageType = (type: string): boolean =>
-  type === "MsgApp" || type === "MsgHeartbeat" || type === "MsgSnap" || type === "MsgTimeoutNow";
+  isMessageType(type) && messageTraits[type].kind === "request" && !isElectionType(type);

@@ -20,9 +20,9 @@ import {
   applyConfChange,
   isConfChangeInEffect,
   membershipOf,
-  voterQuorumSize,
 } from "../../../model/raft/membership.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
+import { quorumSizeOf } from "../../../model/raft/quorum.ts";
 import { toFlagName, type ModelOptions } from "../../../traces/format/options.ts";
 import { UsageError } from "../../usage-error.ts";
 import type { Property } from "../../properties/properties.ts";
@@ -214,7 +214,8 @@ function canAnyMemberKnowLeader(
     const voters = running.filter(
       (peer) => peer === candidate || (canSend(candidate, peer) && canSend(peer, candidate)),
     );
-    return voters.length >= voterQuorumSize(candidate.node, memberRules[candidate.node.id - 1]!);
+    const membership = membershipOf(candidate.node, memberRules[candidate.node.id - 1]!);
+    return voters.length >= quorumSizeOf(membership);
   });
 }
 

@@ -2,6 +2,7 @@
 
 import type { ConfChange, Membership, NodeState } from "../../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../../model/raft/ids.ts";
+import type { EveryField } from "../../../model/raft/update.ts";
 import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
 
 /** A line of a real log, which the model must reproduce for validation to succeed. */
@@ -292,7 +293,10 @@ export function withPendingConfChange(
  * members. For equal memberships, it returns a no-op change that adds an existing voter.
  */
 function findSingleChange(from: Membership, to: Membership): ConfChange | null {
-  const changeKindFor = ({ voters, learners }: Membership, id: NodeId): ConfChange["kind"] => {
+  const changeKindFor = (
+    { voters, learners }: EveryField<Membership, "voters" | "learners">,
+    id: NodeId,
+  ): ConfChange["kind"] => {
     if (voters.includes(id)) return "addVoter";
     return learners.includes(id) ? "addLearner" : "remove";
   };

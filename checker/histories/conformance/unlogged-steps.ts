@@ -7,7 +7,7 @@
 
 import { noNode, type LogIndex, type NodeId, type Term } from "../../../model/raft/ids.ts";
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
-import { membershipOf } from "../../../model/raft/membership.ts";
+import { membershipOf, listTrackedMembers } from "../../../model/raft/membership.ts";
 import type {
   ReceivedVote,
   Membership,
@@ -15,6 +15,7 @@ import type {
   PeerProgress,
   Role,
 } from "../../../model/raft/node.ts";
+import { quorumSize } from "../../../model/raft/quorum.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { withPendingConfChange, withMembership } from "./expected-lines.ts";
 import {
@@ -285,7 +286,7 @@ function inferVotes(
   if (role !== "candidate" && role !== "preCandidate") return votes;
   const received = votes.length === 0 ? [{ from: id, granted: true }] : votes;
   const voters = log.base.membership?.voters ?? members;
-  const oneShortOfQuorum = { granted: Math.floor(voters.length / 2), rejected: 0 };
+  const oneShortOfQuorum = { granted: quorumSize(voters.length) - 1, rejected: 0 };
   const voteCounts = loggedCounts ?? (needsOneMoreVote === true ? oneShortOfQuorum : undefined);
   // A duplicate response is not counted again.
   if (voteCounts === undefined || received.some(({ from }) => from === responder)) return received;
@@ -313,19 +314,16 @@ function withTimers(
   rules: RaftRules,
 ): NodeState {
   const { electionTick } = rules;
-  const { voters, learners } = membershipOf(node, rules);
   const { elapsed, hasNoActivePeer } = precondition;
   const withTimeout = { ...node, timeout: electionTick, timeoutOpen: true };
   if (node.role !== "leader") {
     return { ...withTimeout, electionElapsed: elapsed ?? electionTick, progress: [] };
   }
   const match = lastIndex(node.log);
-  const progress = [...voters, ...learners]
-    .toSorted((a, b) => a - b)
-    .map((id): PeerProgress => {
-      const next = (match + 1) as LogIndex;
-      const recentActive = id === node.id || hasNoActivePeer !== true;
-      return { id, match, next, state: "replicate", paused: false, recentActive, inflights: [] };
-    });
+  const progress = listTrackedMembers(node, rules).map((id): PeerProgress => {
+    const next = (match + 1) as LogIndex;
+    const recentActive = id === node.id || hasNoActivePeer !== true;
+    return { id, match, next, state: "replicate", paused: false, recentActive, inflights: [] };
+  });
   return { ...withTimeout, electionElapsed: elapsed ?? 0, progress };
 }

@@ -1,6 +1,6 @@
 /** Finds which members heard each other, and whether they were a quorum. */
 
-import { quorumSize } from "../../../model/raft/node.ts";
+import { quorumSize } from "../../../model/raft/quorum.ts";
 import { sliceByTime, type TimeInterval } from "../../../traces/logs/history/intervals.ts";
 import { findStall, listMembers, type LogEvidence } from "./lifecycle.ts";
 import type { TimedObservations } from "./thresholds.ts";

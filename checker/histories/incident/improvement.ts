@@ -6,7 +6,7 @@
 
 import { compact, difference, sortBy } from "es-toolkit";
 
-import { quorumSize } from "../../../model/raft/node.ts";
+import { quorumSize } from "../../../model/raft/quorum.ts";
 import type {
   PropertyResult,
   RecoveryTimeEstimate,

@@ -9,7 +9,7 @@
 import { compact, isUndefined, maxBy, omitBy, sortBy } from "es-toolkit";
 
 import type { InitialMemberSpec, Scenario } from "../../../model/cluster/scenarios.ts";
-import { quorumSize } from "../../../model/raft/node.ts";
+import { quorumSize } from "../../../model/raft/quorum.ts";
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
 import {
   getNumericLogField,

@@ -6,9 +6,9 @@
  */
 
 import type { Member } from "../../../model/cluster/member.ts";
-import { voterQuorumSize } from "../../../model/raft/membership.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
+import { isQuorumActive } from "../../../model/raft/timers.ts";
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
 import {
   beginsMidElection,
@@ -271,11 +271,8 @@ export class LookAhead {
         const timeout = node.timeoutOpen ? Math.max(node.timeout, min) : node.timeout;
         return Math.max(1, timeout - node.electionElapsed);
       }
-      case "quorumNotActive": {
-        const active = node.progress.filter((peer) => peer.recentActive || peer.id === node.id);
-        const passesCheck = active.length >= voterQuorumSize(node, this.rules);
-        return untilLeaseEnds + (passesCheck ? electionTick : 0);
-      }
+      case "quorumNotActive":
+        return untilLeaseEnds + (isQuorumActive(node, this.rules) ? electionTick : 0);
       case "leaseNotExpired": {
         const ticks = untilLeaseEnds - getNumericLogField(line, "remaining");
         return isLeader && ticks < 0 ? ticks + electionTick : ticks;

@@ -27,6 +27,7 @@ import { knowsLeader, type Member } from "../../../model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
+import type { EveryField } from "../../../model/raft/update.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { isLogCommittedOnAll, listMembersLinkedToLeader } from "../../properties/invariants.ts";
 import { findStableStates } from "./liveness.ts";
@@ -125,7 +126,8 @@ export function withClientWrite(
   return {
     ...cluster,
     sharedKey: (shared) => {
-      const { writers, isAppended } = shared as EnvironmentWithWrite;
+      type Field = keyof typeof shared | "writers" | "isAppended";
+      const { writers, isAppended } = shared as EveryField<EnvironmentWithWrite, Field>;
       return `${cluster.sharedKey(shared)} ${writers.join()} ${isAppended}`;
     },
     transitions: (processIndex, member) => {

@@ -17,7 +17,7 @@ import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
-import type { Message } from "../../../model/raft/message.ts";
+import { isResponseType, messageTraits, type Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { StepSelection } from "../../explore/system.ts";
 import { findFirstLogConflict } from "../../properties/invariants.ts";
@@ -41,7 +41,7 @@ export function orderDeliveries(
     let hubs = pendingAdvanceTicks > 0 ? 0 : ~0;
     for (const { message } of inbox) {
       if (isRequest(message)) hubs &= 1 << message.from;
-      else hubs &= isResponse(message) ? 1 << message.to : 0;
+      else hubs &= isResponseType(message.type) ? 1 << message.to : 0;
     }
     return hubs;
   });
@@ -50,7 +50,7 @@ export function orderDeliveries(
     const message = inbox[0]?.message;
     if (message === undefined || !isRequest(message) || node.role === "leader") return false;
     return steps.outcomes(node, { kind: "deliver", message }).every(({ step }) => {
-      if (!step.sent.every((sent) => isResponse(sent) && sent.to === message.from))
+      if (!step.sent.every((sent) => isResponseType(sent.type) && sent.to === message.from))
         throw new Error(`a ${message.type} causes more than a response`);
       return keepsEntries(node, step.node);
     });
@@ -66,9 +66,9 @@ export function orderDeliveries(
   };
 }
 
-export const isResponse = ({ type }: Message): boolean => type.endsWith("Resp");
-export const isRequest = (message: Message): boolean =>
-  !isResponse(message) && message.type !== "MsgProp";
+/** Tests whether the sender of a message is the hub. Callers check that it causes only a response. */
+export const isRequest = ({ type }: Message): boolean =>
+  !isResponseType(type) && messageTraits[type].topic !== "proposal";
 
 export const keepsEntries = (before: NodeState, after: NodeState): boolean =>
   after.commit >= before.commit &&

@@ -3,17 +3,12 @@
  * guide the search: a state that breaks one is often a few moves away from a real violation.
  */
 
-import { union } from "es-toolkit";
-
 import { lastIndex } from "../../../model/raft/log.ts";
-import { membershipAt, votersOf } from "../../../model/raft/membership.ts";
-import { quorumSize, type NodeState } from "../../../model/raft/node.ts";
+import { membershipAt, membershipOf } from "../../../model/raft/membership.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+import { doQuorumsMeet, hasQuorum } from "../../../model/raft/quorum.ts";
 import { findLastCommonIndex, findMostCommitted, lacksCommittedEntry } from "./differences.ts";
 import type { Nemesis } from "./random.ts";
-
-/** Tests whether every quorum of some voters shares a member with every quorum of others. */
-const doQuorumsMeet = (a: readonly number[], b: readonly number[]): boolean =>
-  a === b || quorumSize(a.length) + quorumSize(b.length) > union(a, b).length;
 
 const isTrueMatch = (leader: NodeState, peer: NodeState, index: number): boolean =>
   peer.term > leader.term || index <= findLastCommonIndex(leader, peer);
@@ -28,20 +23,21 @@ const invariants = Object.entries<(node: NodeState, nemesis: Nemesis) => boolean
       .every(({ from, index }) => isTrueMatch(leader, nodes[from - 1]!, index)),
   "every quorum has the committed entries": (node, { execution: { nodes }, runner }) => {
     if (node.role !== "leader") return true;
-    const voters = votersOf(node, runner.rules);
-    const lacking = voters.filter((id) => lacksCommittedEntry(nodes[id - 1]!, node));
-    return lacking.length < quorumSize(voters.length);
+    const membership = membershipOf(node, runner.rules);
+    return !hasQuorum(membership, (id) => lacksCommittedEntry(nodes[id - 1]!, node));
   },
   "a member that lacks a committed entry cannot be elected": (node, nemesis) =>
     !lacksCommittedEntry(node, findMostCommitted(nemesis.execution.nodes)) ||
     nemesis.listSupporters(node) === null,
   "quorums before and after the pending changes meet": ({ log, applied }) =>
     applied === undefined ||
-    doQuorumsMeet(membershipAt(log, applied)!.voters, membershipAt(log, lastIndex(log))!.voters),
+    doQuorumsMeet(membershipAt(log, applied)!, membershipAt(log, lastIndex(log))!),
   "a quorum that can elect a member meets those of the latest voters": (node, nemesis) => {
     const { rules } = nemesis.runner;
-    const latest = votersOf(findMostCommitted(nemesis.execution.nodes), rules);
-    return doQuorumsMeet(votersOf(node, rules), latest) || nemesis.listSupporters(node) === null;
+    const latest = membershipOf(findMostCommitted(nemesis.execution.nodes), rules);
+    return (
+      doQuorumsMeet(membershipOf(node, rules), latest) || nemesis.listSupporters(node) === null
+    );
   },
 });
 

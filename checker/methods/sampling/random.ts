@@ -15,9 +15,10 @@ import { listArbitraryChanges } from "../../../model/cluster/membership-changes.
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import { noNode, type NodeId } from "../../../model/raft/ids.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
-import { votersOf } from "../../../model/raft/membership.ts";
-import type { Message, MessageType } from "../../../model/raft/message.ts";
-import { quorumSize, type NodeState, type RaftLog } from "../../../model/raft/node.ts";
+import { votersOf, membershipOf } from "../../../model/raft/membership.ts";
+import { isElectionType, type Message, type MessageType } from "../../../model/raft/message.ts";
+import type { NodeState, RaftLog } from "../../../model/raft/node.ts";
+import { hasQuorum, quorumSizeOf } from "../../../model/raft/quorum.ts";
 import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
 import { Dice, rarely, sometimes, usually } from "../dice.ts";
 import { ScheduleRunner, type Execution, type ScheduleAction } from "./runner.ts";
@@ -97,8 +98,7 @@ const rareTypes = new Set([
 ]);
 export const isRare = ({ type }: Message): boolean => rareTypes.has(type);
 
-const voteTypes = new Set(["MsgVote", "MsgVoteResp", "MsgPreVote", "MsgPreVoteResp"]);
-export const isVote = ({ type }: Message): boolean => voteTypes.has(type);
+export const isVote = ({ type }: Message): boolean => isElectionType(type);
 
 const isAsUpToDate = (log: RaftLog, other: RaftLog): boolean =>
   isLogAtLeastAsUpToDate(other, lastTerm(log), lastIndex(log));
@@ -231,7 +231,9 @@ export class Nemesis {
     const supporters = available
       .filter(({ id, log }) => voters.includes(id) && isAsUpToDate(node.log, log))
       .map(({ id }) => id);
-    const canWin = supporters.includes(node.id) && supporters.length >= quorumSize(voters.length);
+    const canWin =
+      supporters.includes(node.id) &&
+      hasQuorum(membershipOf(node, this.runner.rules), (id) => supporters.includes(id));
     return canWin ? supporters : null;
   }
 
@@ -432,8 +434,8 @@ export class Nemesis {
     const voters = votersOf(this.#node(member), this.runner.rules);
     const others = voters.filter((id) => id !== member && allowed.includes(id));
     const group = [member];
-    while (group.length < quorumSize(voters.length) && others.length > 0)
-      group.push(this.dice.take(others));
+    const size = quorumSizeOf(membershipOf(this.#node(member), this.runner.rules));
+    while (group.length < size && others.length > 0) group.push(this.dice.take(others));
     return group;
   }
 

@@ -13,8 +13,9 @@ import { clamp, lowerFirst, upperFirst } from "es-toolkit";
 import { resolveSetupRules } from "../../../model/cluster/setup.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import { confChangeTypeNames, membershipOf } from "../../../model/raft/membership.ts";
-import type { NodeState } from "../../../model/raft/node.ts";
+import type { NodeState, Membership } from "../../../model/raft/node.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
+import type { EveryField } from "../../../model/raft/update.ts";
 import type { Trace, TraceStep } from "../../../traces/format/documents.ts";
 import { readScenario, type ModelClusterState } from "../../../traces/format/record.ts";
 import { findInvariant } from "../../properties/properties.ts";
@@ -111,7 +112,10 @@ function formatSteps(trace: Trace, nodes: NodeHistory, rules: RaftRules): string
   const calls = trace.steps.map((step) => translateStep(trace, step));
   const declare = (name: string): string =>
     calls.some(([, ...code]) => new RegExp(`\\b${name}\\b`).test(code.join())) ? `${name} := ` : "";
-  const { voters, learners } = membershipOf(nodes[0]![0]!, rules);
+  const { voters, learners }: EveryField<Membership, "voters" | "learners"> = membershipOf(
+    nodes[0]![0]!,
+    rules,
+  );
   const lines = [
     `conf := &pb.ConfState{Voters: []uint64{${voters.join(", ")}}, Learners: []uint64{${learners.join(", ")}}}`,
     formatComment(

@@ -106,6 +106,28 @@ test("a member that is not eligible to campaign does not start an election when 
   assert.equal(tickOnce({}).node.electionElapsed, 1);
 });
 
+test("a new leader of etcd 3.1 finds its uncommitted membership change, and refuses another", () => {
+  const change = { kind: "remove", member: 3 } as const;
+  const elect = (commit: number) => {
+    const runs = [5, 6].map((last) => ({ term: 5, last, change }));
+    const log = {
+      base: { term: 4, last: 4, membership: { voters: [1, 2, 3], learners: [] } },
+      runs,
+    };
+    return deliverToNode(
+      { ...candidate, log, commit, applied: commit },
+      "MsgVoteResp",
+      {},
+      etcd3_1_4RaftRules,
+    );
+  };
+  const propose = (commit: number) =>
+    applyInputToNode(elect(commit).node, { kind: "propose", change }, etcd3_1_4RaftRules).logged;
+  assert.deepEqual(propose(6), []);
+  assert.deepEqual(propose(5), ["refusedChange"]);
+  assert.equal(elect(4).panic, "unexpected multiple uncommitted config entry");
+});
+
 test("a candidate wins with a quorum of votes, and counts each voter once", () => {
   assertFieldsEqual(deliverToNode(candidate, "MsgVoteResp"), {
     node: {

@@ -1,5 +1,6 @@
 /** Interprets the etcd version and settings of a member, and maps them to a model variant. */
 
+import { isMessageType, isResponseType } from "../../../model/raft/message.ts";
 import type { ParsedRaftLine } from "../../format/raft-lines.ts";
 import type { LoggedServerSettings, MemberHistory } from "./history.ts";
 
@@ -35,7 +36,8 @@ export const listLoggedRemainingLeaseTicks = (
 export const namesResponder = (line: ParsedRaftLine, cause: ParsedRaftLine | undefined): boolean =>
   (line.kind === "electedLeader" || line.kind === "changedLeader") &&
   cause?.kind === "higherTerm" &&
-  cause.fields.type.endsWith("Resp") &&
+  isMessageType(cause.fields.type) &&
+  isResponseType(cause.fields.type) &&
   cause.fields.from === line.fields.lead;
 
 /**

@@ -10,7 +10,8 @@ import {
   type RaftStepResult,
 } from "../../../../model/raft/inputs.ts";
 import type { Message } from "../../../../model/raft/message.ts";
-import { quorumSize, type NodeState } from "../../../../model/raft/node.ts";
+import type { NodeState } from "../../../../model/raft/node.ts";
+import { quorumSize } from "../../../../model/raft/quorum.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import {
   invertPermutation,

@@ -6,7 +6,7 @@ import type { Member } from "../../../../model/cluster/member.ts";
 import type { Scenario } from "../../../../model/cluster/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "../../../../model/cluster/setup.ts";
 import { createInitialState } from "../../../../model/cluster/initial-state.ts";
-import { quorumSize } from "../../../../model/raft/node.ts";
+import { quorumSize } from "../../../../model/raft/quorum.ts";
 import { assertCovered, ProofFailure } from "../../method.ts";
 
 /** Returns the largest delay with 2 × delay + 2 × skew < the election timeout. It may be negative. */

@@ -3,8 +3,14 @@
 import { computeMaxElectionTimeout } from "../../../../model/raft/election.ts";
 import { asTerm, incrementIndex } from "../../../../model/raft/ids.ts";
 import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
-import type { Message } from "../../../../model/raft/message.ts";
-import { quorumSize, type NodeState } from "../../../../model/raft/node.ts";
+import {
+  announcesLeader,
+  messageTraits,
+  messageTypes,
+  type Message,
+} from "../../../../model/raft/message.ts";
+import type { NodeState } from "../../../../model/raft/node.ts";
+import { quorumSize } from "../../../../model/raft/quorum.ts";
 import {
   createTaughtNode,
   deliver,
@@ -34,8 +40,8 @@ export function checkFacts(protocol: Protocol): void {
 }
 
 function checkFollowing(before: NodeState, protocol: Protocol): void {
-  for (const type of ["MsgApp", "MsgHeartbeat", "MsgSnap"] as const) {
-    const answer = type === "MsgHeartbeat" ? "MsgHeartbeatResp" : "MsgAppResp";
+  for (const type of messageTypes.filter(announcesLeader)) {
+    const answer = messageTraits[type].response;
     // No term has two leaders.
     for (const gap of before.role === "leader" ? [1, 2] : [0, 1, 2]) {
       const term = asTerm(before.term + gap);

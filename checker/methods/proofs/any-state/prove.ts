@@ -3,7 +3,8 @@
 import { range, uniqBy } from "es-toolkit";
 
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
-import { quorumSize } from "../../../../model/raft/node.ts";
+import { quorumSize } from "../../../../model/raft/quorum.ts";
+import type { EveryField } from "../../../../model/raft/update.ts";
 import type { Budget } from "../../../explore/budget.ts";
 import { checkFacts } from "./facts.ts";
 import {
@@ -119,13 +120,18 @@ const numberOf = memoizeByObject((value: AbstractMember | AbstractMessage): numb
   numberOfText(JSON.stringify(value)),
 );
 
-const toParticipantKey = memoizeByObject(({ member, inbox }: Participant): string =>
-  [member, ...inbox].map(numberOf).join(),
+const toParticipantKey = memoizeByObject(
+  ({ member, inbox }: EveryField<Participant, "member" | "inbox">): string =>
+    [member, ...inbox].map(numberOf).join(),
 );
 
-/** Members are interchangeable, so their order is not part of the key. */
-const toElectionKey = ({ campaigner, others, rises }: Election): string =>
-  `${rises} ${numberOf(campaigner)} ${others.map(toParticipantKey).sort().join(" ")}`;
+/** The key omits the order of members, and `raisesTerm`, which describes a step and not a state. */
+function toElectionKey(
+  election: EveryField<Election, "campaigner" | "others" | "rises" | "raisesTerm">,
+): string {
+  const { campaigner, others, rises } = election;
+  return `${rises} ${numberOf(campaigner)} ${others.map(toParticipantKey).sort().join(" ")}`;
+}
 
 /** Returns the functions that list the first states of an election, and the successors of a state. */
 export function createElectionModel(protocol: Protocol) {

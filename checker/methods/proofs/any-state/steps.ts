@@ -17,12 +17,19 @@ import {
 } from "../../../../model/raft/ids.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "../../../../model/raft/inputs.ts";
 import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
-import { createMessage, type Message, type MessageType } from "../../../../model/raft/message.ts";
+import {
+  createMessage,
+  announcesLeader,
+  messageTraits,
+  type Message,
+  type MessageType,
+} from "../../../../model/raft/message.ts";
 import type { NodeState, RaftLog, Role } from "../../../../model/raft/node.ts";
 import { createPeerProgress } from "../../../../model/raft/peer-progress.ts";
 import { createNode } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import type { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import type { EveryField } from "../../../../model/raft/update.ts";
 import { ProofFailure } from "../../method.ts";
 
 /** The rules of all members, and the step function that interprets them. */
@@ -175,9 +182,8 @@ export function deliver(
   const message = createMessage(node.id, fields.type, node, { from, logTerm, index, ...fields });
   const result = runInput(node, { kind: "deliver", message }, protocol);
   const { lead, term, role } = result.node;
-  const isFromLeader = ["MsgApp", "MsgHeartbeat", "MsgSnap"].includes(message.type);
   let expected = term === node.term ? node.lead : noNode;
-  if (isFromLeader && message.term >= node.term) expected = message.from;
+  if (announcesLeader(message.type) && message.term >= node.term) expected = message.from;
   demand(lead === (role === "leader" ? node.id : expected), "members follow only leaders (F5)");
   return result;
 }
@@ -207,11 +213,14 @@ export const createTaughtNode = (
   rules: RaftRules,
 ): NodeState => createNode(id, { term, vote: noNode, commit, log }, rules, "open");
 
-function toStepKey({ member, sent, raisesTerm }: AbstractStep): string {
+function toStepKey(step: EveryField<AbstractStep, "member" | "sent" | "raisesTerm">): string {
+  const member: EveryField<AbstractMember, "term" | "isLeaderless" | "isNotAhead" | "campaign"> =
+    step.member;
+  const sent: EveryField<AbstractMessage, "type" | "term" | "reject"> | null = step.sent;
   const { term, isLeaderless, isNotAhead, campaign } = member;
   const tally = campaign && `${campaign.role} ${campaign.granted} ${campaign.rejected}`;
   const message = sent && `${sent.type} ${sent.term} ${sent.reject}`;
-  return `${term} ${isLeaderless} ${isNotAhead} ${tally} ${message} ${raisesTerm}`;
+  return `${term} ${isLeaderless} ${isNotAhead} ${tally} ${message} ${step.raisesTerm}`;
 }
 
 const isLeaderless = (node: NodeState, { electionTick }: RaftRules): boolean =>
@@ -233,7 +242,8 @@ export const listAnswers = (
     representativeTerms[request.term].map((term) => {
       const { node, sent } = deliver(before, { type: request.type, term }, protocol);
       const [response] = sent;
-      const isResponse = response === undefined || response.type === `${request.type}Resp`;
+      const isResponse =
+        response === undefined || response.type === messageTraits[request.type].response;
       demand(isResponse && sent.length <= 1 && node.term <= topTerm, "the others only answer");
       demand(
         request.type !== "MsgPreVote" || isUnchanged(before, node),

@@ -58,6 +58,7 @@ import type { ClusterTransitionSystem } from "../../../../model/cluster/system.t
 import { memoizeByObject } from "../../../../model/memoize.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
 import { lastIndex } from "../../../../model/raft/log.ts";
+import { isResponseType } from "../../../../model/raft/message.ts";
 import { ProofFailure } from "../../method.ts";
 import {
   assertTimerInRange,
@@ -237,7 +238,11 @@ export class UntimedModel {
   }
 
   #awaitsOnlyResponses({ messages, budget }: UntimedState): boolean {
-    return !this.#steps.isModule && budget.proposals === 0 && messages.every(isResponse);
+    return (
+      !this.#steps.isModule &&
+      budget.proposals === 0 &&
+      messages.every(({ type }) => isResponseType(type))
+    );
   }
 
   /** Returns the hub, or null if there is none, or a client or a healed partition may end its role. */
@@ -488,7 +493,7 @@ export class UntimedModel {
     if (this.#steps.isModule) return false;
     const { type, term } = response;
     const { role, term: receiverTerm } = receiver.node;
-    if (!isResponse(response) || raisesTerm(response, receiverTerm)) return false;
+    if (!isResponseType(type) || raisesTerm(response, receiverTerm)) return false;
     const isAwaited =
       type === "MsgPreVoteResp"
         ? role === "preCandidate" || receiver.advance === "late"
@@ -505,9 +510,6 @@ export class UntimedModel {
 /** Returns the members in the form that properties read. Their timers and inboxes are empty. */
 export const toModelMembers = ({ members }: UntimedState): Member[] =>
   members.map(({ node, up, isolated }) => ({ ...createMember(node.state), up, isolated }));
-
-const isResponse = ({ isRequest, type }: UntimedMessage): boolean =>
-  !isRequest && type !== "MsgProp";
 
 const hubOf = ({ isRequest, from, to }: UntimedMessage): number => (isRequest ? from : to);
 

@@ -25,7 +25,7 @@ import {
   type InputWithoutTimeoutDraws,
   type RaftStepResult,
 } from "../../../../model/raft/inputs.ts";
-import type { Message } from "../../../../model/raft/message.ts";
+import { isResponseType, type Message } from "../../../../model/raft/message.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { countImmediateRestartTicks } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
@@ -41,7 +41,7 @@ import {
 } from "../../../../model/reductions/relabel.ts";
 import { RowTable } from "../../../explore/row-table.ts";
 import { stepResultKey } from "../../../variants/step-call.ts";
-import { isRequest, isResponse, keepsEntries } from "../../exhaustive/delivery-order.ts";
+import { isRequest, keepsEntries } from "../../exhaustive/delivery-order.ts";
 import { ProofFailure } from "../../method.ts";
 
 /** Thrown when a step depends on member IDs. The proof can be repeated without symmetry. */
@@ -364,11 +364,11 @@ export class UntimedSteps {
     const sent = result.sent.map((message) => this.internMessage(message));
     if (input.kind === "deliver" && isRequest(input.message)) {
       const onlyResponds = sent.every(
-        ({ message }) => isResponse(message) && message.to === input.message.from,
+        ({ message }) => isResponseType(message.type) && message.to === input.message.from,
       );
       if (!onlyResponds || isElected || campaigns > 0)
         throw new ProofFailure("a request causes more than a response");
-    } else if (input.kind === "deliver" && isResponse(input.message)) {
+    } else if (input.kind === "deliver" && isResponseType(input.message.type)) {
       if (!result.sent.every(isRequest))
         throw new ProofFailure("a response causes more than requests");
     }

@@ -7,6 +7,7 @@
  * As in the exact search, a state is stored as a row of IDs: one per member, and one for the budget.
  */
 
+import type { EveryField } from "../../../../model/raft/update.ts";
 import type { RemainingBudget } from "../../../../model/cluster/environment.ts";
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import { PairCache } from "../../../explore/caches.ts";
@@ -44,7 +45,11 @@ export function createStateNumbering(order: Int32Array): (state: UntimedState) =
     }
   }
 
-  return ({ members, messages, budget }) => {
+  return ({
+    members,
+    messages,
+    budget,
+  }: EveryField<UntimedState, "members" | "messages" | "budget">) => {
     for (let i = 0; i < size; i += 1) {
       const { shape, relations } = members[i]!.node;
       colors[i] = mixHash(mixHash(1, shape), encodeCondition(members[i]!));
@@ -72,8 +77,10 @@ export function createStateNumbering(order: Int32Array): (state: UntimedState) =
   };
 }
 
+type Condition = "up" | "isolated" | "isTarget" | "isLeaseExpired" | "advance" | "silence";
+
 /** Packs the fields of a member other than its node into one number. */
-function encodeCondition(member: UntimedMember): number {
+function encodeCondition(member: EveryField<UntimedMember, "node" | Condition>): number {
   const { up, isolated, isTarget, isLeaseExpired, advance, silence } = member;
   const flags = (up ? 1 : 0) + (isolated ? 2 : 0) + (isTarget ? 4 : 0) + (isLeaseExpired ? 8 : 0);
   return flags + (advance === "pending" ? 16 : 0) + (advance === "late" ? 32 : 0) + 64 * silence;
