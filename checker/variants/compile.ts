@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { SourceMap, createRequire, type SourceMapPayload } from "node:module";
+import { SourceMap, createRequire, isBuiltin, type SourceMapPayload } from "node:module";
 import { dirname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
@@ -14,7 +14,11 @@ import { UsageError } from "../usage-error.ts";
 import { addCoverage, recordCoverage } from "./coverage.ts";
 import * as helpers from "./helpers.ts";
 import { instrumentStatements, probeName, type ModuleStatement } from "./instrument.ts";
-import { runWithoutClocksOrRandomness, type ModuleTopLevelVariables } from "./purity.ts";
+import {
+  hideOutsideInputs,
+  runWithoutClocksOrRandomness,
+  type ModuleTopLevelVariables,
+} from "./purity.ts";
 
 /** Tests whether a name has the extension of a JavaScript or TypeScript file. */
 export const isModulePath = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);
@@ -30,7 +34,7 @@ export function hashSourceTexts(texts: readonly string[]): string {
 
 /**
  * Bundles a TypeScript or JavaScript file into one CommonJS script, without running it. The hash
- * covers the contents of the file and of its imports, but not their location.
+ * covers the contents of the file and of its imports, and their location only if the code uses it.
  *
  * @throws UsageError if the file is missing or does not compile.
  */
@@ -45,6 +49,7 @@ export function compileModule(file: string): {
   // Load esbuild on demand, so that commands without a variant module start faster.
   const esbuild = createRequire(import.meta.url)("esbuild") as typeof Esbuild;
   const directory = dirname(path);
+  const url = JSON.stringify(pathToFileURL(path).href);
   try {
     const { outputFiles, metafile } = esbuild.buildSync({
       entryPoints: [path],
@@ -58,12 +63,17 @@ export function compileModule(file: string): {
       target: "node20",
       external: ["quorate"],
       tsconfigRaw: {},
-      define: { "import.meta.url": JSON.stringify(pathToFileURL(path).href) },
+      define: {
+        "import.meta.url": url,
+        "globalThis.process": "process",
+        "global.process": "process",
+      },
       logLevel: "silent",
     });
     const sources = Object.keys(metafile.inputs).map((input) =>
       readFileSync(resolve(directory, input), "utf8"),
     );
+    if (sources.some((text) => text.includes("import.meta"))) sources.push(url);
     return { script: outputFiles[0]!.text, hash: hashSourceTexts(sources) };
   } catch (error) {
     const [first] = (error as Partial<Esbuild.BuildFailure>).errors ?? [];
@@ -113,7 +123,8 @@ const scriptName = "user-module";
 /**
  * Runs a script that `compileModule` returned.
  *
- * @param isVariant - Whether its statements add to the current coverage when they run.
+ * @param isVariant - Whether its statements add to the current coverage when they run, and it
+ *   may read nothing but its sources.
  * @throws UsageError if the module throws.
  */
 export function evaluateModule(file: string, script: string, isVariant = false): EvaluatedModule {
@@ -135,9 +146,20 @@ export function evaluateModule(file: string, script: string, isVariant = false):
     );
     return "originalSource" in entry ? ` at ${entry.originalSource}:${entry.originalLine + 1}` : "";
   }
-  // The running checker supplies the helpers, so the module needs no installation beside it.
-  const requireExternal = (name: string): unknown =>
-    name === "quorate" ? importableHelpers : createRequire(resolve(file))(name);
+  let refusal: Error | undefined;
+  function refuse(input: string): never {
+    refusal = new Error(
+      `a variant cannot use ${input}, because its source alone identifies it in traces and caches. Import its settings, as in: import config from "./config.json"`,
+    );
+    throw refusal;
+  }
+  function requireExternal(name: string): unknown {
+    // The running checker supplies the helpers, so the module needs no installation beside it.
+    if (name === "quorate") return importableHelpers;
+    if (isVariant && !isBuiltin(name)) refuse(`require("${name}")`);
+    const imported = createRequire(resolve(file))(name) as object;
+    return isVariant ? hideOutsideInputs(name.replace("node:", ""), imported, refuse) : imported;
+  }
 
   const module = { exports: {} };
   // In strict mode a write to a frozen argument throws instead of being ignored.
@@ -147,6 +169,7 @@ export function evaluateModule(file: string, script: string, isVariant = false):
       module,
       exports: module.exports,
       require: requireExternal,
+      process: requireExternal("process"),
       [probeName]: addCoverage,
     };
     const run = compileFunction(body, Object.keys(parameters), { filename: scriptName }) as (
@@ -155,6 +178,8 @@ export function evaluateModule(file: string, script: string, isVariant = false):
     const [readVariables, loading] = recordCoverage(() =>
       runWithoutClocksOrRandomness(() => run(...Object.values(parameters))),
     );
+    // A module that catches the error would be checked with other settings than its author expects.
+    if (refusal !== undefined) throw refusal;
     const statements = instrumented.statements.filter(
       ({ bit }) => (loading.statements & bit) === 0n,
     );

@@ -1,7 +1,7 @@
 /**
- * Detects when a variant module uses clocks, randomness or mutable top-level variables. Comparing
- * the results of repeated calls is not enough, because such a dependency may affect the result only
- * rarely.
+ * Detects when a variant module uses clocks, randomness, files, the environment or mutable top-level
+ * variables. Comparing the results of repeated calls is not enough, because such a dependency may
+ * affect the result only rarely. This guards against mistakes, and is not a sandbox.
  */
 
 import nodeCrypto from "node:crypto";
@@ -53,13 +53,45 @@ export function runWithoutClocksOrRandomness<T>(run: () => T): T {
   }
 }
 
+/** Node's modules that only compute. The functions for randomness are replaced above. */
+const pureModule = /^(assert|assert\/strict|buffer|crypto|events|path|url|util)$/;
+/** Output cannot change what a module does, and the clocks have an error of their own. */
+const harmlessMember =
+  /^(fs\.(write|append)\w*|process\.(stdout|stderr|exit|hrtime|uptime)|.*\.__esModule)$/;
+const guardedViews = new WeakSet<object>();
+
+/**
+ * Returns a view of an import that was not bundled, through which a variant can read nothing. Threads,
+ * traces and caches identify a variant by the hash of its sources, so those must determine it.
+ *
+ * @param refuse - Receives the name of what the variant tried to use, such as "fs.readFileSync".
+ */
+export function hideOutsideInputs(
+  name: string,
+  imported: object,
+  refuse: (input: string) => never,
+): object {
+  if (pureModule.test(name)) return imported;
+  const read = (target: object, key: string | symbol): unknown => {
+    const member = `${name}.${String(key)}`;
+    // Packages such as immer read this variable.
+    if (member === "process.env.NODE_ENV") return undefined;
+    if (member === "process.env") return hideOutsideInputs(member, process.env, refuse);
+    return harmlessMember.test(member) ? Reflect.get(target, key) : refuse(member);
+  };
+  const view = new Proxy(imported, { get: read, has: (own, key) => read(own, key) !== undefined });
+  guardedViews.add(view);
+  return view;
+}
+
 /** Lists a value and everything reachable from it through enumerable fields, maps and sets. */
 export function listNestedObjectValues(root: unknown): unknown[] {
   const values = [root];
   const visited = new Set<unknown>([globalThis, process]);
   // The loop also visits the values that it appends.
   for (const value of values) {
-    if (Object(value) !== value || visited.has(value)) continue;
+    if (Object(value) !== value || visited.has(value) || guardedViews.has(value as object))
+      continue;
     visited.add(value);
     const children: unknown[] =
       value instanceof Map || value instanceof Set ? [...value] : Object.values(value as object);

@@ -96,7 +96,7 @@ export function hashSourceFiles(): string {
   const root = fileURLToPath(new URL("../../../", import.meta.url));
   const texts = ["model", "checker"].flatMap((directory) =>
     readdirSync(join(root, directory), { recursive: true, encoding: "utf8" })
-      .filter((name) => name.endsWith(".ts") && !name.includes("node_modules"))
+      .filter((name) => /\.(ts|go)$/.test(name) && !name.includes("node_modules"))
       .sort()
       .map((name) => readFileSync(join(root, directory, name), "latin1").replaceAll("\r\n", "\n")),
   );
