@@ -10,6 +10,7 @@ import {
   electionSafetyInvariant,
   hasLeaderWithQuorum,
   isLeaderFollowedByAll,
+  isLogCommittedOnAll,
   isLogReplicatedToAll,
   leaderAppendOnlyInvariant,
   leaderCompletenessInvariant,
@@ -266,6 +267,22 @@ test("a leader's quorum consists of connected voters in its term", () => {
       ],
     },
   );
+});
+
+test("only the voters and learners that the leader has applied must keep up with it", () => {
+  const removing = buildNodeMembershipFields([1, 2, 3], [], { kind: "remove", member: 3 });
+  const adding = buildNodeMembershipFields([1, 2], [], { kind: "addLearner", member: 3 });
+  const behind = { lead: 0, ...withLog("444") };
+  for (const goal of [isLeaderFollowedByAll, isLogReplicatedToAll, isLogCommittedOnAll]) {
+    assertAcceptsAndRejects(
+      (fields: MemberFixtureOverrides) =>
+        goal(buildMembers([{ ...leader, ...fields, commit: 6 }, { commit: 6 }, behind])),
+      {
+        yes: [{ ...removing, applied: 6 }, adding],
+        no: [removing, { ...adding, applied: 6 }, buildNodeMembershipFields([1, 2], [3])],
+      },
+    );
+  }
 });
 
 test("every member that can reach the leader, even indirectly, must follow it and replicate its log", () => {
