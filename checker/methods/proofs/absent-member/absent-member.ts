@@ -133,13 +133,14 @@ export async function verifyAbsentMemberCannotDisrupt(
     exploresAll: false,
     budget,
   });
-  if (explored.violations[0] !== null) throw new ProofFailure("the leader may be disrupted");
+  if (explored.violations[0] !== null)
+    throw new ProofFailure("it cannot rule out that the leader is disrupted");
   if (explored.stopReason !== null) throw new BudgetSpentError(explored.stopReason);
   const [gap] = listSearchGaps(explored);
   if (gap !== undefined) throw new ProofFailure(gap);
   // If heartbeats can be exchanged forever, time stops, and no timeout has been tested.
   if (hasCycle(explored.graph!, edgeLabelFlags.time | edgeLabelFlags.fault))
-    throw new ProofFailure("time can stop");
+    throw new ProofFailure("it cannot rule out an endless exchange of messages between two ticks");
   return { memberName: exact.members[absent - 1]!.name, automaton, explored };
 }
 
@@ -147,8 +148,9 @@ async function buildAutomaton(automaton: MemberTimingAutomaton, budget: Budget):
   try {
     for (const builder = automaton.build(); builder.next().done !== true;) {
       const { length } = automaton.nodes;
-      if (automaton.mayDisrupt) throw new ProofFailure("that member may disrupt the leader");
-      if (length > maxNodes) throw new ProofFailure("a member has too many states");
+      if (automaton.mayDisrupt)
+        throw new ProofFailure("it cannot rule out that the faulty member disrupts the leader");
+      if (length > maxNodes) throw new ProofFailure("the faulty member has too many states");
       await budget.pollOrThrow(length);
     }
   } catch (error) {

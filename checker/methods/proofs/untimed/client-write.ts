@@ -57,7 +57,7 @@ const prepareForWrite = ({ members, messages, budget }: UntimedState): UntimedSt
 
 function assertNoCampaign({ members }: UntimedState): void {
   if (members.some(({ up, node }) => up && !node.isLeader && node.state.role !== "follower"))
-    throw new ProofFailure("a member of a settled cluster may campaign");
+    throw new ProofFailure("it cannot rule out a campaign while a write is replicated");
 }
 
 /**

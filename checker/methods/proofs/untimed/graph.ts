@@ -123,7 +123,8 @@ export interface FairRecurrence {
  * @throws ProofFailure if messages can be exchanged forever, so that time stops.
  */
 export function findFairRecurrence(graph: UntimedGraph): FairRecurrence {
-  if (hasCycle(graph, edgeLabelFlags.time)) throw new ProofFailure("time can stop");
+  if (hasCycle(graph, edgeLabelFlags.time))
+    throw new ProofFailure("it cannot rule out an endless exchange of messages between two ticks");
   const { states, starts, targets, memberCount } = graph;
   const components = findSccsCached(graph, 0);
   const { componentOf } = components;

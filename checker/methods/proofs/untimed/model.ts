@@ -365,7 +365,10 @@ export class UntimedModel {
     const { node, advance, isolated } = state.members[i]!;
     // A pending advance has no effect before the next tick, so it can wait for an empty network.
     if (isolated || (advance === "pending" && state.messages.length > 0)) return [];
-    if (node.isLeader) throw new ProofFailure("a leader advances its clock");
+    if (node.isLeader)
+      throw new ProofFailure(
+        "it does not cover a member that is elected before the tick advance after its restart",
+      );
     const advanced = update(i, state, { advance: "none", silence: this.#silenceLimit });
     const timeouts = advance === "late" ? this.#steps.timeOut(node) : [];
     return [
@@ -502,7 +505,10 @@ export class UntimedModel {
     const isIgnored = this.#deliver(receiver, response).every(
       ({ node, sent, resetsTimer }) => node === receiver.node && sent.length === 0 && !resetsTimer,
     );
-    if (!isIgnored) throw new ProofFailure("an obsolete response has an effect");
+    if (!isIgnored)
+      throw new ProofFailure(
+        "it does not cover a member that acts on a response to an earlier campaign or term",
+      );
     return true;
   }
 }

@@ -81,7 +81,7 @@ export function adaptModule(
       const merged = mergeResults(results, node, rules);
       if (merged !== null) return merged;
       if (isSymmetric) throw new SymmetryBroken("a step may depend on member IDs");
-      throw new ProofFailure("a step depends on the random timeout");
+      throw new ProofFailure("it does not cover a step that depends on the value of node.timeout");
     },
 
     audit(node, input, rules) {
@@ -89,7 +89,9 @@ export function adaptModule(
       const outcomes = branches(before, input, rules, { timeouts: "eager", normalizedFromTerm });
       const results = outcomes.map(({ step }) => step);
       if (mergeResults(results, node, rules) === null)
-        throw new ProofFailure("a step depends on its draws");
+        throw new ProofFailure(
+          "it does not cover a step that uses input.draws for more than the next election timeout",
+        );
     },
   };
 }

@@ -78,7 +78,8 @@ export async function proveWithoutTickCounters(
   const countTerms = ({ term, log }: NodeState): number => (normalizes ? log.runs.length : term);
   const maxTerms = Math.max(...nodes.map(countTerms)) + estimateElections(setup);
   const onStep = (before: NodeState, after: NodeState, wasUp = true): void => {
-    if (countTerms(after) > maxTerms) throw new ProofFailure("terms keep growing");
+    if (countTerms(after) > maxTerms)
+      throw new ProofFailure("it cannot rule out that terms grow forever");
     monitor.checkStep(before, after, wasUp);
   };
   const { variant } = setup;

@@ -85,7 +85,8 @@ export function createRenumberer(
       members.map(({ node }, i) => canonical.signature(i, toMember(node, i === 0 ? messages : []))),
     );
     if (relabeling === null) return [(state) => state];
-    if (relabeling.boundHit !== null) throw new ProofFailure("a large gap may have closed");
+    if (relabeling.boundHit !== null)
+      throw new ProofFailure("it cannot tell when a member that is far behind has caught up");
     const { alternative } = relabeling;
     return (alternative ? [relabeling, alternative] : [relabeling]).map(toRenumbering);
   }

@@ -222,7 +222,7 @@ export class UntimedSteps {
     const isForgotten = (step: UntimedStep): boolean =>
       this.restart(crashed).some((known) => hasSameEffect(known, { ...step, edgeLabels: 0 }));
     if (this.isModule && !this.restart(node).every(isForgotten))
-      throw new ProofFailure("a restart depends on volatile state");
+      throw new ProofFailure("it does not cover a restart that reads state which is not on disk");
     return crashed;
   });
 
@@ -252,7 +252,9 @@ export class UntimedSteps {
       const { node, sent } = this.#rules.step(before, tick, rules);
       const expected = { ...before, electionElapsed: electionElapsed + 1 };
       if (sent.length > 0 || nodeStateKey(node) !== nodeStateKey(expected))
-        throw new ProofFailure("a tick before the election timeout has an effect");
+        throw new ProofFailure(
+          "it does not cover a member that acts on a tick before its election timeout",
+        );
     }
   }
 
@@ -327,7 +329,9 @@ export class UntimedSteps {
       before.electionElapsed = electionElapsed;
       const step = this.#run(before, input);
       if (!step.resetsTimer && (timers === "atTimeout" || timers === "atQuorumCheck"))
-        throw new ProofFailure("an expired timer is not reset");
+        throw new ProofFailure(
+          "it does not cover an election timer that keeps running after it expires",
+        );
       // A timer that stays at 0 may or may not have been reset.
       const isUnclear = electionElapsed === 0 && timers === "any" && step.resetsTimer;
       if (isUnclear && steps.some((known) => known.isPossibleInLease && hasSameEffect(known, step)))
@@ -355,25 +359,35 @@ export class UntimedSteps {
     const result = this.#rules.step(before, input, rules);
     const effects = extractRaftStepEffects(before, result, this.isModule);
     const { node: after, campaigns, isElected, isDeposed } = effects;
-    if (after === null || campaigns > 1) throw new ProofFailure("a member may panic");
+    if (after === null || campaigns > 1)
+      throw new ProofFailure(
+        "it cannot rule out that a member panics, or campaigns twice in one step",
+      );
     const elapsed = result.node.electionElapsed;
     const isCounted = elapsed === before.electionElapsed + (input.kind === "tick" ? 1 : 0);
     const isTimerRegular = elapsed === 0 || isCounted || input.kind === "restart";
     if (!isTimerRegular || after.timeout < rules.electionTick)
-      throw new ProofFailure("a step changes the election timer in an unknown way");
+      throw new ProofFailure(
+        "it does not cover a step that shortens the election timeout, or sets the timer to a value other than 0",
+      );
     const sent = result.sent.map((message) => this.internMessage(message));
     if (input.kind === "deliver" && isRequest(input.message)) {
       const onlyResponds = sent.every(
         ({ message }) => isResponseType(message.type) && message.to === input.message.from,
       );
+      const reaction = campaigns > 0 ? "campaigns" : "does more than reply";
       if (!onlyResponds || isElected || campaigns > 0)
-        throw new ProofFailure("a request causes more than a response");
+        throw new ProofFailure(
+          `it does not cover a member that ${reaction} when it receives a ${input.message.type}`,
+        );
     } else if (input.kind === "deliver" && isResponseType(input.message.type)) {
       if (!result.sent.every(isRequest))
-        throw new ProofFailure("a response causes more than requests");
+        throw new ProofFailure(
+          `it does not cover a member that replies to a ${input.message.type}, or passes it on`,
+        );
     }
     if (input.kind === "restart" && sent.length > 0)
-      throw new ProofFailure("a restart sends messages");
+      throw new ProofFailure("it does not cover a member that sends messages as it restarts");
     const node = this.intern(after);
     return {
       node,
@@ -427,7 +441,9 @@ export function assertTimerInRange(node: NodeState, rules: RaftRules): void {
   const longest = computeMaxElectionTimeout(rules);
   const isRegular = timeout >= rules.electionTick && timeout <= longest && maxTimeout === undefined;
   if (!isRegular || electionElapsed >= (role === "leader" ? rules.electionTick : longest))
-    throw new ProofFailure("a timer or a timeout is outside etcd's range");
+    throw new ProofFailure(
+      "it does not cover election timeouts that are shorter or longer than etcd's",
+    );
 }
 
 /**

@@ -164,7 +164,7 @@ test("gives up if a restart sends messages", () => {
     sent: input.kind === "restart" ? [createMessage(asNodeId(3), "MsgHeartbeatResp", node)] : [],
   }));
   const { node } = createCluster(setup).initial[0].localStates[0]!;
-  assert.throws(() => steps.restart(steps.intern(node)), /a restart sends messages/);
+  assert.throws(() => steps.restart(steps.intern(node)), /sends messages as it restarts/);
 });
 
 test("gives up if the step function breaks an assumption", async () => {
@@ -187,7 +187,7 @@ test("gives up if the step function breaks an assumption", async () => {
       const isEarly = input.kind === "tick" && node.role !== "leader" && node.electionElapsed === 4;
       return stepNodeUnfrozen(isEarly ? { ...node, timeout: 5 } : node, input, rules);
     }),
-    /a tick before the election timeout has an effect/,
+    /acts on a tick before its election timeout/,
   );
 });
 
