@@ -144,7 +144,11 @@ async function runCheckCommand(
   const expectations = parseExpectedVerdicts(options.expect, names);
 
   const startMs = performance.now();
-  const files = new TraceFileSaver(options.out);
+  const files = new TraceFileSaver(options.out, {
+    variants: new Map(checks.map(([first], i) => [first!.setup.variant.name, variants[i]!])),
+    properties,
+    modelOptions,
+  });
   function buildReport(finished: readonly CheckResult[], hasError = false): PartialReport {
     const report: CheckReport = {
       ...buildCheckReport(finished, expectations),

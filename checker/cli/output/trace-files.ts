@@ -1,15 +1,31 @@
 /** Saves the traces of a command as JSON and HTML. */
 
-import { join } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+
+import { omit, pick } from "es-toolkit";
 
 import type { PropertyResult, Trace } from "../../../traces/format/documents.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
 import {
   formatTraceFileName,
+  hashForFileName,
   replaceReportFiles,
   serializeQuorateDocument,
 } from "../../../traces/format/write.ts";
 import type { CheckResult } from "../../check/results.ts";
+import type { Property } from "../../properties/properties.ts";
 import { UsageError } from "../../usage-error.ts";
+import { findCheckoutDirectory } from "../../variants/load.ts";
+import { toCanonicalJson } from "../sweep/store.ts";
+
+/** What a command was asked, beyond what its results say. */
+interface Request {
+  /** The argument that gave each variant, by the variant's name. */
+  readonly variants: ReadonlyMap<string, string>;
+  readonly properties: readonly Property[];
+  readonly modelOptions: ModelOptions;
+}
 
 const toPageName = (traceName: string): string => traceName.replace(/\.trace\.json$/, ".html");
 
@@ -23,12 +39,14 @@ export class TraceFileSaver {
   readonly #savesWorstCases: boolean;
   /** The names of the files that this command has saved for each variant. */
   readonly #saved = new Map<string, string[]>();
+  readonly #request: Request;
   #error: Error | null = null;
 
   /**
    * @param out - The value of `--out`: false for `--no-out`, undefined for the default directory.
    */
-  constructor(out: string | false | undefined) {
+  constructor(out: string | false | undefined, request: Request) {
+    this.#request = request;
     this.directory = out === false ? null : (out ?? "traces-out");
     this.#savesWorstCases = out !== undefined;
   }
@@ -36,17 +54,17 @@ export class TraceFileSaver {
   /**
    * Saves each counterexample as JSON and HTML. If the user chose the directory, worst-case
    * executions are saved too, as JSON. A verdict supersedes the files of an earlier run on the same
-   * variant, scenario and property, so that no counterexample outlives its bug.
+   * question, so that no counterexample outlives its bug.
    *
    * @returns The result, with the names of the files.
    */
   async saveTraces(checked: CheckResult): Promise<CheckResult> {
     if (this.directory === null) return checked;
     const pages = new Map<Trace, string | null>();
-    for (const { property, verdict } of checked.results) {
-      const trace = checked.traces[property];
+    for (const { property, verdict, scope, depth } of checked.results) {
+      const trace = depth === undefined ? undefined : checked.traces[property];
       if (trace === undefined || verdict !== "violated" || pages.has(trace)) continue;
-      const jsonPath = join(this.directory, formatTraceFileName(trace));
+      const jsonPath = join(this.directory, this.#chooseFile(checked, scope, trace).name);
       pages.set(trace, await this.#renderPage(trace, jsonPath));
     }
     return this.saveWithPages(checked, pages);
@@ -65,8 +83,8 @@ export class TraceFileSaver {
         results.push(result);
         continue;
       }
-      const name = formatTraceFileName(trace);
-      files.set(name, serializeQuorateDocument(trace, directory));
+      const { name, question } = this.#chooseFile(checked, result.scope, trace);
+      files.set(name, serializeQuorateDocument({ ...trace, question }, directory));
       const page = pages.get(trace) ?? null;
       if (page !== null) files.set(toPageName(name), page);
       results.push({ ...result, trace: name, ...(page !== null && { html: toPageName(name) }) });
@@ -74,12 +92,52 @@ export class TraceFileSaver {
     const { variant } = checked.results[0]!;
     const earlier = this.#saved.get(variant) ?? [];
     this.#saved.set(variant, [...files.keys()]);
-    const superseded = [...files.keys(), ...earlier, ...listDecidedNames(checked)];
+    const superseded = [...files.keys(), ...earlier, ...this.#listDecidedNames(checked)];
     const names = new Set([...superseded, ...superseded.map(toPageName)]);
     const written = replaceReportFiles(directory, (name) => names.has(name), files);
     if (written.ok) return { ...checked, results };
     this.#error ??= new UsageError(written.error);
     return checked;
+  }
+
+  /**
+   * Identifies the question that a trace answers, and names its file. The name includes that ID if
+   * another question has taken the plain one. The user's variants and properties count by their
+   * paths, so that the question stays the same while a bug is being fixed.
+   */
+  #chooseFile(
+    { checks }: CheckResult,
+    scope: string,
+    trace: Parameters<typeof formatTraceFileName>[0],
+  ): { name: string; question: string } {
+    const { variants, properties, modelOptions } = this.#request;
+    const variant = variants.get(trace.variant)!;
+    const property = properties.find(({ name }) => name === trace.claim.property);
+    const paths = [
+      findCheckoutDirectory(variant) ?? /^.*\.(json|[cm]?[jt]s)\b/.exec(variant)?.[0],
+      property && "origin" in property ? property.origin : undefined,
+    ].map((path) => path && resolve(path));
+    const check = checks.find((each) => each.scope === scope)!;
+    const settings =
+      check.kind === "sample"
+        ? omit(modelOptions, ["effort"])
+        : pick(check, ["scenarioSettings", "network", "bounds", "maxEntries"]);
+    const question = hashForFileName(toCanonicalJson([paths, settings]));
+    const plain = formatTraceFileName(trace);
+    const suffixed = plain.replace(/trace\.json$/, `${question}.$&`);
+    const needsSuffix =
+      existsSync(join(this.directory!, suffixed)) ||
+      answersOtherQuestion(join(this.directory!, plain), question);
+    return { name: needsSuffix ? suffixed : plain, question };
+  }
+
+  /** Returns the name that a trace would have for each result that is not unknown. */
+  #listDecidedNames(checked: CheckResult): string[] {
+    return checked.checks.flatMap(({ variant, scope, scenarioSettings: { name: scenario } }) =>
+      checked.results
+        .filter((result) => result.scope === scope && result.verdict !== "unknown")
+        .map((claim) => this.#chooseFile(checked, scope, { variant, scenario, claim }).name),
+    );
   }
 
   /** Returns the HTML report of a trace, or null on failure. */
@@ -99,10 +157,11 @@ export class TraceFileSaver {
   }
 }
 
-/** Returns the name that a trace would have for each result that is not unknown. */
-const listDecidedNames = ({ results, checks }: CheckResult): string[] =>
-  checks.flatMap(({ variant, scope, scenarioSettings: { name: scenario } }) =>
-    results
-      .filter((result) => result.scope === scope && result.verdict !== "unknown")
-      .map(({ property }) => formatTraceFileName({ variant, scenario, claim: { property } })),
-  );
+function answersOtherQuestion(path: string, question: string): boolean {
+  try {
+    return (JSON.parse(readFileSync(path, "utf8")) as Trace).question !== question;
+  } catch {
+    // The file is missing, or `replaceReportFiles` will report it.
+    return false;
+  }
+}

@@ -1,0 +1,39 @@
+/** Tests that a saved counterexample belongs to the question that it answers. */
+
+import assert from "node:assert/strict";
+import { readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { test } from "vitest";
+
+import { createTempDirectory } from "../../support/temp-directory.ts";
+import { runQuorate } from "./in-process.ts";
+
+test("a check neither deletes nor overwrites the trace of another question", async (context) => {
+  const [sources, directory] = [createTempDirectory(context), createTempDirectory(context)];
+  /** Checks a variant that livelocks without PreVote, and returns the texts of the saved files. */
+  async function run(file: string, preVote: boolean, electionTick: string) {
+    const header = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
+    writeFileSync(join(sources, file), JSON.stringify({ ...header, rules: { preVote } }));
+    const { code } = await runQuorate(
+      ...["check", join(sources, file), "--election-tick", electionTick, "--out", directory],
+      ..."--scenario rejoin --property EventuallyStableLeader --jobs 1 --quiet".split(" "),
+    );
+    assert.equal(code, preVote ? 0 : 1);
+    return new Map(
+      readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), "utf8")]),
+    );
+  }
+  const first = await run("a.json", false, "3");
+  assert.deepEqual(await run("a.json", true, "4"), first);
+  assert.deepEqual(await run("b.json", true, "3"), first);
+
+  const both = await run("a.json", false, "4");
+  const second = new Map([...both].filter(([name, text]) => first.get(name) !== text));
+  assert.deepEqual([both.size, second.size], [4, 2]);
+  const trace = [...second.keys()].find((name) => name.endsWith(".trace.json"))!;
+  assert.equal((await runQuorate("replay", join(directory, trace))).code, 0);
+
+  assert.deepEqual(await run("a.json", true, "3"), second);
+  assert.deepEqual(await run("a.json", true, "4"), new Map());
+});
