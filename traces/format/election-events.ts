@@ -15,6 +15,8 @@ export type ElectionEvent = { readonly member: string } &
         readonly kind: "campaign" | "preCampaign";
         readonly term: number;
         readonly by: "timeout" | "wonPreVotes" | "transfer";
+        /** The other members that granted a pre-vote, if they are known. */
+        readonly voters?: readonly string[];
       }
     /** The member wins an election. `voters` is null if no line names the voters. */
     | { readonly kind: "elected"; readonly term: number; readonly voters: readonly string[] | null }
@@ -27,11 +29,11 @@ export type ElectionEvent = { readonly member: string } &
         readonly newTerm: number;
       }
     | {
-        readonly kind: "granted" | "rejected" | "ignoredInLease" | "ignoredLowerTerm";
+        readonly kind: "granted" | "rejected" | "ignored" | "ignoredInLease" | "ignoredLowerTerm";
         readonly candidate: string;
         /** The term of the vote request, or null if the line omits it. */
         readonly term: number | null;
-        /** For a rejection, whether the candidate's log is stale. */
+        /** Whether the candidate's log is known to be stale. */
         readonly hasStaleLog: boolean;
         readonly isPreVote: boolean;
       }

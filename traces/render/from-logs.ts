@@ -11,7 +11,7 @@ import type { LogObservations } from "../logs/history/observations.ts";
 import { formatTimestamp } from "../logs/history/timestamps.ts";
 import { replaceMemberIdsDeeply, type PartialMemberState } from "../format/election-events.ts";
 import { orderStepsCausally, type LogLinesOfStep } from "./logged-messages.ts";
-import { summarizeTimelineEvents } from "./summarize.ts";
+import { narrate } from "./narration.ts";
 import type {
   ExecutionTimeline,
   MemberStatesByName,
@@ -77,7 +77,7 @@ export function buildLogTimeline(analysis: LogObservations, focusMs = 0): Execut
     );
     const description =
       events.length > 0
-        ? summarizeTimelineEvents(events)
+        ? `${narrate([{ events }])}.`
         : `${group[0].line.text.replaceAll(/\b[0-9a-f]{4,16}\b/g, nameOf)}.`;
     const lines = group.map(({ line: { text, location, timestamp } }) => ({
       text,

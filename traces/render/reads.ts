@@ -2,7 +2,6 @@
 
 import type { Trace, TraceStep } from "../format/documents.ts";
 import type { PartialMemberState } from "../format/election-events.ts";
-import type { TimelineEvent } from "./timeline.ts";
 
 type ReadRequestLabels = ReadonlyMap<string, string>;
 
@@ -15,62 +14,40 @@ export function labelReadRequests({ steps }: Trace): ReadRequestLabels {
   return new Map([...new Set(contexts)].map((id, i) => [id, String.fromCharCode(65 + (i % 26))]));
 }
 
-/** Returns the read event of a step, or null if the step is not part of a read. */
-export function deriveClientReadEvent(
-  { action, member, sent }: TraceStep,
-  [before, after]: readonly [PartialMemberState, PartialMemberState],
+/** Returns verb phrases for the input of a step, if it is part of a read, and its effects on reads. */
+export function describeReadStep(
+  { action, sent }: TraceStep,
+  before: PartialMemberState,
+  after: PartialMemberState,
   requests: ReadRequestLabels,
-): TimelineEvent | null {
-  const wasWaiting = action.kind === "read" || (before.serverReads?.waiting.length ?? 0) > 0;
-  const isAnswered = wasWaiting && after.serverReads?.waiting.length === 0;
-  const suffix =
-    isAnswered && before.lead === after.lead
-      ? `${describeSend(sent)}, and responds to the client`
-      : describeSend(sent);
-  const toEvent = (text: string): TimelineEvent => ({ kind: "read", member, text: text + suffix });
-  if (action.kind === "read" || action.kind === "retryRead") {
-    const request = `request ${requests.get(action.context) ?? action.context}`;
-    const isResend = before.serverReads?.waiting.includes(action.context) === true;
-    const retry = `times out waiting for a read index and ${isResend ? "resends" : "sends"} ${request}`;
-    return toEvent(action.kind === "read" ? `receives a client read (${request})` : retry);
+): { readonly input: string | undefined; readonly effects: readonly string[] } {
+  const nameRead = (context: string): string =>
+    requests.has(context) ? `read ${requests.get(context)}` : "the pending reads";
+  const waiting = before.serverReads?.waiting ?? [];
+  let input: string | undefined;
+  if (action.kind === "read") input = `gets a client's ${nameRead(action.context)}`;
+  if (action.kind === "retryRead")
+    input = `retries ${waiting.includes(action.context) ? "" : "its read as "}${nameRead(action.context)}`;
+  if (action.kind === "deliver" || action.kind === "duplicate") {
+    const { type, from, context } = action.message;
+    if (context !== undefined && type in readMessages)
+      input = `gets ${from}'s ${readMessages[type]} ${nameRead(context)}`;
   }
-  if (action.kind !== "deliver" || action.message.context === undefined) return null;
-  const { type, from: sender, context } = action.message;
-  const request = requests.has(context)
-    ? `request ${requests.get(context) ?? ""}`
-    : "the pending read requests";
-  switch (type) {
-    case "MsgReadIndex":
-      return toEvent(`receives ${request} from ${sender}`);
-    case "MsgReadIndexResp":
-      return toEvent(`receives ${sender}'s response to ${request}`);
-    case "MsgHeartbeat":
-      return toEvent(`receives ${sender}'s heartbeat for ${request}`);
-    case "MsgHeartbeatResp":
-      return toEvent(`receives ${sender}'s heartbeat response for ${request}`);
-    default:
-      return null;
-  }
+  const effects = sent.flatMap(({ type, to, context }) => {
+    if (type === "MsgReadIndex") return `forwards it to ${to}`;
+    if (type === "MsgReadIndexResp") return `sends ${to} a read index`;
+    if (input === undefined || context === undefined) return [];
+    if (type === "MsgHeartbeat") return "sends heartbeats to confirm that it leads";
+    return type === "MsgHeartbeatResp" ? "acks it" : [];
+  });
+  const hasEnded = (action.kind === "read" || waiting.length > 0) && !after.serverReads?.waiting[0];
+  if (hasEnded && after.up && before.lead === after.lead) effects.push("answers the client");
+  return { input, effects };
 }
 
-/**
- * Returns a clause such as ", and acknowledges it" that describes the read-related message in
- * `sent`, or "" if there is none.
- */
-function describeSend(sent: TraceStep["sent"]): string {
-  const [first] = sent.filter(
-    ({ type, context }) => context !== undefined || type === "MsgReadIndex",
-  );
-  switch (first?.type) {
-    case "MsgReadIndex":
-      return `, and forwards it to leader ${first.to}`;
-    case "MsgReadIndexResp":
-      return `, and responds to ${first.to}`;
-    case "MsgHeartbeat":
-      return ", and sends heartbeats to confirm its leadership";
-    case "MsgHeartbeatResp":
-      return ", and acknowledges it";
-    default:
-      return "";
-  }
-}
+const readMessages: Readonly<Record<string, string>> = {
+  MsgReadIndex: "request for",
+  MsgReadIndexResp: "index for",
+  MsgHeartbeat: "heartbeat for",
+  MsgHeartbeatResp: "ack for",
+};

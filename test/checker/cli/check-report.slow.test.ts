@@ -58,7 +58,7 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
   );
   assert.ok(lines.length <= 32, out);
   assert.match(out, /start +F 151 +F 152 +L 151\n/);
-  assert.match(out, /repeats every .*, \d terms? higher[^]*mn-1 campaigns; (ignored|rejected) by/);
+  assert.match(out, /repeats every .*, \d terms? higher[^]*mn-1 campaigns; .* (ignore|reject)/);
   assert.deepEqual(
     lines.filter((line) => line.length > 80 && !line.includes(directory)),
     [],

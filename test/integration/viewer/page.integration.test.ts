@@ -86,7 +86,7 @@ describe("interactive HTML report", () => {
       await page.keyboard.press("Home");
       await waitForText(page, ".step-panel h2", /^Steps? 1\b/);
       await page.keyboard.press("j");
-      await waitForText(page, ".step-panel", /sn-2 steps down as leader/);
+      await waitForText(page, ".step-panel", /deposes sn-2/);
       const event = await readSelectedStep(page);
       await page.keyboard.press("e");
       await page.keyboard.press("j");
@@ -193,7 +193,7 @@ describe("interactive HTML report", () => {
       .replace(/<style[^]*?<\/style>/g, "")
       .replace(/<[^>]*>/g, "");
     assert.match(staticHtml, /StepDowns:1/);
-    assert.match(staticHtml, /steps down as leader of term 151, because of mn-1/);
+    assert.match(staticHtml, /reply of term 152 deposes sn-2/);
   });
 
   const schemes = ["light", "dark"] as const;

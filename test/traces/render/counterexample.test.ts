@@ -4,8 +4,7 @@ import { test } from "vitest";
 
 import { readTraceFile, runReplayCommand } from "../../../checker/cli/commands/replay.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
-import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
-import { appendDifferences } from "../../../traces/render/summarize.ts";
+import { renderTracePage } from "../../../traces/render/html/page.tsx";
 import { formatLog, formatValue } from "../../../traces/render/values.ts";
 
 const path = "traces/examples/livelock.trace.json";
@@ -27,11 +26,12 @@ test("replay prints the table", () => {
 test.for([
   [{ differences: [{ field: "timeout", value: "5", base: "7" }] }, "timeout: 5 (base: 7)"],
   [{}, "timeout differs from the base"],
-] as const)("the table and the page show the difference %j", ([values, expected]) => {
+] as const)("the table and the page show the difference %j", async ([values, expected]) => {
   const step = { ...livelock.steps[0]!, differs: ["timeout"], ...values };
   const trace = { ...livelock, steps: livelock.steps.with(0, step) };
   assert.ok(formatCounterexample(trace).join("\n").includes(expected));
-  assert.ok(appendDifferences("", buildTraceTimeline(trace).steps).includes(expected));
+  const [rows, panel] = (await renderTracePage(trace)).split('class="panel"');
+  assert.deepEqual([rows!.includes(expected), panel!.includes(expected)], [false, true]);
 });
 
 test("a log shows its snapshot, its changes and its commit index", () => {

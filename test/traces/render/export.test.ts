@@ -29,7 +29,7 @@ test("describes a lost message", () => {
   const path = walkToyMachine(12, (count, i) => (i === 7 ? count - 1 : 0));
   assert.match(
     buildTraceTimeline(recordToyWalk(path)).steps[7]!.description,
-    /mn-0's MsgVote with term 152 to sn-2 is lost/,
+    /sn-2 misses mn-0's vote request, which is lost/,
   );
 });
 

@@ -33,10 +33,7 @@ function findStep(
 test("orders mn-1's restart before the step-down that its response causes", async () => {
   const timeline = toTimeline(await loadIncidentHistory());
   const restart = findStep(timeline, /^mn-1 restarts at term 152/);
-  const deposed = findStep(
-    timeline,
-    /^sn-2 steps down as leader of term 151, because of mn-1's MsgAppResp/,
-  );
+  const deposed = findStep(timeline, /^mn-1's reply of term 152 deposes sn-2/);
   const response = timeline.arrows.find(({ endStep }) => endStep === deposed.index);
   assert.ok(response !== undefined && response.sendStep > restart.index);
   assert.deepEqual([response.from, response.isSendInferred], ["mn-1", true]);
@@ -133,7 +130,7 @@ test("a pre-vote response follows its request when all timestamps are equal", as
       ["MsgPreVote", 0, 1],
       ["MsgPreVoteResp", 1, 2],
     ]);
-    assert.equal(findStep(timeline, /grants .* pre-vote request/).index, 1);
+    assert.equal(findStep(timeline, /grants .* pre-vote/).index, 1);
   }
 });
 

@@ -81,16 +81,6 @@ export function EventIcon({ kind }: { kind: TimelineEventKind }) {
   );
 }
 
-/** Shows an icon with its label, for use in text. */
-export function EventBadge({ kind }: { kind: TimelineEventKind }) {
-  return (
-    <span class={`chip ${icons[kind]?.tone}`}>
-      <EventIcon kind={kind} />
-      {getEventIconLabel(kind)}
-    </span>
-  );
-}
-
 /**
  * The colors that are assigned to terms in rotation. A test checks that consecutive colors remain
  * distinguishable with each type of color blindness.

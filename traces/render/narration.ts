@@ -1,0 +1,292 @@
+/** Words events. The table of a counterexample, the pages and `replay` all take their text from here. */
+
+import { groupBy, partition, uniq } from "es-toolkit";
+
+import type { TraceStep } from "../format/documents.ts";
+import type { TraceMessage } from "../format/model-schema.ts";
+import { formatCountWithNoun, formatList } from "../util/format.ts";
+import { isVoteRequest, isVoteResponse, receivedMessageOf } from "./step-events.ts";
+import type { TimelineEvent, TimelineStep } from "./timeline.ts";
+import { formatMessageFields, formatValue } from "./values.ts";
+
+type EventOf<Kind> = TimelineEvent & { readonly kind: Kind };
+type VoteResponse = Extract<TimelineEvent, { readonly candidate: string }>;
+
+const findEvent = <Kind extends TimelineEvent["kind"]>(
+  events: readonly TimelineEvent[],
+  kind: Kind,
+) => events.findLast((event): event is EventOf<Kind> => event.kind === kind);
+
+/** Returns the candidate whose campaign the events of a step begin or continue. */
+export function findCandidate(events: readonly TimelineEvent[]): string | undefined {
+  if (findEvent(events, "deposed")) return undefined;
+  const isOwn =
+    events.some(({ kind }) => ["campaign", "preCampaign", "elected"].includes(kind)) ||
+    isVoteResponse(findEvent(events, "received")?.message);
+  return isOwn ? events[0]!.member : events.find((event) => "candidate" in event)?.candidate;
+}
+
+/**
+ * Words one step, or consecutive steps of one campaign, without a final period.
+ *
+ * @param isBrief - Leaves out what a table shows in its columns or its headline, such as terms.
+ */
+export function narrate(steps: readonly Pick<TimelineStep, "events">[], isBrief = false): string {
+  const all = steps.flatMap(({ events }) => events);
+  if (findEvent(all, "stopFaults"))
+    return "Faults stop: messages in flight are lost, and from here on the network is synchronous";
+  const candidate = findCandidate(steps[0]!.events);
+  const told = all.filter((event) => !isImplied(event, all));
+  const [own, others] = partition(told, ({ member }) => member === candidate);
+  const clauses = own.length > 0 ? [describeMember(own, isBrief)] : [];
+  // Members that respond alike share a clause.
+  const byMember = uniq(others.map(({ member }) => member)).map((name) =>
+    others.filter(({ member }) => member === name),
+  );
+  const alike = groupBy(byMember, ([event, ...rest]) =>
+    "candidate" in event! && rest.length === 0
+      ? describeVote(event, "it", 1)
+      : `member ${event!.member}`,
+  );
+  for (const group of Object.values(alike)) {
+    const [event, ...rest] = group[0]!;
+    if ("candidate" in event! && rest.length === 0) {
+      const voters = group.map(([vote]) => vote!.member);
+      const object = own.length > 0 ? "it" : event.candidate;
+      clauses.push(`${formatList(voters)} ${describeVote(event, object, voters.length)}`);
+    } else clauses.push(describeMember(group[0]!, isBrief));
+  }
+  const [late, violated] = [findEvent(all, "late"), findEvent(all, "violated")];
+  let text = clauses.join("; ");
+  if (findEvent(all, "duplicate")) text += " (on a duplicate message)";
+  if (late) text += ` (on a message from term ${late.term})`;
+  return violated && !isBrief ? `${text}. This violates ${violated.property}` : text;
+}
+
+/** Tests whether the wording of the other events already tells this one. */
+function isImplied(event: TimelineEvent, events: readonly TimelineEvent[]): boolean {
+  const own = events.filter(({ member }) => member === event.member);
+  const isCounted = (voter: string, isPreVote: boolean): boolean =>
+    findEvent(events, isPreVote ? "campaign" : "elected")?.voters?.includes(voter) === true;
+  switch (event.kind) {
+    case "tick":
+    case "advance":
+      return own.some((other) => other !== event && other.kind !== "violated");
+    case "received": {
+      const { message } = event;
+      if (isVoteRequest(message) || findEvent(own, "deposed")?.by) return true;
+      if (!isVoteResponse(message)) return findEvent(own, "campaign")?.by === "transfer";
+      const isSendTold = events.some(({ member }) => member === message.from);
+      return isSendTold || isCounted(message.from, message.type === "MsgPreVoteResp");
+    }
+    case "ignoredLowerTerm":
+      // It did not keep the candidate from winning.
+      return findEvent(events, "elected")?.member === event.candidate;
+    case "granted":
+      if (findEvent(own, "granted") !== event && event.isPreVote) return true;
+      return !event.hasStaleLog && isCounted(event.member, event.isPreVote);
+    case "preCampaign":
+      return findEvent(own, "campaign")?.by === "wonPreVotes";
+    case "reconfigured":
+      return findEvent(own, "reconfigured") !== event;
+    default:
+      return false;
+  }
+}
+
+/** Words the events of one member as one clause. */
+function describeMember(events: readonly TimelineEvent[], isBrief: boolean): string {
+  const { member } = events[0]!;
+  const deposed = findEvent(events, "deposed");
+  const phrases = uniq(events.flatMap((event) => describeEvent(event, events, isBrief) ?? []));
+  if (phrases.length > 1) phrases.push(`and ${phrases.pop()}`);
+  if (!deposed?.by) return `${member} ${phrases.join(", ")}`;
+  const { from, type } = deposed.by;
+  const cause = type.endsWith("Resp") ? "reply" : nameMessageType(type);
+  const clause = `${from}'s ${cause}${isBrief ? "" : ` of term ${deposed.newTerm}`} deposes ${member}`;
+  return phrases.length === 0 ? clause : `${clause}, which ${phrases.join(", ")}`;
+}
+
+const fixedPhrases = {
+  tick: "ticks",
+  advance: "fast-forwards one tick",
+  heartbeats: "sends heartbeats",
+  missedTick: "misses a tick",
+  crash: "crashes",
+  pause: "is paused",
+  resume: "resumes",
+  peersConnect: "connects, and fast-forwards its election timer",
+  propose: "gets a write",
+  forwarded: "forwards it",
+  dropped: "drops it",
+  pauseApply: "stops applying entries",
+  resumeApply: "resumes applying entries",
+  compact: "compacts its log",
+  rewritten: "rewrites its log",
+  lostQuorum: "steps down (CheckQuorum)",
+  answeredOldLeader: "replies with its higher term",
+  ignoredOldLeader: "ignores it (old term)",
+  // These concern the whole sentence.
+  stopFaults: null,
+  duplicate: null,
+  late: null,
+  violated: null,
+};
+
+/** Returns the verb phrase for one of a member's `events`, or null if it has none of its own. */
+function describeEvent(event: TimelineEvent, events: readonly TimelineEvent[], isBrief: boolean) {
+  const deposer = findEvent(events, "deposed")?.by?.from;
+  const message = findEvent(events, "received")?.message;
+  const refer = (name: string): string => (name === deposer ? "it" : name);
+  const inTerm = (term: number): string => (isBrief || deposer ? "" : ` in term ${term}`);
+  if ("candidate" in event) return describeVote(event, refer(event.candidate), 1);
+  switch (event.kind) {
+    case "received":
+      return `gets ${event.message.from}'s ${nameMessage(event.message)}`;
+    case "rejectedMessage":
+      return events.indexOf(event) > 1 || deposer ? "rejects the message" : "rejects it";
+    case "lose":
+      return `misses ${event.message.from}'s ${nameMessage(event.message)}, which is lost`;
+    case "preCampaign":
+      return "requests pre-votes";
+    case "campaign": {
+      const preVote = ` (pre-vote: ${event.voters?.length ? event.voters.join(", ") : "won"})`;
+      const cause = { timeout: "", transfer: " (leader transfer)", wonPreVotes: preVote }[event.by];
+      return `campaigns${inTerm(event.term)}${cause}`;
+    }
+    case "elected": {
+      const by = event.voters === null ? "" : ` by ${formatList(event.voters) || "its own vote"}`;
+      return `is elected${by}${findEvent(events, "campaign") ? "" : inTerm(event.term)}`;
+    }
+    case "abandonedCampaign":
+      return findCandidate(events) === event.member ? "loses" : "stops campaigning";
+    case "deposed":
+      return event.by ? null : `steps down${inTerm(event.newTerm)}`;
+    case "follows":
+      return `${event.lead === null ? "has no leader" : `follows ${refer(event.lead)}`}${inTerm(event.term)}`;
+    case "falseLead":
+      return `wrongly follows ${refer(event.lead)}${inTerm(event.term)}`;
+    case "forgotVote":
+      return `forgets its vote for ${event.vote}`;
+    case "lowered":
+      return `lowers its ${event.field} to ${event.to}`;
+    case "appended": {
+      const { first, last } = event;
+      const isAll = first === (message?.index ?? 0) + 1 && last === message?.entries?.at(-1)?.last;
+      if (!isAll || events.indexOf(event) > 1) return `appends ${nameEntries(first, last)}`;
+      return first === last ? "appends it" : "appends them";
+    }
+    case "overwritten":
+    case "discarded": {
+      const entries = `${event.wasCommitted ? "committed " : ""}${nameEntries(event.first, event.last)}`;
+      return `${event.kind === "discarded" ? "discards" : "overwrites"} its ${entries}${ofTerm(event.term)}`;
+    }
+    case "committed":
+      return `commits ${event.isMissing ? "the missing " : ""}entry ${event.index}${ofTerm(event.oldTerm)}`;
+    case "snapshot":
+      return message?.type === "MsgSnap" ? "installs it" : `installs a snapshot at ${event.index}`;
+    case "sentSnapshot":
+      return `sends ${event.to} a snapshot`;
+    case "reportSnapshot":
+      return `is told that sending its snapshot to ${event.to} ${event.hasFailed ? "failed" : "succeeded"}`;
+    case "change": {
+      const { kind, member: name } = event.change;
+      if (kind === "remove") return `is asked to remove ${name}`;
+      return `is asked to make ${name} a ${kind === "addVoter" ? "voter" : "learner"}`;
+    }
+    case "reconfigured": {
+      const learners = event.learners.length > 0 ? `; learners: ${event.learners.join(", ")}` : "";
+      return `applies a new membership${isBrief ? "" : ` (voters: ${event.voters.join(", ")}${learners})`}`;
+    }
+    case "transferRequested":
+      return `is asked to transfer the leadership to ${event.to}`;
+    case "restarted":
+      if (event.advance === 0) return "restarts";
+      return `restarts with its timer ${formatCountWithNoun(event.advance, "tick")} ahead`;
+    case "cut":
+      return event.to === null ? "is cut off" : `loses its link to ${event.to}`;
+    case "heal":
+      return event.to === null ? "reconnects" : `regains its link to ${event.to}`;
+    case "panicked":
+      return isBrief ? "panics" : `panics: ${event.text}`;
+    case "note":
+    case "read":
+    case "starts":
+      return event.text;
+    default:
+      return fixedPhrases[event.kind];
+  }
+}
+
+function describeVote(event: VoteResponse, candidate: string, voters: number): string {
+  const s = voters === 1 ? "s" : "";
+  const possessive = candidate === "it" ? "its" : `${candidate}'s`;
+  const request = event.isPreVote ? `${possessive} pre-vote` : candidate;
+  const grants = event.isPreVote ? `grant${s} ${request}` : `vote${s} for ${request}`;
+  return {
+    granted: `${grants}${event.hasStaleLog ? " despite its stale log" : ""}`,
+    rejected: `reject${s} ${request}${event.hasStaleLog ? " (stale log)" : ""}`,
+    ignored: `ignore${s} ${request}`,
+    ignoredInLease: `ignore${s} ${request} (lease)`,
+    ignoredLowerTerm: `ignore${s} ${request} (old term)`,
+  }[event.kind];
+}
+
+const ofTerm = (term: number | null): string => (term === null ? "" : ` of term ${term}`);
+
+const nameEntries = (first: number, last: number): string =>
+  first === last ? `entry ${last}` : `entries ${first}-${last}`;
+
+const messageNouns: Readonly<Record<string, string>> = {
+  MsgProp: "proposal",
+  MsgApp: "append",
+  MsgAppResp: "ack",
+  MsgVote: "vote request",
+  MsgVoteResp: "vote",
+  MsgPreVote: "pre-vote request",
+  MsgPreVoteResp: "pre-vote",
+  MsgHeartbeat: "heartbeat",
+  MsgHeartbeatResp: "heartbeat ack",
+  MsgTransferLeader: "transfer request",
+  MsgTimeoutNow: "order to campaign",
+  MsgSnap: "snapshot",
+  MsgSnapStatus: "snapshot report",
+  MsgReadIndex: "read request",
+  MsgReadIndexResp: "read index",
+} satisfies Record<TraceMessage["type"], string>;
+
+/** Logs can name types that the model lacks. */
+export const nameMessageType = (type: string): string => messageNouns[type] ?? type;
+
+function nameMessage({ type, index = 0, entries = [], reject }: TraceMessage): string {
+  if (reject) return "rejection";
+  if (type === "MsgAppResp") return index === 0 ? "reply" : `ack of ${index}`;
+  if (type === "MsgSnap") return `snapshot at ${index}`;
+  if (type !== "MsgApp") return nameMessageType(type);
+  return entries.length === 0 ? "empty append" : nameEntries(index + 1, entries.at(-1)!.last);
+}
+
+/** Describes how a step differs from the variant's base, in clauses such as "commit: 2 (base: 1)". */
+export function describeDifferences({ differs = [], differences = [] }: TraceStep): string[] {
+  // Older traces have only the names.
+  if (differences.length === 0) return differs.map((field) => `${field} differs from the base`);
+  const groups = groupBy(differences, ({ value, base }) => `${value} (base: ${base})`);
+  return Object.entries(groups).map(
+    ([values, group]) => `${group.map(({ field }) => field).join(", ")}: ${values}`,
+  );
+}
+
+/** Describes what a step of a trace may have depended on, beyond what its sentence tells. */
+export function describeCircumstances({ member, before, traceStep }: TimelineStep): string {
+  const { role, lead, vote, electionElapsed, own, applied, isApplyPaused } = before.get(member)!;
+  const message = receivedMessageOf(traceStep!);
+  const facts = [
+    message && `on ${message.type} ${formatValue(formatMessageFields(message))}`,
+    message && role === "follower" && `lead was ${lead ?? "none"}`,
+    isVoteRequest(message) && vote && `vote was ${vote}`,
+    "fires" in traceStep!.action && `on tick ${electionElapsed! + 1} of its election timer`,
+    isApplyPaused && `applied index was ${applied}`,
+    own && `own state was ${formatValue(own)}`,
+  ];
+  return facts.filter(Boolean).join("; ");
+}

@@ -1,0 +1,241 @@
+/**
+ * Derives what happened in each step of a trace. It reads states and messages, never log lines: those
+ * vary with the release, and a module can change a step without changing the lines of its base.
+ */
+
+import { isEqual, uniq, without } from "es-toolkit";
+
+import type { Trace, TraceStep } from "../format/documents.ts";
+import { isLeaderMessageType } from "../format/election-events.ts";
+import type { TraceMemberState, TraceMessage } from "../format/model-schema.ts";
+import { isCandidateLogStale } from "../format/raft-lines.ts";
+import { describeReadStep, labelReadRequests } from "./reads.ts";
+import type { TimelineEvent } from "./timeline.ts";
+
+/** A step, with the states of its member and the message that it receives. */
+interface Transition extends TraceStep {
+  readonly before: TraceMemberState;
+  readonly after: TraceMemberState;
+  readonly message: TraceMessage | undefined;
+}
+
+type Events = Generator<TimelineEvent, void>;
+
+export const receivedMessageOf = ({ action }: TraceStep) =>
+  action.kind === "deliver" || action.kind === "duplicate" ? action.message : undefined;
+
+export const isVoteRequest = (message?: TraceMessage): boolean =>
+  message?.type === "MsgVote" || message?.type === "MsgPreVote";
+
+export const isVoteResponse = (message?: TraceMessage): boolean =>
+  message?.type === "MsgVoteResp" || message?.type === "MsgPreVoteResp";
+
+/**
+ * Returns a function that lists the events of a step: its input, and then its effects. It must
+ * receive all steps in order, each with the states of its member before and after.
+ */
+export function createEventDeriver(trace: Trace) {
+  const { initial, claim, scenarioSettings } = trace;
+  const requests = labelReadRequests(trace);
+  /** The elections that are known to have been won, each as "TERM NAME". */
+  const won = new Set(Object.values(initial.members).map(({ term, lead }) => `${term} ${lead}`));
+  const sendTerms = new Map<TraceMessage["id"], number>();
+  const delivered = new Set<TraceMessage["id"]>();
+
+  return function* (step: TraceStep, before: TraceMemberState, after: TraceMemberState): Events {
+    const { member, sent, index, timeMs, members } = step;
+    const message = receivedMessageOf(step);
+    const transition = { ...step, before, after, message };
+    if (after.role === "leader") won.add(`${after.term} ${member}`);
+    for (const { id, term = after.term } of sent) sendTerms.set(id, term);
+    const read = describeReadStep(step, before, after, requests);
+    yield read.input ? { kind: "read", member, text: read.input } : deriveInput(transition);
+    yield* deriveStepDown(transition);
+    yield* deriveResponse(transition, scenarioSettings.electionTick);
+    yield* deriveCampaign(transition);
+    yield* deriveLogChanges(transition);
+    yield* deriveLeader(transition, won);
+    yield* deriveOtherEffects(transition);
+    for (const text of read.effects) yield { kind: "read", member, text };
+    if (message !== undefined) {
+      const term = sendTerms.get(message.id)!;
+      const isLate = timeMs === null && term < Math.max(before.term, members[message.from]!.term);
+      if (delivered.has(message.id)) yield { kind: "duplicate", member };
+      else if (isLate) yield { kind: "late", member, term };
+      delivered.add(message.id);
+    }
+    if (index === claim.step && claim.kind !== "trap")
+      yield { kind: "violated", member, property: claim.property };
+  };
+}
+
+function deriveInput({ action, member, sent, before }: Transition): TimelineEvent {
+  switch (action.kind) {
+    case "tick":
+    case "advance":
+      return {
+        kind: sent.some(({ type }) => type === "MsgHeartbeat") ? "heartbeats" : action.kind,
+        member,
+      };
+    case "deliver":
+    case "duplicate":
+      return { kind: "received", member, message: action.message };
+    case "pause":
+      return { kind: typeof before.paused === "number" ? "missedTick" : "pause", member };
+    case "isolate":
+    case "cut":
+    case "heal":
+      return { kind: action.kind === "heal" ? "heal" : "cut", member, to: action.link?.to ?? null };
+    case "restart":
+      return { kind: "restarted", member, advance: action.advance };
+    case "transfer":
+      return { kind: "transferRequested", member, to: action.to };
+    case "lose":
+    case "change":
+    case "reportSnapshot":
+      return { ...action, member };
+    case "read":
+    case "retryRead":
+      throw new Error("reads.ts describes the input of a read");
+    default:
+      return { kind: action.kind, member };
+  }
+}
+
+function* deriveStepDown({ member, action, before, after, message, differs }: Transition): Events {
+  const { role, term } = before;
+  if (!before.up || !after.up || role === after.role) return;
+  if (role !== "leader") {
+    if (after.role === "follower") yield { kind: "abandonedCampaign", member, term };
+  } else if (action.kind === "tick" && !differs?.includes("role")) {
+    yield { kind: "lostQuorum", member, term };
+  } else {
+    const by = message !== undefined && (message.term ?? 0) > term ? message : null;
+    yield { kind: "deposed", member, term, by, newTerm: after.term };
+  }
+}
+
+function* deriveLeader(transition: Transition, won: ReadonlySet<string>): Events {
+  const { member, before, after, message } = transition;
+  const { lead, term } = after;
+  if (!before.up || !after.up || after.role !== "follower") return;
+  if (lead === before.lead && term === before.term) return;
+  if (lead !== null) {
+    const isLeader = won.has(`${term} ${lead}`) || (message && isLeaderMessageType(message.type));
+    yield { kind: isLeader ? "follows" : "falseLead", member, lead, term };
+  } else if (before.role === "follower" && !isVoteRequest(message)) {
+    yield { kind: "follows", member, lead, term };
+  }
+}
+
+function* deriveResponse(transition: Transition, electionTick: number): Events {
+  const { member, before, after, message, sent, differs } = transition;
+  if (message === undefined) return;
+  const { type, from, term = 0, logTerm: messageLogTerm = 0, index: messageIndex = 0 } = message;
+  const replies = sent.filter(({ to }) => to === from);
+  if (!isVoteRequest(message)) {
+    if (replies.some(({ reject }) => reject)) yield { kind: "rejectedMessage", member };
+    else if (isLeaderMessageType(type) && term < before.term && !differs)
+      yield { kind: replies.length > 0 ? "answeredOldLeader" : "ignoredOldLeader", member };
+    return;
+  }
+  const hasStaleLog = isCandidateLogStale({ ...before, messageLogTerm, messageIndex });
+  const request = { member, candidate: from, term, hasStaleLog, isPreVote: type === "MsgPreVote" };
+  const response = replies.find(isVoteResponse);
+  const hasLease = before.lead !== null && before.electionElapsed < electionTick;
+  if (response !== undefined) yield { kind: response.reject ? "rejected" : "granted", ...request };
+  else if (term < before.term) yield { kind: "ignoredLowerTerm", ...request };
+  else if (hasLease && term > after.term && !differs?.includes("sent"))
+    yield { kind: "ignoredInLease", ...request };
+  else yield { kind: "ignored", ...request };
+}
+
+function* deriveCampaign({ member, before, after, message, sent }: Transition): Events {
+  const { role, term } = after;
+  const isNew = role !== before.role || term !== before.term;
+  const sends = (type: TraceMessage["type"]) => sent.some((request) => request.type === type);
+  function listSupporters(response: TraceMessage["type"]): string[] {
+    const voters = before.votes.filter(({ granted }) => granted).map(({ from }) => from);
+    if (message?.type === response && !message.reject) voters.push(message.from);
+    return without(uniq(voters), member);
+  }
+  if (sends("MsgPreVote") || (isNew && role === "preCandidate"))
+    yield { kind: "preCampaign", member, term: term + 1, by: "timeout" };
+  // A sole voter campaigns and wins in one step.
+  const winsAtOnce = role === "leader" && term > before.term;
+  if (sends("MsgVote") || (isNew && role === "candidate") || winsAtOnce) {
+    const campaign = { kind: "campaign", member, term } as const;
+    if (before.role === "preCandidate" && message?.type === "MsgPreVoteResp")
+      yield { ...campaign, by: "wonPreVotes", voters: listSupporters("MsgPreVoteResp") };
+    else yield { ...campaign, by: message?.type === "MsgTimeoutNow" ? "transfer" : "timeout" };
+  }
+  if (isNew && role === "leader") {
+    const hasVotes = before.role === "candidate" && !winsAtOnce;
+    yield { kind: "elected", member, term, voters: hasVotes ? listSupporters("MsgVoteResp") : [] };
+  }
+}
+
+/** Returns the term of an entry, or null if the log does not have it. */
+const findTerm = ({ log: { base, runs } }: TraceMemberState, index: number): number | null =>
+  index < base.last ? null : ([base, ...runs].find(({ last }) => index <= last)?.term ?? null);
+
+function* deriveLogChanges({ member, action, before, after }: Transition): Events {
+  if (before.log === after.log) return;
+  const [oldBase, base] = [before.log.base.last, after.log.base.last];
+  const events: TimelineEvent[] = [];
+  if (base > oldBase && action.kind !== "compact")
+    events.push({ kind: "snapshot", member, index: base });
+  // Two logs first differ just after one of their runs ends.
+  const starts = [before, after]
+    .flatMap(({ log }) => [log.base, ...log.runs].map(({ last }) => last + 1))
+    .filter((index) => index > base && (index > oldBase || index > after.index));
+  const first = Math.min(
+    ...starts.filter((i) => i > after.index || findTerm(before, i) !== findTerm(after, i)),
+  );
+  if (first <= before.index) {
+    const kind = first <= after.index ? "overwritten" : "discarded";
+    const term = findTerm(before, first) === before.logTerm ? before.logTerm : null;
+    const wasCommitted = before.index <= before.commit;
+    events.push({ kind, member, first, last: before.index, term, wasCommitted });
+  }
+  const end = Math.max(before.index, base);
+  if (after.index > end)
+    events.push({ kind: "appended", member, first: end + 1, last: after.index });
+  if (events.length === 0 && action.kind !== "compact") yield { kind: "rewritten", member };
+  yield* events;
+}
+
+function* deriveOtherEffects({ member, action, before, after, sent }: Transition): Events {
+  const { term, commit, panic } = after;
+  if (commit > before.commit) {
+    const entryTerm = findTerm(after, commit);
+    const oldTerm = entryTerm === term ? null : entryTerm;
+    yield { kind: "committed", member, index: commit, oldTerm, isMissing: commit > after.index };
+  }
+  if (commit < before.commit) yield { kind: "lowered", member, field: "commit index", to: commit };
+  if (term < before.term) yield { kind: "lowered", member, field: "term", to: term };
+  if (term === before.term && before.vote !== null && before.vote !== after.vote)
+    yield { kind: "forgotVote", member, vote: before.vote };
+  const membership = computeMembership(after);
+  if (membership !== undefined && !isEqual(membership, computeMembership(before)))
+    yield { kind: "reconfigured", member, ...membership };
+  const isProposal = action.kind === "propose" || action.kind === "change";
+  if (isProposal && after.index === before.index)
+    yield { kind: sent.some(({ type }) => type === "MsgProp") ? "forwarded" : "dropped", member };
+  for (const { type, to } of sent)
+    if (type === "MsgSnap") yield { kind: "sentSnapshot", member, to };
+  if (panic !== null && panic !== before.panic) yield { kind: "panicked", member, text: panic };
+}
+
+/** Returns the membership that a member has applied, or undefined if the membership is fixed. */
+export function computeMembership({ log, applied = 0 }: Partial<TraceMemberState>) {
+  if (log?.base.membership === undefined) return undefined;
+  let { voters, learners } = log.base.membership;
+  for (const { change, last } of log.runs) {
+    if (change === undefined || last > applied) continue;
+    [voters, learners] = [without(voters, change.member), without(learners, change.member)];
+    if (change.kind === "addVoter") voters = [...voters, change.member];
+    if (change.kind === "addLearner") learners = [...learners, change.member];
+  }
+  return { voters: voters.toSorted(), learners: learners.toSorted() };
+}
