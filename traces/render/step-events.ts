@@ -39,15 +39,15 @@ export function createEventDeriver(trace: Trace) {
   const requests = labelReadRequests(trace);
   /** The elections that are known to have been won, each as "TERM NAME". */
   const won = new Set(Object.values(initial.members).map(({ term, lead }) => `${term} ${lead}`));
-  const sendTerms = new Map<TraceMessage["id"], number>();
-  const delivered = new Set<TraceMessage["id"]>();
+  const sendTerms = new Map<number, number>();
+  const delivered = new Set<number>();
 
   return function* (step: TraceStep, before: TraceMemberState, after: TraceMemberState): Events {
     const { member, sent, index, timeMs, members } = step;
     const message = receivedMessageOf(step);
     const transition = { ...step, before, after, message };
     if (after.role === "leader") won.add(`${after.term} ${member}`);
-    for (const { id, term = after.term } of sent) sendTerms.set(id, term);
+    for (const { id, term = after.term } of sent) sendTerms.set(id!, term);
     const read = describeReadStep(step, before, after, requests);
     yield read.input ? { kind: "read", member, text: read.input } : deriveInput(transition);
     yield* deriveStepDown(transition);
@@ -57,7 +57,7 @@ export function createEventDeriver(trace: Trace) {
     yield* deriveLeader(transition, won);
     yield* deriveOtherEffects(transition);
     for (const text of read.effects) yield { kind: "read", member, text };
-    if (message !== undefined) {
+    if (message?.id !== undefined) {
       const term = sendTerms.get(message.id)!;
       const isLate = timeMs === null && term < Math.max(before.term, members[message.from]!.term);
       if (delivered.has(message.id)) yield { kind: "duplicate", member };

@@ -19,7 +19,7 @@ test("prints one row per question, and one column per variant", async () => {
     "  EventuallyStableLeader  violated   holds",
     "  ElectionRounds          unbounded  at most 1",
   ]);
-  assert.match(out, /^etcd-3\.4 can livelock.*\n\ntime/m);
+  assert.match(out, /^etcd-3\.4 can livelock.*\n\nstep time/m);
 });
 
 test("exits with 3 and gives the reason when a verdict is vacuous", async () => {
