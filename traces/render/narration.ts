@@ -2,6 +2,7 @@
 
 import { groupBy, partition, uniq } from "es-toolkit";
 
+import { isMessageType, isResponseType } from "../../model/raft/message.ts";
 import type { TraceStep } from "../format/documents.ts";
 import type { TraceMessage } from "../format/model-schema.ts";
 import { formatCountWithNoun, formatList } from "../util/format.ts";
@@ -102,7 +103,7 @@ function describeMember(events: readonly TimelineEvent[], isBrief: boolean): str
   if (phrases.length > 1) phrases.push(`and ${phrases.pop()}`);
   if (!deposed?.by) return `${member} ${phrases.join(", ")}`;
   const { from, type } = deposed.by;
-  const cause = type.endsWith("Resp") ? "reply" : nameMessageType(type);
+  const cause = isMessageType(type) && isResponseType(type) ? "reply" : nameMessageType(type);
   const clause = `${from}'s ${cause}${isBrief ? "" : ` of term ${deposed.newTerm}`} deposes ${member}`;
   return phrases.length === 0 ? clause : `${clause}, which ${phrases.join(", ")}`;
 }

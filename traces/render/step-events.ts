@@ -5,6 +5,7 @@
 
 import { isEqual, uniq, without } from "es-toolkit";
 
+import { isElectionType, isResponseType, isVoteRequestType } from "../../model/raft/message.ts";
 import type { Trace, TraceStep } from "../format/documents.ts";
 import { isLeaderMessageType } from "../format/election-events.ts";
 import type { TraceMemberState, TraceMessage } from "../format/model-schema.ts";
@@ -25,10 +26,10 @@ export const receivedMessageOf = ({ action }: TraceStep) =>
   action.kind === "deliver" || action.kind === "duplicate" ? action.message : undefined;
 
 export const isVoteRequest = (message?: TraceMessage): boolean =>
-  message?.type === "MsgVote" || message?.type === "MsgPreVote";
+  message !== undefined && isVoteRequestType(message.type);
 
 export const isVoteResponse = (message?: TraceMessage): boolean =>
-  message?.type === "MsgVoteResp" || message?.type === "MsgPreVoteResp";
+  message !== undefined && isElectionType(message.type) && isResponseType(message.type);
 
 /**
  * Returns a function that lists the events of a step: its input, and then its effects. It must
