@@ -1,3 +1,4 @@
+import { escapeUntrustedText } from "../traces/util/format.ts";
 import type { Result } from "../traces/util/result.ts";
 
 /**
@@ -7,9 +8,10 @@ import type { Result } from "../traces/util/result.ts";
 export class UsageError extends Error {
   override readonly name = "UsageError";
 
-  /** Escapes line breaks, which user input may contain, so that the message is one line. */
-  constructor(message: string) {
-    super(message.replaceAll("\r", "\\r").replaceAll("\n", "\\n"));
+  /** Takes one argument per line, and escapes the control characters that user input may contain. */
+  constructor(...lines: string[]) {
+    const unbroken = lines.map((line) => line.replaceAll("\r", "\\r").replaceAll("\n", "\\n"));
+    super(unbroken.map(escapeUntrustedText).join("\n"));
   }
 }
 

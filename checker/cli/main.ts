@@ -10,10 +10,12 @@
 import { existsSync, readFileSync, writeSync } from "node:fs";
 import { SourceMap, type SourceMapPayload } from "node:module";
 import { Socket } from "node:net";
+import { createInterface } from "node:readline";
 import type { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 
-import { describeSystemError } from "../../traces/util/format.ts";
+import { isFromUserCode } from "../user-code.ts";
+import { describeSystemError, escapeUntrustedText, toPlainLine } from "../../traces/util/format.ts";
 import { tuneCompiler } from "../check/threads/tune-compiler.ts";
 import { graceMs, startWorker, watchForOverrun } from "../check/threads/worker-entry.ts";
 import { createStatusLine } from "./output/status-line.ts";
@@ -31,9 +33,20 @@ function superviseCommand(argv: string[]): void {
     argv,
     interruptFlag: new Int32Array(new SharedArrayBuffer(4)),
   };
-  const worker = startWorker("cli/command-worker", { workerData, stdin: argv.includes("-") });
+  const worker = startWorker("cli/command-worker", {
+    workerData,
+    stdin: argv.includes("-"),
+    stdout: true,
+    stderr: true,
+  });
   if (worker.stdin !== null) process.stdin.pipe(worker.stdin);
   const statusLine = createStatusLine();
+  // The command sends its output as messages, so these streams carry only what a user's code prints.
+  for (const input of [worker.stdout, worker.stderr]) {
+    createInterface({ input }).on("line", (line) =>
+      handleMessage({ kind: "err", text: `${escapeUntrustedText(line.replaceAll("\t", "  "))}\n` }),
+    );
+  }
   let partial: PartialReport = { text: "", exitCode: 3 };
   let [deadlineMs, interruptedMs] = [Infinity, Infinity];
 
@@ -87,7 +100,12 @@ function superviseCommand(argv: string[]): void {
   const isDue = () => performance.now() >= Math.min(deadlineMs, interruptedMs);
   const stopWatching = watchForOverrun(isDue, graceMs, endCommand);
   worker.on("message", handleMessage);
-  worker.on("error", exitWithInternalError);
+  worker.on("error", (error) => {
+    if (!isFromUserCode(error)) return exitWithInternalError(error);
+    const text = `quorate: a module or a property threw ${toPlainLine(String(error))}\n`;
+    handleMessage({ kind: "err", text });
+    process.exitCode = 2;
+  });
   worker.on("exit", () => {
     stopWatching();
     if (worker.stdin !== null) process.stdin.destroy();

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { SourceMap, createRequire, isBuiltin, type SourceMapPayload } from "node:module";
-import { dirname, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
 import { compileFunction } from "node:vm";
@@ -11,9 +11,11 @@ import { compileFunction } from "node:vm";
 import type * as Esbuild from "esbuild";
 
 import { UsageError } from "../usage-error.ts";
+import { userScriptName } from "../user-code.ts";
 import { addCoverage, recordCoverage } from "./coverage.ts";
 import * as helpers from "./helpers.ts";
 import { instrumentStatements, probeName, type ModuleStatement } from "./instrument.ts";
+import { listMistakes } from "./lint.ts";
 import {
   hideOutsideInputs,
   runWithoutClocksOrRandomness,
@@ -62,6 +64,8 @@ export function compileModule(file: string): {
       platform: "node",
       target: "node20",
       external: ["quorate"],
+      // A module may import immer without installing it.
+      nodePaths: createRequire(import.meta.url).resolve.paths("immer") ?? [],
       tsconfigRaw: {},
       define: {
         "import.meta.url": url,
@@ -117,15 +121,22 @@ const importableHelpers = new Proxy<Record<string, unknown>>(
   },
 );
 
-/** The file name of a compiled module in stack traces. */
-const scriptName = "user-module";
+/** The `process` of a user's code, which cannot end the check. */
+const processWithoutExit = new Proxy(process, {
+  get(target, key: keyof typeof process) {
+    if (key !== "exit" && key !== "abort") return target[key];
+    return () => {
+      throw new Error(`a module must not call process.${key}()`);
+    };
+  },
+});
 
 /**
  * Runs a script that `compileModule` returned.
  *
  * @param isVariant - Whether its statements add to the current coverage when they run, and it
  *   may read nothing but its sources.
- * @throws UsageError if the module throws.
+ * @throws UsageError if the module throws, or has a mistake that lint.ts finds.
  */
 export function evaluateModule(file: string, script: string, isVariant = false): EvaluatedModule {
   const [code, sourceMap] = script.split(/^\/\/# sourceMappingURL=.*base64,(?=.*\n$)/m) as [
@@ -136,15 +147,21 @@ export function evaluateModule(file: string, script: string, isVariant = false):
   const instrumented = isVariant
     ? instrumentStatements(file, code, payload)
     : { code, statements: [] };
+  /** Returns "FILE:LINE" for a position in the script, unless it is in an npm package. */
+  function locate(line: number, column: number): string | undefined {
+    const entry = new SourceMap(payload).findEntry(line - 1, column);
+    if (!("originalSource" in entry) || entry.originalSource.includes("node_modules/")) return;
+    return `${entry.originalSource}:${entry.originalLine + 1}`;
+  }
   function locateError(error: unknown): string {
     const stack = error instanceof Error ? String(error.stack) : "";
-    const position = new RegExp(`${scriptName}:(\\d+):(\\d+)`).exec(stack);
-    if (position === null) return "";
-    const entry = new SourceMap(payload).findEntry(
-      Number(position[1]) - 1,
-      Number(position[2]) - 1,
-    );
-    return "originalSource" in entry ? ` at ${entry.originalSource}:${entry.originalLine + 1}` : "";
+    const frames = [...stack.matchAll(new RegExp(`${userScriptName}:(\\d+):(\\d+)`, "g"))];
+    const places = frames.map(([, line, column]) => locate(Number(line), Number(column) - 1));
+    return places.some(Boolean) ? ` at ${places.find(Boolean)}` : "";
+  }
+  for (const { problem, node } of listMistakes(code)) {
+    const place = locate(node.loc!.start.line, node.loc!.start.column);
+    if (place !== undefined) throw new UsageError(`${join(dirname(file), place)}: ${problem}.`);
   }
   let refusal: Error | undefined;
   function refuse(input: string): never {
@@ -157,7 +174,8 @@ export function evaluateModule(file: string, script: string, isVariant = false):
     // The running checker supplies the helpers, so the module needs no installation beside it.
     if (name === "quorate") return importableHelpers;
     if (isVariant && !isBuiltin(name)) refuse(`require("${name}")`);
-    const imported = createRequire(resolve(file))(name) as object;
+    const required = createRequire(resolve(file))(name) as object;
+    const imported = required === process ? processWithoutExit : required;
     return isVariant ? hideOutsideInputs(name.replace("node:", ""), imported, refuse) : imported;
   }
 
@@ -172,7 +190,7 @@ export function evaluateModule(file: string, script: string, isVariant = false):
       process: requireExternal("process"),
       [probeName]: addCoverage,
     };
-    const run = compileFunction(body, Object.keys(parameters), { filename: scriptName }) as (
+    const run = compileFunction(body, Object.keys(parameters), { filename: userScriptName }) as (
       ...values: unknown[]
     ) => () => ModuleTopLevelVariables;
     const [readVariables, loading] = recordCoverage(() =>

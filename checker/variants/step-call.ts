@@ -75,9 +75,14 @@ export class VariantModuleContractError extends UsageError {
     file: string,
     problem: string,
     { node, input }: Pick<StepFunctionCall, "node" | "input">,
+    /** What the step has thrown, if anything. */
+    override readonly cause?: unknown,
   ) {
-    super(`${file}: ${problem}`);
-    this.message += `\n  input: ${JSON.stringify(input)}\n  node:  ${JSON.stringify(node)}`;
+    super(
+      `${file}: ${problem}`,
+      `  input: ${JSON.stringify(input)}`,
+      `  node:  ${JSON.stringify(node)}`,
+    );
   }
 }
 

@@ -66,6 +66,24 @@ export const formatTimesOccurred = (count: number): string =>
 export const quoteForShell = (text: string): string =>
   /^[\w+,./:=@-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 
+export const toUnicodeEscape = (character: string): string =>
+  `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+
+/**
+ * Escapes control characters, and what GitHub Actions would take for a command, even after the text
+ * has been wrapped.
+ */
+export const escapeUntrustedText = (text: string): string =>
+  text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|(?<!\S):(?=:[a-z])|#(?=#\[)/giu, toUnicodeEscape);
+
+const maxPlainLineLength = 1000;
+
+/** Turns any text into one line that is safe to print, and short enough for a trace. */
+export function toPlainLine(text: string): string {
+  const line = escapeUntrustedText(text.replaceAll(/\s+/g, " ").trim());
+  return line.length > maxPlainLineLength ? `${line.slice(0, maxPlainLineLength)}…` : line;
+}
+
 /** Returns the message of a system error without the trailing system call and path. */
 export const describeSystemError = (error: unknown): string =>
   error instanceof Error ? error.message.replace(/, \w+(?: '.*')?$/, "") : String(error);

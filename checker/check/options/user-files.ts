@@ -3,8 +3,6 @@
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 
-import { isFunction } from "es-toolkit";
-
 import {
   etcdVariants,
   findReleaseVariant,
@@ -44,11 +42,12 @@ import {
   safetyProperties,
   type Property,
 } from "../../properties/properties.ts";
-import { findMisspelledValue } from "./misspelled-values.ts";
 import { adaptUserProperty, type UserProperty } from "../../properties/user-property.ts";
 import { compileModule, evaluateModule, isModulePath } from "../../variants/compile.ts";
+import { findMistakeInFunctions } from "../../variants/lint.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
 import { mutantVariants } from "../../variants/mutants.ts";
+import { listNestedObjectValues } from "../../variants/purity.ts";
 import { describeSystemError } from "../../../traces/util/format.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
@@ -190,6 +189,9 @@ function buildScenario(text: string, where: string): Scenario {
   };
 }
 
+/** Leaves room below 2^53, where arithmetic on terms and indexes would stop being exact. */
+const maxInitialNumber = 10 ** 15;
+
 /** Describes a size or a term for which the file's initial state is not defined, if any. */
 function findInitialStateProblem(
   { cluster, term }: ScenarioFile,
@@ -199,6 +201,12 @@ function findInitialStateProblem(
   const { minMembers, minTerm } = initialStatesByScenario[base.start];
   if (cluster === undefined && size < minMembers)
     return `members: expected at least ${minMembers} for the initial state of ${base.name}. Describe a smaller cluster in "cluster"`;
+  if (
+    listNestedObjectValues([term, cluster]).some(
+      (n) => typeof n === "number" && n > maxInitialNumber,
+    )
+  )
+    return `${cluster ? "cluster" : "term"}: expected terms and indexes of at most ${maxInitialNumber}`;
   if (term === undefined) return null;
   if (cluster !== undefined)
     return 'remove the top-level "term" field, because each member in "cluster" has its own term';
@@ -492,12 +500,12 @@ export function resolveProperties(given: readonly string[]): Property[] {
 
 /** Loads a module's `property` or `properties` export. TypeScript types are not checked. */
 export function loadUserProperties(path: string): ReturnType<typeof adaptUserProperty>[] {
-  const { exports, code, locateError } = evaluateModule(path, compileModule(path).script);
+  const { exports, locateError } = evaluateModule(path, compileModule(path).script);
   const { property, properties } = exports;
   const found = [property, properties].flat().filter((value) => value !== undefined);
   if (found.length > 0)
     return found.map((value) =>
-      adaptUserProperty(validateUserProperty(value, path, code), path, locateError),
+      adaptUserProperty(validateUserProperty(value, path, true), path, locateError),
     );
   throw new UsageError(
     `${path}: the module does not export a property. Add "export const property = { name, description, checkState }".`,
@@ -507,14 +515,17 @@ export function loadUserProperties(path: string): ReturnType<typeof adaptUserPro
 /**
  * Checks that `value` is a valid user-defined property, and returns it.
  *
- * @param code - The module that defines it, if any.
+ * @param isLinted - Whether it comes from a module, whose whole code has been checked.
  * @throws UsageError, prefixed with `where`, if it is invalid.
  */
-export function validateUserProperty(value: unknown, where: string, code?: string): UserProperty {
+export function validateUserProperty(
+  value: unknown,
+  where: string,
+  isLinted = false,
+): UserProperty {
   const problem =
     typeof value === "object" && value !== null
-      ? (findShapeError(value) ??
-        findMisspelledValue(code ?? Object.values(value).filter(isFunction).join()))
+      ? (findShapeError(value) ?? (isLinted ? null : findMistakeInFunctions(value)))
       : "expected an object with name, description and checkState";
   if (problem === null) return value as UserProperty;
   throw new UsageError(`${where}: ${problem}.`);

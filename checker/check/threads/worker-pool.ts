@@ -86,7 +86,8 @@ export class WorkerPool {
       worker.on("exit", () => reject(new Error("the worker thread was terminated")));
       worker.on("message", (response: WorkerResponse) => {
         if ("runs" in response) onRuns(response.runs);
-        else if (response.kind === "usageError") reject(new UsageError(response.text));
+        else if (response.kind === "usageError")
+          reject(new UsageError(...response.text.split("\n")));
         else progress[response.kind](response.text);
         if (response.kind === "done") resolve(true);
       });

@@ -9,8 +9,8 @@ import type {
   LogStatement,
 } from "../../../traces/format/incident.ts";
 import { formatCitations, shortenPaths } from "../../../traces/render/citations.ts";
-import { formatCountWithNoun, wrapText } from "../../../traces/util/format.ts";
-import { terminalColors, toUnicodeEscape } from "./terminal.ts";
+import { formatCountWithNoun, wrapText, toUnicodeEscape } from "../../../traces/util/format.ts";
+import { terminalColors } from "./terminal.ts";
 
 const screenWidth = 79;
 

@@ -1,5 +1,6 @@
 /** Provides terminal colors and the escaping of control characters. */
 
+import { toUnicodeEscape } from "../../../traces/util/format.ts";
 import { isatty } from "node:tty";
 
 import pc from "picocolors";
@@ -22,6 +23,3 @@ export const escapeControlCharacters = (text: string): string =>
     /\u001b\[[0-9;]*m|[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
     (found) => (found.length > 1 ? found : toUnicodeEscape(found)),
   );
-
-export const toUnicodeEscape = (character: string): string =>
-  `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;

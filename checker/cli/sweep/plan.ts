@@ -19,9 +19,10 @@ import type {
 } from "../../../traces/format/sweep.ts";
 import { quoteForShell } from "../../../traces/util/format.ts";
 import { resolveQuestions } from "../../check/questions.ts";
-import { resolveProperties, readTextFile } from "../../check/options/user-files.ts";
+import { resolveProperties, readTextFile, isJsonFile } from "../../check/options/user-files.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
 import { isModulePath } from "../../variants/compile.ts";
+import { findCheckoutDirectory } from "../../variants/load.ts";
 import { serializeQuestion, type CheckJob } from "../../check/threads/job.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
 
@@ -57,7 +58,8 @@ export function readSweepPlan(path: string): {
   try {
     return { plan, cells: expandSweepPlan(plan, dirname(path)) };
   } catch (error) {
-    if (error instanceof UsageError) throw new UsageError(`${path}: ${error.message}`);
+    if (error instanceof UsageError)
+      throw new UsageError(...`${path}: ${error.message}`.split("\n"));
     throw error;
   }
 }
@@ -77,7 +79,8 @@ export function expandSweepPlan(plan: SweepPlan, directory: string): readonly Sw
     } catch (error) {
       if (!(error instanceof UsageError) || i === 0) throw error;
       const cell = JSON.stringify(parameters);
-      throw new UsageError(`${error.message} That is the cell ${cell}; "exclude" can omit it.`);
+      const text = `${error.message} That is the cell ${cell}; "exclude" can omit it.`;
+      throw new UsageError(...text.split("\n"));
     }
   });
   if (cells.length === 0)
@@ -92,10 +95,15 @@ function createSweepJob(
   limits: SearchLimitOptions,
   directory: string,
 ): SweepJob {
-  const resolvePath = (name: string): string =>
-    (name.endsWith(".json") || isModulePath(name)) && !isAbsolute(name)
+  function resolvePath(name: string): string {
+    const checkout = findCheckoutDirectory(name);
+    if (checkout !== undefined && !isAbsolute(checkout))
+      return name.replace(`:${checkout}`, () => `:${join(directory, checkout)}`);
+    const file = name.replace(/(\+[\w-]+)+$/, "");
+    return (isJsonFile(file) || isModulePath(file)) && !isAbsolute(name)
       ? join(directory, name)
       : name;
+  }
   const { variant, property, scenario, noReduction, ...others } = parameters;
   if (variant === undefined) throw new UsageError('include: missing required field "variant".');
   // The plan's schema has validated each parameter against the schema of its option.

@@ -17,6 +17,7 @@ import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { rankByHarm, visibleHarms } from "../../properties/properties.ts";
 import { getCurrentCoverage } from "../../variants/coverage.ts";
 import { listDifferences } from "../../variants/differences.ts";
+import { HelperCallError } from "../../variants/helper-calls.ts";
 import {
   VariantModuleContractError,
   type ConcreteTimeoutStepFunction,
@@ -114,6 +115,7 @@ export class RandomSearch {
         this.#collect({ runner, execution, down: [] });
       } catch (error) {
         if (!(error instanceof VariantModuleContractError)) throw error;
+        if (error.cause instanceof HelperCallError) throw error;
         this.#contractError ??= error;
       }
       if (this.#failures.length > 0 || this.#contractError !== undefined)

@@ -94,7 +94,13 @@ test("a property must not compare a role or a message type with one that does no
       export const property = { name: "P", description: "", eventually: (s) => s.members.some(isBad) };`;
     return loadProperties([saveFile(context, "p.mjs", code)]);
   };
-  assert.throws(load("m.role === 'Leader'"), /p\.mjs: role is never "Leader"; expected one of/);
-  assert.throws(load("m.inbox.some(({ type }) => type != 'MsgPrevote')"), /never "MsgPrevote"/);
+  assert.throws(
+    load("m.role === 'Leader'"),
+    /p\.mjs:1: there is no role "Leader"; expected one of/,
+  );
+  assert.throws(
+    load("m.inbox.some(({ type }) => type != 'MsgPrevote')"),
+    /no message type "MsgPrevote"/,
+  );
   assert.doesNotThrow(load("m.role === 'leader' || m.own?.role === 'witness'"));
 });

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import {
+  appliedMembership,
   campaign,
   createMembers,
   ignore,
@@ -57,6 +58,16 @@ test("termAt knows the terms from the last compacted entry to the end of the log
   assert.deepEqual(terms, [0, 2, 3, 3, 0]);
 });
 
+test("appliedMembership counts a change once it is applied", () => {
+  const { node, rules } = findMember("etcd-3.4", "follower");
+  assert.deepEqual(appliedMembership(node, rules), { voters: [1, 2, 3], learners: [] });
+  const membership = { voters: [1, 2], learners: [] };
+  const runs = [{ term: 1, last: 2, change: { kind: "addLearner", member: 3 } }] as const;
+  const log = { base: { term: 0, last: 0, membership }, runs };
+  assert.deepEqual(appliedMembership({ log, applied: 1 }, rules), membership);
+  assert.deepEqual(appliedMembership({ log, applied: 2 }, rules).learners, [3]);
+});
+
 test("send and lastEntry build etcd's vote request", () => {
   const { node, rules } = findMember("etcd-3.4", "follower");
   const { node: candidate, sent } = campaign(ignore(node), tick, rules);
@@ -89,7 +100,7 @@ test("a module imports the helpers without an installation, and nothing else", a
       { variant: writeModule("check()", 'import { check } from "quorate";'), ...config },
       options,
     ),
-    /can import only types and campaign, .* from "quorate", not check/,
+    /can import only types and appliedMembership, .* from "quorate", not check/,
   );
 });
 

@@ -1,0 +1,43 @@
+/** Checks the calls of helpers, because nothing checks the types of a module. */
+
+import { isMessageType } from "../../model/raft/message.ts";
+
+export const helperParameters = {
+  appliedMembership: ["node", "rules"],
+  campaign: ["result", "input", "rules"],
+  ignore: ["node"],
+  isMessage: ["input", "type", "type?"],
+  lastEntry: ["node"],
+  send: ["result", "to", "type", "fields?"],
+  stepDown: ["result", "input", "rules"],
+  termAt: ["node", "index"],
+  update: ["result", "fields"],
+};
+export type HelperName = keyof typeof helperParameters;
+
+export const describeHelperCall = (name: HelperName, problem: string): string =>
+  `${name}(${helperParameters[name].join(", ")}): ${problem}`;
+
+export class HelperCallError extends TypeError {}
+
+/** A field by which each kind of argument can be told from the others. */
+const distinctiveFields = { node: "log", result: "node", input: "kind", rules: "members" };
+
+/** @throws HelperCallError unless `value` is what the parameter expects. */
+export function assertArgument(
+  name: HelperName,
+  parameter: keyof typeof distinctiveFields,
+  value: unknown,
+): void {
+  if (typeof value === "object" && value !== null && distinctiveFields[parameter] in value) return;
+  rejectCall(name, `${parameter} must be the ${parameter} of a step`);
+}
+
+export function assertMessageType(name: HelperName, type: unknown): void {
+  if (typeof type !== "string" || !isMessageType(type))
+    rejectCall(name, `there is no message type ${JSON.stringify(type)}`);
+}
+
+export function rejectCall(name: HelperName, problem: string): never {
+  throw new HelperCallError(describeHelperCall(name, problem));
+}

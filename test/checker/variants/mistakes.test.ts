@@ -1,0 +1,82 @@
+/** Tests that a mistake in a user's module, property or scenario gets one clear error. */
+
+import assert from "node:assert/strict";
+import { basename } from "node:path";
+
+import { test } from "vitest";
+
+import { parseTrace, replay, type UserProperty } from "../../../checker/api.ts";
+import { resolveVariant } from "../../../checker/check/options/setup.ts";
+import { expandSweepPlan } from "../../../checker/cli/sweep/plan.ts";
+import { loadStepFunction } from "../../../checker/variants/load.ts";
+import { check } from "../../support/api.ts";
+import { buildNode, buildRules } from "../../support/builders.ts";
+import { createPlan } from "../cli/sweep/sweep.support.ts";
+import { directory, writeModule } from "./modules.support.ts";
+
+const imports = 'import { campaign, ignore, isMessage, send, update } from "quorate";';
+const load = (body: string) => resolveVariant(writeModule(body, imports));
+const tick = (body: string) =>
+  loadStepFunction(load(body))(
+    buildNode({ timeoutOpen: false }),
+    { kind: "tick", fires: false, draws: [5] },
+    buildRules(),
+  );
+
+test.for([
+  ['if (input.message?.type === "RequestVote") return r', 'no message type "RequestVote"'],
+  ['switch (input.message.type) { case "MsgAppend": }', 'no message type "MsgAppend"'],
+  ['const s = new Set(["MsgApp", "Vote"]); r.sent.some(({ type }) => s.has(type))', 'type "Vote"'],
+  ['isMessage(input, "MsgVote", "MsgPrevote")', 'no message type "MsgPrevote"'],
+  ['send(r, 1, "MsgHup")', 'no message type "MsgHup"'],
+  ['if ("Leader" === node.role) return r', 'no role "Leader"'],
+  ['if (input.kind === "message") return r', 'no kind of input "message"'],
+  ["campaign(r)", "campaign.result, input, rules.: input is missing"],
+] as const)("loading a module rejects %s", ([body, problem]) => {
+  assert.throws(() => load(body), new RegExp(`^UsageError: \\S+mjs:5: .*${problem}`));
+});
+
+test("a module may have types and roles of its own", () => {
+  load(`const job = { type: "sync" }; const { type } = job;
+    if (type === "sync" || typeof type === "string" || node.own.role === "witness") return r`);
+});
+
+test.for([
+  ["campaign(r, rules, input)", /campaign\(result, input, rules\): input must .* at \S+:5\n/],
+  ["ignore(r)", /ignore\(node\): node must .*:5\n/],
+  ["update(node, { vote: 0 })", /result must .*:5\n/],
+  ["update(r, { votedFor: 0 })", /unknown field "votedFor" at .*:5\n/],
+  ['send(r, "MsgApp", 2)', /to must be the ID .*:5\n/],
+  ['isMessage(input, ["MsgApp"])', /no message type \["MsgApp"\] at .*:5\n/],
+  ["globalThis.process.exit(0)", /must not call process\.exit\(\) at .*:5\n/],
+  ['throw new Error("\\x1b[8m")', /threw Error: \\u001b\[8m/],
+  ['return send(r, 2, "MsgApp", { context: "a\\nb" })', /expected plain text on one line/],
+] as const)("a step rejects %s", ([body, error]) => assert.throws(() => tick(body), error));
+
+test("the text of a panic or a violation becomes one plain line, and its trace replays", async () => {
+  const text = `a\n\tb\u001b[8m\n::error::c ##[error]${"d".repeat(20_000)}`;
+  const expected = /^a b\\u001b\[8m \\u003a:error::c \\u0023#\[error\]d+…$/;
+  assert.match(tick(`return { ...r, panic: ${JSON.stringify(text)} }`).panic!, expected);
+  const property: UserProperty = { name: "P", description: text, checkState: () => text };
+  const { traces } = await check({ variant: "etcd-3.4" }, { properties: [property] });
+  const trace = parseTrace(JSON.stringify(Object.values(traces)[0]));
+  assert.match(trace.reason, expected);
+  assert.ok(replay(trace).ok);
+});
+
+test("a scenario cannot start with a term or an index that is too large to increment", async () => {
+  const huge = Number.MAX_SAFE_INTEGER - 1;
+  const cluster = ["a", "b"].map((name) => ({ name, term: 1, log: [{ term: 1, last: huge }] }));
+  const header = { format: "quorate-scenario", version: 2 } as const;
+  for (const scenario of [
+    { ...header, term: huge },
+    { ...header, cluster },
+  ])
+    await assert.rejects(check({ variant: "etcd-3.4", scenario }), /^UsageError: .* at most 10+\./);
+});
+
+test("a module with a suffix is relative to the plan that names it", () => {
+  const name = `${writeModule("")}+lease-reads`;
+  const plan = createPlan({ matrix: { variant: [basename(name)] } });
+  assert.ok(expandSweepPlan(plan, directory)[0]!.command.includes(name));
+});
