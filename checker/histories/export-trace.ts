@@ -7,15 +7,22 @@ import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { verifyTrace } from "../check/replay.ts";
 import { findInvariant } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
+import { findModuleScript } from "../variants/load.ts";
+
+interface ExportOptions {
+  /** Where the result will be saved, if that is known. */
+  readonly directory?: string | undefined;
+  /** Whether the user has named the trace's module for this export, so a page may hold its code. */
+  readonly isModuleNamed?: boolean;
+}
 
 export interface TraceExporter {
   readonly name: string;
   readonly description: string;
-  /** @param directory - Where the result will be saved, if that is known. */
   readonly write: (
     trace: Trace,
     states: readonly ModelClusterState[],
-    directory?: string,
+    options: ExportOptions,
   ) => Promise<string> | string;
 }
 
@@ -30,8 +37,13 @@ export const traceExporters: readonly TraceExporter[] = [
   {
     name: "html",
     description: "a self-contained, interactive HTML report",
-    write: async (trace) =>
-      await (await import("../../traces/render/html/page.tsx")).renderTracePage(trace),
+    write: async (trace, _states, { isModuleNamed }) => {
+      const pages = await import("../../traces/render/html/page.tsx");
+      const script = isModuleNamed ? findModuleScript(trace.rules.module) : null;
+      return script === null
+        ? pages.renderTracePage(trace)
+        : pages.renderTracePageWithModule(trace, script);
+    },
   },
   {
     name: "itf",
@@ -57,7 +69,7 @@ export const traceExporters: readonly TraceExporter[] = [
   {
     name: "json",
     description: "the trace in JSON",
-    write: (trace, _states, directory) => serializeQuorateDocument(trace, directory),
+    write: (trace, _states, { directory }) => serializeQuorateDocument(trace, directory),
   },
 ];
 
@@ -70,7 +82,7 @@ export async function verifyAndExportTrace(
   trace: Trace,
   format: string,
   where = "the trace",
-  directory?: string,
+  options: ExportOptions = {},
 ): Promise<string> {
   const exporter = traceExporters.find(({ name }) => name === format);
   if (exporter === undefined)
@@ -85,5 +97,5 @@ export async function verifyAndExportTrace(
   if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
   // The wording in the file is not verified, so it must not be shown as a result.
   const { reason, variant, states } = found;
-  return await exporter.write({ ...trace, reason, variant }, states, directory);
+  return await exporter.write({ ...trace, reason, variant }, states, options);
 }

@@ -123,7 +123,7 @@ export function listStepCalls(
 }
 
 /** Returns the input that an action gives to its member's step, or null if it has none of its own. */
-function toNodeInput(action: ClusterAction): InputWithoutTimeoutDraws | null {
+export function toNodeInput(action: ClusterAction): InputWithoutTimeoutDraws | null {
   switch (action.kind) {
     case "tick":
     case "advance":

@@ -64,12 +64,14 @@ export interface TraceHeader {
   readonly reason: string;
 }
 
+type RecordedModel = Pick<RecordableClusterModel, "members" | "initial" | "hashOf">;
+
 type Members = readonly Pick<MemberIdentity, "name" | "id">[];
 
 /** Converts a path that starts at the model's initial state into a trace. */
 export function recordTrace(
   { variant, scenario, searchConfig, claim, reason }: TraceHeader,
-  machine: RecordableClusterModel,
+  machine: RecordedModel,
   path: readonly ClusterStepWithOutputs[],
 ): Trace {
   // A built-in scenario lists the targets of the largest cluster.
@@ -104,7 +106,7 @@ export function recordStart({
   members,
   initial,
   hashOf,
-}: RecordableClusterModel): Pick<Trace, "members" | "initial"> {
+}: RecordedModel): Pick<Trace, "members" | "initial"> {
   const states = initial.localStates.map((member) => toTraceMemberState(member, members));
   return {
     members: members.map(({ name, id }) => ({ name, id })),
@@ -120,7 +122,8 @@ export function recordStart({
 /** Returns a function that converts the steps of one path. It must receive them all, in order. */
 export function createStepRecorder(
   { rules, network, scenarioSettings }: Pick<Trace, "rules" | "network" | "scenarioSettings">,
-  { members, initial, hashOf }: RecordableClusterModel,
+  { members, initial, hashOf }: RecordedModel,
+  rulesAt: (index: number) => VersionRules = () => rules,
 ): (step: ClusterStepWithOutputs, index: number) => TraceStep {
   const idOf = (node: NodeId): string => (node === 0 ? "0" : members[node - 1]!.id);
   const countTicks = createTickCounter();
@@ -129,7 +132,7 @@ export function createStepRecorder(
   return ({ action, events, sent, after }, index) => {
     const tick = countTicks(action, after.localStates);
     const lines = events.flatMap(
-      (event) => formatRaftEventAsLogLine(event, rules.wording, idOf) ?? [],
+      (event) => formatRaftEventAsLogLine(event, rulesAt(index).wording, idOf) ?? [],
     );
     const changes = diffStates(before, after, members);
     const summaries = after.localStates.map(({ up, node: { term, role } }) => ({ up, term, role }));
@@ -178,7 +181,8 @@ function findLeader({ localStates }: ModelClusterState, members: Members): strin
   return latest === undefined ? null : members[latest.node.id - 1]!.name;
 }
 
-function diffStates(
+/** Returns the fields that differ between two states, as a step of a trace lists them. */
+export function diffStates(
   before: ModelClusterState,
   after: ModelClusterState,
   members: Members,

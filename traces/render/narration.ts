@@ -259,7 +259,7 @@ const messageNouns: Readonly<Record<string, string>> = {
 /** Logs can name types that the model lacks. */
 export const nameMessageType = (type: string): string => messageNouns[type] ?? type;
 
-function nameMessage({ type, index = 0, entries = [], reject }: TraceMessage): string {
+export function nameMessage({ type, index = 0, entries = [], reject }: TraceMessage): string {
   if (reject) return "rejection";
   if (type === "MsgAppResp") return index === 0 ? "reply" : `ack of ${index}`;
   if (type === "MsgSnap") return `snapshot at ${index}`;

@@ -22,17 +22,15 @@ export function addExportCommand(program: Command, { out }: CommandContext): voi
     .description("convert a trace to HTML, logs, ITF, EDN, JSON or a Go test")
     .argument("<trace>", "the trace file (JSON)")
     .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
-    .option("--variant <file>", variantHelp)
+    .option("--variant <file>", `${variantHelp}; a page then holds the module's code`)
     .option("--out <file>", "the file to write (default: standard output)")
     .action(async (path: string, options: { format: string; variant?: string; out?: string }) => {
       const { format, variant, out: file } = options;
       const directory = file && dirname(file);
-      const text = await verifyAndExportTrace(
-        readTraceFile(path, variant),
-        format,
-        path,
+      const text = await verifyAndExportTrace(readTraceFile(path, variant), format, path, {
         directory,
-      );
+        isModuleNamed: variant !== undefined,
+      });
       if (file === undefined) out(text.replace(/\n$/, ""));
       else saveExport(file, text);
     });

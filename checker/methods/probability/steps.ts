@@ -30,6 +30,23 @@ export interface Outcome extends Omit<RaftStepEffects, "node" | "isRemoved"> {
   readonly panic: string | null;
 }
 
+/**
+ * Returns the chance that a timeout which is still open expires on the next tick.
+ *
+ * etcd draws a timeout uniformly from [electionTick, 2 × electionTick) at every reset, whereas the
+ * model keeps only a lower bound b until a tick reaches it. The timeout is then uniform on
+ * [b, 2 × electionTick), so it expires with probability 1 / (2 × electionTick - b). That gives the
+ * same distribution, because draws are independent and nothing but a tick reads the timeout.
+ */
+export function computeExpiryChance(cluster: ClusterTransitionSystem, node: NodeState): number {
+  const { id, role, electionElapsed, timeout, timeoutOpen } = node;
+  const { electionTick } = cluster.memberRules[id - 1]!;
+  const reachesBound = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
+  return (
+    cluster.steps.expiryProbability(node) ?? (reachesBound ? 1 / (2 * electionTick - timeout) : 0)
+  );
+}
+
 export class StepGraph {
   /**
    * The members' indexes by name. They draw their phases and latencies in this order, so that a
@@ -74,19 +91,8 @@ export class StepGraph {
     return outcomes;
   }
 
-  /**
-   * etcd draws a timeout uniformly from [electionTick, 2 × electionTick) at every reset, whereas the
-   * model keeps only a lower bound b until a tick reaches it. The timeout is then uniform on
-   * [b, 2 × electionTick), so it expires with probability 1 / (2 × electionTick - b). That gives the
-   * same distribution, because draws are independent and nothing but a tick reads the timeout.
-   */
   #computeTick(node: NodeState): Outcome[] {
-    const { id, role, electionElapsed, timeout, timeoutOpen } = node;
-    const { electionTick } = this.cluster.memberRules[id - 1]!;
-    const reachesBound = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
-    const expiry =
-      this.cluster.steps.expiryProbability(node) ??
-      (reachesBound ? 1 / (2 * electionTick - timeout) : 0);
+    const expiry = computeExpiryChance(this.cluster, node);
     return [
       ...this.#step(node, { kind: "tick", fires: true }, expiry),
       ...this.#step(node, { kind: "tick", fires: false }, 1 - expiry),

@@ -1,17 +1,8 @@
-/** The browser entry point. It hydrates the pre-rendered page from the embedded data. */
+/** The browser entry point of a page of logs. It hydrates the pre-rendered page. */
 
 import { hydrate } from "preact";
 
-import { readTextEmbeddedInPage } from "./page-helpers.tsx";
+import { startPage } from "./page-helpers.tsx";
 import { ExecutionViewer } from "./execution-viewer.tsx";
-import { parsePageData } from "./page-data.ts";
 
-async function main(): Promise<void> {
-  const container = document.getElementById("page");
-  const text = await readTextEmbeddedInPage("data");
-  if (container === null || text === null) throw new Error("the page has no embedded data");
-  hydrate(<ExecutionViewer data={parsePageData(text)} />, container);
-  document.documentElement.dataset["ready"] = "yes";
-}
-
-void main();
+void startPage((data, container) => hydrate(<ExecutionViewer data={data} />, container));

@@ -1,10 +1,15 @@
 /** Provides the page header and the helpers for text, embedded data, the URL and the keyboard. */
 
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
-import { escapeInvisibleCharacters, type PageHeaderData } from "./page-data.ts";
+import {
+  escapeInvisibleCharacters,
+  parsePageData,
+  type ExecutionPageData,
+  type PageHeaderData,
+} from "./page-data.ts";
 
-export const PageHeader = ({ title, paragraphs, subtitle, links }: PageHeaderData) => (
+export const PageHeader = ({ title, paragraphs, subtitle, links, holdsModule }: PageHeaderData) => (
   <header class="titles">
     {links.length > 0 && (
       <nav>
@@ -25,6 +30,7 @@ export const PageHeader = ({ title, paragraphs, subtitle, links }: PageHeaderDat
     ))}
     <p class="subtitle">
       <Prose text={subtitle} />
+      {holdsModule && <strong> This page contains the module’s code, and runs it.</strong>}
     </p>
   </header>
 );
@@ -57,16 +63,15 @@ export function useElementWidth() {
   return [ref, width] as const;
 }
 
-/**
- * Returns the decompressed text of the element with the given ID, or null if the page has no such
- * element.
- */
-export async function readTextEmbeddedInPage(id: string): Promise<string | null> {
-  const block = document.getElementById(id)?.textContent ?? null;
-  if (block === null) return null;
+/** Reads the data that is embedded in the page, and lets `mount` render it. */
+export async function startPage(
+  mount: (data: ExecutionPageData, container: HTMLElement) => void,
+): Promise<void> {
+  const block = document.getElementById("data")!.textContent;
   const bytes = Uint8Array.from(atob(block.trim()), (character) => character.charCodeAt(0));
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate-raw"));
-  return await new Response(stream).text();
+  mount(parsePageData(await new Response(stream).text()), document.getElementById("page")!);
+  document.documentElement.dataset["ready"] = "yes";
 }
 
 /** Converts a step index to the 1-based number used in text and URLs. */
@@ -89,7 +94,7 @@ export function useStepInUrl(
   first: number,
 ): readonly [number, (index: number) => void] {
   const [step, setStep] = useState(first);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const sync = (): void => setStep((before) => readStepFromUrl() ?? before);
     sync();
     addEventListener("hashchange", sync);
@@ -107,10 +112,11 @@ export function useStepInUrl(
 export function useKeyboardShortcuts(actions: Readonly<Record<string, () => void>>): void {
   const latest = useRef(actions);
   latest.current = actions;
-  useEffect(() => {
+  useLayoutEffect(() => {
     const onKeyDown = (event: KeyboardEvent): void => {
       const action = latest.current[event.key];
       if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
+      if ((event.target as Element).matches("input, select")) return;
       event.preventDefault();
       action();
     };

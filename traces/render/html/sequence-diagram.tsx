@@ -7,7 +7,7 @@ import { clamp, compact, lowerCase } from "es-toolkit";
 
 import { isJsonEqual } from "../../util/json-diff.ts";
 import type { PartialMemberState } from "../../format/election-events.ts";
-import type { SequenceDiagramMessage, ExecutionTimeline } from "../timeline.ts";
+import { hasLeasesAt, type SequenceDiagramMessage, type ExecutionTimeline } from "../timeline.ts";
 import { placeLabelsWithoutOverlap, type BoundingBox, type DiagramLabel } from "./label-layout.ts";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import { EventIconSvgView, listOccurringEventKindsWithIcons, termCssClassOf } from "./icons.tsx";
@@ -347,8 +347,8 @@ export const buildSequenceDiagramLanes = (
         ),
       ),
     );
-    const leads = splitIntoConstantSpans(timeline, name, (fields) =>
-      leadOf(fields, timeline, falseLeads),
+    const leads = splitIntoConstantSpans(timeline, name, (fields, index) =>
+      leadOf(fields, index, timeline, falseLeads),
     );
     return {
       name,
@@ -363,6 +363,7 @@ function bandOf({ term, role, up = true, isolated = false }: PartialMemberState)
 
 function leadOf(
   fields: PartialMemberState,
+  index: number,
   timeline: ExecutionTimeline,
   falseLeads: ReadonlySet<string>,
 ): KnownLeader | null {
@@ -372,7 +373,7 @@ function leadOf(
   return {
     lead,
     isFalse: falseLeads.has(`${term} ${lead}`),
-    hasLease: timeline.hasLeases && isWithinTimeout && role !== "leader",
+    hasLease: hasLeasesAt(timeline, index) && isWithinTimeout && role !== "leader",
   };
 }
 
@@ -380,16 +381,16 @@ function leadOf(
 export function splitIntoConstantSpans<Value>(
   { initial, steps }: ExecutionTimeline,
   name: string,
-  valueOf: (fields: PartialMemberState) => Value,
+  valueOf: (fields: PartialMemberState, index: number) => Value,
 ): readonly StepSpan<Value>[] {
   const spans: StepSpan<Value>[] = [];
   let fields = initial.get(name) ?? {};
-  let [from, value] = [-1, valueOf(fields)];
+  let [from, value] = [-1, valueOf(fields, -1)];
   for (const { index, after } of steps) {
     const current = after.get(name) ?? {};
     if (current === fields) continue;
     fields = current;
-    const next = valueOf(current);
+    const next = valueOf(current, index);
     if (isJsonEqual(value, next)) continue;
     spans.push({ from, to: index, value });
     [from, value] = [index, next];

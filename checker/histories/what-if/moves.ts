@@ -1,0 +1,112 @@
+/** The moves that a reader can make. Each is deterministic, so a list of them identifies a branch. */
+
+import { etcdVariants } from "../../../model/cluster/variants.ts";
+import { findClosestVariant } from "../../../traces/render/configuration.ts";
+import { formatDuration } from "../../../traces/util/format.ts";
+import { listEnabledSteps } from "../../methods/exhaustive/concrete-steps.ts";
+import { UsageError } from "../../usage-error.ts";
+import { cutBranch, extendBranch, getTip, switchVariant, type Branch } from "./branch.ts";
+import {
+  deliverEverything,
+  horizonTimeouts,
+  maxRunSteps,
+  runUntilStable,
+  timeOutNext,
+} from "./runs.ts";
+
+/** A branch, and the moves that led to it. */
+export interface Position {
+  readonly branch: Branch;
+  readonly moves: readonly Move[];
+  /** What the last move found, if its steps do not show that. */
+  readonly outcome?: string;
+  readonly previous?: Position;
+}
+
+export interface Move {
+  /** The number of steps that it keeps. */
+  readonly after: number;
+  readonly kind: keyof typeof moves;
+  /** A member's number, an index into {@link listNextSteps}, a seed, or the name of a variant. */
+  readonly argument: string;
+}
+
+/** Lists the single steps by which a branch can go on. */
+export function listNextSteps(branch: Branch) {
+  const { cluster, state } = getTip(branch);
+  return listEnabledSteps(cluster, state).map(({ step }) => step);
+}
+
+const moves = {
+  step(branch, index) {
+    const step = listNextSteps(branch)[Number(index)];
+    if (step === undefined) throw new UsageError("That step is not possible here.");
+    return { branch: extendBranch(branch, [step]) };
+  },
+  timeout(branch, id) {
+    if (branch.trace.members[Number(id) - 1] === undefined)
+      throw new UsageError("There is no such member.");
+    return { branch: extendBranch(branch, timeOutNext(branch, Number(id))) };
+  },
+  deliver: (branch) => ({ branch: extendBranch(branch, deliverEverything(branch)) }),
+  run(branch, seed) {
+    const { steps, recoveryMs } = runUntilStable(branch, Number(seed));
+    if (steps.length === 0) throw new UsageError("No member is running.");
+    const limit =
+      steps.length < maxRunSteps ? `${horizonTimeouts} election timeouts` : `${maxRunSteps} steps`;
+    let outcome = `In this run, a stable leader is elected ${formatDuration(recoveryMs)} after step ${branch.steps.length}.`;
+    if (recoveryMs === 0) outcome = "In this run, a leader is stable without a further timeout.";
+    if (recoveryMs === Infinity) outcome = `In this run, no leader is stable within ${limit}.`;
+    return { branch: extendBranch(branch, steps), outcome };
+  },
+  release(branch, name) {
+    const variant = etcdVariants.find((known) => known.name === name);
+    if (variant === undefined) throw new UsageError("There is no such release.");
+    return { branch: switchVariant(branch, variant, "timers") };
+  },
+  prevote(branch) {
+    const { variant } = getTip(branch).setup;
+    const rules = { ...variant.rules, preVote: true };
+    const closest = findClosestVariant(rules);
+    const isBuiltIn = closest.changes.length === 0 && rules.module === undefined;
+    const name = isBuiltIn ? closest.name : `${variant.name}+prevote`;
+    return { branch: switchVariant(branch, { ...variant, name, rules }, "allButPreVote") };
+  },
+} satisfies Record<
+  string,
+  (branch: Branch, argument: string) => Pick<Position, "branch" | "outcome">
+>;
+
+/** These limits keep a link from occupying the browser for long. */
+const [maxMoves, maxNewSteps] = [200, 2 * maxRunSteps];
+
+/** Makes a move. Throws `UsageError`, with a reason for the reader, if it is not possible. */
+export function makeMove(previous: Position, move: Move): Position {
+  const { branch } = previous;
+  if (move.after > branch.steps.length) throw new UsageError(`There is no step ${move.after}.`);
+  if (previous.moves.length >= maxMoves || move.after - branch.shared > maxNewSteps)
+    throw new UsageError(`A branch has at most ${maxMoves} moves and ${maxNewSteps} new steps.`);
+  const result = moves[move.kind](cutBranch(branch, move.after), move.argument);
+  return { ...result, moves: [...previous.moves, move], previous };
+}
+
+/** A later check may replace a page, so a link names the trace to which its moves belong. */
+const identifyTrace = ({ trace }: Branch): string => (trace.steps.at(-1) ?? trace.initial).hash;
+
+/** Encodes a position for a URL, as in "5f1c09a2b7e4_14.timeout.2_20.run.7". */
+export const formatLink = ({ branch, moves: made }: Position): string =>
+  [
+    identifyTrace(branch),
+    ...made.map(({ after, kind, argument }) => `${after}.${kind}.${argument}`),
+  ].join("_");
+
+/** Makes the moves of a link. Throws `UsageError` if it is malformed, or belongs to another trace. */
+export function followLink(start: Position, link: string): Position {
+  const [trace, ...texts] = link.split("_");
+  if (trace !== identifyTrace(start.branch)) throw new UsageError("It belongs to another trace.");
+  return texts.reduce((position, text, i) => {
+    const [, after, kind = "", argument = ""] = /^(\d+)\.([a-z]+)\.(.*)$/.exec(text) ?? [];
+    if (!Object.hasOwn(moves, kind)) throw new UsageError(`Its move ${i + 1} is malformed.`);
+    return makeMove(position, { after: Number(after), kind: kind as Move["kind"], argument });
+  }, start);
+}

@@ -1,0 +1,87 @@
+/** The page of a trace, which shows a branch instead once the reader has made a move. */
+
+import { attempt } from "es-toolkit";
+import { useMemo, useState } from "preact/hooks";
+
+import { ExecutionViewer } from "../../../traces/render/html/execution-viewer.tsx";
+import {
+  buildPageHeaderData,
+  type ExecutionPageData,
+} from "../../../traces/render/html/page-data.ts";
+import { Prose, formatStepUrlHash } from "../../../traces/render/html/page-helpers.tsx";
+import { openBranch } from "./branch.ts";
+import { Controls, describeFailure } from "./controls.tsx";
+import { loadPageModule, type EmbeddedModule } from "./modules.ts";
+import { followLink, formatLink, type Position } from "./moves.ts";
+import { presentBranch } from "./record.ts";
+
+interface ViewerProps {
+  readonly data: Extract<ExecutionPageData, { kind: "trace" }>;
+  readonly module: EmbeddedModule | undefined;
+}
+
+/** The moves are in the URL's query, so that the page's links to its steps keep them. */
+const linkParameter = "what-if";
+
+function openPosition({ data: { trace }, module }: ViewerProps): Position {
+  loadPageModule(trace, module);
+  const start = { branch: openBranch(trace), moves: [] };
+  const link = new URLSearchParams(location.search).get(linkParameter);
+  try {
+    return link === null ? start : followLink(start, link);
+  } catch (error) {
+    return { ...start, outcome: `The link's branch is not shown. ${describeFailure(error)}` };
+  }
+}
+
+export function WhatIfViewer(props: ViewerProps) {
+  const { data } = props;
+  const [[error, opened]] = useState(() => attempt(() => openPosition(props)));
+  const [position, setPosition] = useState(opened);
+  const shown = useMemo(
+    () => (position?.previous ? present(position, data) : { data }),
+    [position],
+  );
+
+  function show(next: Position, stepCount: number): void {
+    const url = new URL(formatStepUrlHash(Math.max(0, stepCount - 1)), location.href);
+    if (next.moves.length > 0) url.searchParams.set(linkParameter, formatLink(next));
+    else url.searchParams.delete(linkParameter);
+    history.replaceState(null, "", url);
+    setPosition(next);
+    dispatchEvent(new Event("hashchange"));
+  }
+
+  const renderTools = (selected: number, rowEnd: number) => (
+    <section class="what-if" aria-label="What if">
+      {position === null ? (
+        <p>
+          <b>What if? </b>
+          <Prose text={`This trace cannot branch. ${describeFailure(error)}`} />
+        </p>
+      ) : (
+        <Controls {...{ position, selected, rowEnd, show }} />
+      )}
+    </section>
+  );
+  return <ExecutionViewer {...shown} renderTools={renderTools} />;
+}
+
+function present({ branch }: Position, original: ViewerProps["data"]) {
+  const { trace, timeline, violations } = presentBranch(branch);
+  const data = {
+    ...original,
+    trace,
+    options: { ...original.options, jsonPath: "what-if.trace.json" },
+  };
+  const variants = branch.stages.map(({ setup }) => setup.variant.name).join(", then ");
+  const paragraphs = violations.map(
+    ({ claim, reason }) => `Step ${(claim.step ?? -1) + 1} violates ${claim.property}: ${reason}.`,
+  );
+  if (violations.length === 0)
+    paragraphs.push(
+      "No step of this one execution violates a built-in safety invariant. Nothing else is checked.",
+    );
+  const title = `What if: ${variants}, in a branch after step ${branch.shared}`;
+  return { data, timeline, header: { ...buildPageHeaderData(data), title, paragraphs } };
+}
