@@ -11,6 +11,7 @@ import { escapeInvisibleCharacters } from "../../../traces/render/html/page-data
 import { Prose, useKeyboardShortcuts } from "../../../traces/render/html/page-helpers.tsx";
 import { nameMessage } from "../../../traces/render/narration.ts";
 import { UsageError } from "../../usage-error.ts";
+import { hasUserModule } from "../../variants/mutants.ts";
 import { cutBranch, getTip, type Branch } from "./branch.ts";
 import { listNextSteps, makeMove, type Move, type Position } from "./moves.ts";
 import { saveBranch } from "./record.ts";
@@ -96,7 +97,7 @@ export function Controls({ position, selected, rowEnd, show }: ControlsProps) {
         <button onClick={() => void copyLink()}>Copy link</button>
         <button
           aria-disabled={position.branch.stages.length > 1}
-          onClick={() => void download(position.branch).catch(fail)}
+          onClick={() => void download(position.branch).then(say, fail)}
         >
           Save
         </button>
@@ -242,8 +243,11 @@ function Messages({ branch, actions, move }: MovesProps) {
   );
 }
 
-async function download(branch: Branch): Promise<void> {
+/** Saves a branch as a file, and says how to replay it. */
+async function download(branch: Branch): Promise<string> {
   const blob = new Blob([JSON.stringify(await saveBranch(branch))], { type: "application/json" });
   const link = { href: URL.createObjectURL(blob), download: "what-if.trace.json" };
   Object.assign(document.createElement("a"), link).click();
+  const option = hasUserModule(branch.trace.rules) ? " --variant FILE" : "";
+  return `To verify it: quorate replay ${link.download}${option}`;
 }

@@ -57,7 +57,8 @@ export function presentBranch(branch: Branch) {
     text: `All members now run ${variant.name}`,
     hasLeases: variant.rules.checkQuorum,
   }));
-  const markers = [{ step: shared, text: "The branch begins" }, ...switches];
+  const start = { step: shared, text: "The branch begins" };
+  const markers = switches[0]?.step === shared ? switches : [start, ...switches];
   const timeline: ExecutionTimeline = { ...buildTraceTimeline(trace), markers };
   return { trace, timeline, violations };
 }

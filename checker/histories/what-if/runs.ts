@@ -39,7 +39,7 @@ interface Scheduler {
 type TimedStep = ClusterStepWithOutputs & { readonly edgeLabels: number; readonly time: number };
 
 const isImmediate = ({ kind }: ClusterAction): boolean =>
-  ["deliver", "peersConnect", "advance", "resume", "resumeApply"].includes(kind);
+  ["peersConnect", "advance", "resume", "resumeApply"].includes(kind);
 
 const isSnapshotSuccess = (action: ClusterAction): boolean =>
   action.kind === "reportSnapshot" && !action.hasFailed;
@@ -76,10 +76,30 @@ function* takeSteps(branch: Branch, { phases, fires, dice }: Scheduler): Generat
     return applyTransition(cluster, state, member.node.id - 1, chosen, [])[0];
   }
 
+  // No time passes, but messages arrive in the order that the latencies of `RecoveryTime` give them.
+  let hops = 0;
+  const drawArrival = memoizeByObject<object, number>(() => hops + 0.5 + dice.drawFraction());
+  function deliverNext() {
+    const inFlight = state.localStates.flatMap((member) =>
+      member.inbox.map((queued) => ({ ...queued, member, arrival: drawArrival(queued) })),
+    );
+    for (const { member, message, arrival } of sortBy(inFlight, ["arrival"])) {
+      const step = tryAction(
+        member,
+        (action) => action.kind === "deliver" && action.message === message,
+      );
+      if (step === undefined) continue;
+      hops = Math.max(hops, arrival);
+      return step;
+    }
+    return undefined;
+  }
+
   let hasReported = false;
   for (let count = 0; count < maxRunSteps; count += 1) {
     let next: ReturnType<typeof tryAction>;
-    for (const member of dice.shuffle(state.localStates)) next ??= tryAction(member, isImmediate);
+    for (const member of state.localStates) next ??= tryAction(member, isImmediate);
+    next ??= deliverNext();
     for (const member of sortBy(state.localStates, [({ node }) => dueAt[node.id - 1]])) {
       // A module may ignore a report, which must not keep it from ticking.
       const order = hasReported ? [isTick, isSnapshotSuccess] : [isSnapshotSuccess, isTick];

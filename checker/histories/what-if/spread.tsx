@@ -56,11 +56,12 @@ export function Spread({ branch, onPick, onError }: SpreadProps) {
   const quantiles = Object.entries(ranks)
     .filter(([, rank]) => rank <= times.length)
     .map(([name, rank]) => `${name} ${formatTime(times[rank - 1]!)}`);
+  const spread = times[runCount - 1] === 0 ? "0 s in every run" : quantiles.join(", ");
   const unsafe = runs.filter(({ violated }) => violated !== undefined);
   const example = unsafe[0] ?? runs.at(-1)!;
   return (
     <div class="spread">
-      {times.length > 0 && `Time to a stable leader: ${quantiles.join(", ")}. `}
+      {times.length > 0 && `Time to a stable leader: ${spread}. `}
       {times.length < runCount &&
         `${runCount - times.length} of ${runCount} runs end without a stable leader. `}
       {unsafe.length > 0 && `An invariant is violated in ${unsafe.length} of ${runCount} runs. `}

@@ -38,8 +38,8 @@ export function WhatIfViewer(props: ViewerProps) {
   const { data } = props;
   const [[error, opened]] = useState(() => attempt(() => openPosition(props)));
   const [position, setPosition] = useState(opened);
-  const shown = useMemo(
-    () => (position?.previous ? present(position, data) : { data }),
+  const { violated, ...shown } = useMemo(
+    () => (position?.previous ? present(position, data) : { data, violated: "" }),
     [position],
   );
 
@@ -62,6 +62,7 @@ export function WhatIfViewer(props: ViewerProps) {
       ) : (
         <Controls {...{ position, selected, rowEnd, show }} />
       )}
+      <div role="alert">{violated && `This branch violates ${violated}.`}</div>
     </section>
   );
   return <ExecutionViewer {...shown} renderTools={renderTools} />;
@@ -69,19 +70,16 @@ export function WhatIfViewer(props: ViewerProps) {
 
 function present({ branch }: Position, original: ViewerProps["data"]) {
   const { trace, timeline, violations } = presentBranch(branch);
-  const data = {
-    ...original,
-    trace,
-    options: { ...original.options, jsonPath: "what-if.trace.json" },
-  };
+  const data = { ...original, trace };
   const variants = branch.stages.map(({ setup }) => setup.variant.name).join(", then ");
   const paragraphs = violations.map(
     ({ claim, reason }) => `Step ${(claim.step ?? -1) + 1} violates ${claim.property}: ${reason}.`,
   );
   if (violations.length === 0)
     paragraphs.push(
-      "No step of this one execution violates a built-in safety invariant. Nothing else is checked.",
+      "No step violates a built-in safety invariant. A branch checks no other property.",
     );
   const title = `What if: ${variants}, in a branch after step ${branch.shared}`;
-  return { data, timeline, header: { ...buildPageHeaderData(data), title, paragraphs } };
+  const violated = violations.map(({ claim }) => claim.property).join(", ");
+  return { data, timeline, violated, header: { ...buildPageHeaderData(data), title, paragraphs } };
 }

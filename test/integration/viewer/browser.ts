@@ -81,3 +81,15 @@ export async function readSelectedStep(page: Page): Promise<number> {
 /** Waits until an element contains the text, because the page renders asynchronously. */
 export const waitForText = (page: Page, selector: string, text: RegExp): Promise<void> =>
   page.locator(selector).filter({ hasText: text }).first().waitFor();
+
+/** Chooses the step after which "What if" goes on, by keyboard. */
+export async function branchAfter(page: Page, step: number): Promise<void> {
+  for (const key of ["w", "ControlOrMeta+a", ...String(step), "Enter"])
+    await page.keyboard.press(key);
+}
+
+/** Presses a button by keyboard. `group` names the member or message to which it belongs. */
+export function pressButton(page: Page, name: string, group?: string): Promise<void> {
+  const scope = group === undefined ? page : page.getByRole("group", { name: group, exact: true });
+  return scope.getByRole("button", { name, exact: true }).press("Enter");
+}

@@ -1,8 +1,9 @@
 /** Tests the navigation, security and accessibility of HTML reports in Chromium. */
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { join } from "node:path";
 
 import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
@@ -10,7 +11,9 @@ import { afterAll, describe, test } from "vitest";
 
 import { renderTracePage } from "../../../traces/render/html/page.tsx";
 import {
+  branchAfter,
   closeBrowser,
+  pressButton,
   openHtmlInBrowser,
   waitForText,
   readSelectedStep,
@@ -23,6 +26,9 @@ import {
 } from "../../traces/render/inject-markup.ts";
 import { renderIncidentLogPage } from "../../traces/render/incident.ts";
 import { findCounterexample, repeatTraceSteps } from "../../traces/render/traces.ts";
+import { runQuorate } from "../../checker/cli/in-process.ts";
+import { figure8Trace, incidentTrace } from "../../checker/histories/what-if/traces.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
 
 const stepDownTrace = findCounterexample("etcd-3.1.4", "StepDowns:1");
 const livelockTrace = findCounterexample("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
@@ -77,9 +83,9 @@ async function assertAccessible(page: Page, scheme: "light" | "dark" = "light"):
   );
 }
 
-describe("interactive HTML report", () => {
-  afterAll(closeBrowser);
+afterAll(closeBrowser);
 
+describe("interactive HTML report", () => {
   test("opens at the violation, and the keyboard navigates between events and steps", async () => {
     await withPage(await tracePage, {}, async ({ page }) => {
       await waitForText(page, ".row > a[aria-current]", /violates StepDowns:1/);
@@ -206,5 +212,129 @@ describe("interactive HTML report", () => {
       });
     }
     await withPage(await historyPage(), { width: 900 }, async ({ page }) => assertAccessible(page));
+  });
+});
+
+describe("What if", () => {
+  async function saveAndReplay(page: Page, ...options: string[]): Promise<string> {
+    const [download] = await Promise.all([
+      page.waitForEvent("download"),
+      pressButton(page, "Save"),
+    ]);
+    const { code, out } = await runQuorate("replay", await download.path(), ...options);
+    assert.equal(code, 0, out);
+    return out;
+  }
+
+  test("the guide's lesson on Figure 8 has its three endings", async () => {
+    await withPage(await renderTracePage(figure8Trace), {}, async ({ page }) => {
+      async function crashAndElect(fate: "Lose" | "Deliver"): Promise<void> {
+        await pressButton(page, "crashes", "mn-0");
+        await pressButton(page, fate, "mn-0 → mn-1: entry 3");
+        await pressButton(page, "times out next", "sn-2");
+        await pressButton(page, "Deliver everything");
+      }
+      await page.press(".what-if summary", "Enter");
+      await branchAfter(page, 6);
+      await crashAndElect("Lose");
+      await waitForText(page, "[role=alert]", /LeaderCompleteness, StateMachineSafety/);
+      assert.match(await saveAndReplay(page), /LeaderCompleteness is violated/);
+
+      await branchAfter(page, 6);
+      await crashAndElect("Deliver");
+      await waitForText(page, ".row", /sn-2 campaigns.*mn-1 rejects/);
+      assert.equal(await page.textContent("[role=alert]"), "");
+
+      await branchAfter(page, 5);
+      await page.selectOption(".what-if select", "raft-basic");
+      await pressButton(page, "Switch to");
+      await pressButton(page, "Deliver", "mn-1 → mn-0: ack of 2");
+      await crashAndElect("Lose");
+      await waitForText(page, ".row", /overwrites its entry 2/);
+      assert.equal(await page.textContent("[role=alert]"), "");
+    });
+  });
+
+  test("a move keeps the focus, a link restores it, and undo returns to the trace", async () => {
+    await withPage(await renderTracePage(incidentTrace), {}, async ({ page }) => {
+      const readRows = () => page.locator(".rows li").allTextContents();
+      const original = await readRows();
+      await branchAfter(page, 14);
+      for (const key of ["Tab", "Tab", "Tab", "Tab", "Tab", "Enter"])
+        await page.keyboard.press(key);
+      await waitForText(page, ":focus", /restarts/);
+      await page.keyboard.press("Enter");
+      await pressButton(page, "Turn PreVote on");
+      await waitForText(page, ".marker", /etcd-3.1.4\+prevote/);
+      await pressButton(page, "Run 100 times");
+      await pressButton(page, "Show the longest");
+      await pressButton(page, "Save");
+      await waitForText(page, "[role=status]", /only be shared as a link/);
+      await page.locator(".row > a").first().click();
+      const branched = await readRows();
+      await page.reload();
+      await page.waitForSelector("html[data-ready]");
+      assert.deepEqual(await readRows(), branched);
+      for (let i = 0; i < 4; i += 1) await page.keyboard.press("u");
+      assert.deepEqual(await readRows(), original);
+      assert.doesNotMatch(page.url(), /what-if/);
+    });
+  });
+
+  test.for([
+    [1366, "dark"],
+    [390, "light"],
+  ] as const)("the controls are accessible, and fit in %i px", async ([width, scheme]) => {
+    await withPage(
+      await renderTracePage(figure8Trace),
+      { width, height: 768, scheme },
+      async ({ page }) => {
+        await page.press(".what-if summary", "Enter");
+        await pressButton(page, "crashes", "sn-2");
+        await pressButton(page, "Run 100 times");
+        await page.waitForSelector(".histogram");
+        await assertAccessible(page, scheme);
+        for (const selector of ["html", ".panel"])
+          assert.ok(await page.$eval(selector, (box) => box.scrollWidth <= box.clientWidth));
+      },
+    );
+  });
+
+  test("a page holds a module's code only after an export that names it", async (context) => {
+    const directory = createTempDirectory(context);
+    const [file, json, out] = [
+      join(directory, "own.mjs"),
+      join(directory, "a.json"),
+      join(directory, "a.html"),
+    ];
+    writeFileSync(
+      file,
+      `import { ignore, isMessage } from "quorate";
+      export const variant = {
+        // A private comment.
+        extends: "etcd-3.4",
+        description: "own code <!--<script></script>",
+        step: (node, input, rules, base) =>
+          isMessage(input, "MsgProp") ? ignore(node) : base(node, input, rules),
+      };`,
+    );
+    const trace = await findCounterexample(file, "StepDowns:0");
+    writeFileSync(json, JSON.stringify(trace));
+    const plain = await renderTracePage(trace);
+    assert.ok(!plain.includes("own code"));
+    await withPage(plain, {}, ({ page }) =>
+      waitForText(page, ".what-if", /cannot branch.*--variant FILE/),
+    );
+
+    await runQuorate("export", json, "--to", "html", "--variant", file, "--out", out);
+    const html = readFileSync(out, "utf8");
+    for (const secret of ["private comment", "sourceMappingURL", directory])
+      assert.ok(!html.includes(secret), secret);
+    await withPage(html, {}, async ({ page }) => {
+      await waitForText(page, ".subtitle", /contains the module’s code/);
+      await pressButton(page, "Run 100 times");
+      await pressButton(page, "Show the longest");
+      await saveAndReplay(page, "--variant", file);
+    });
   });
 });
