@@ -65,7 +65,7 @@ export function Controls({ position, selected, rowEnd, show }: ControlsProps) {
     );
   }
   const stepInput = useRef<HTMLInputElement>(null);
-  useKeyboardShortcuts({ u: undo, w: () => stepInput.current!.focus() });
+  useKeyboardShortcuts({ u: undo });
 
   let status = position.outcome ?? "";
   if (wanted > after)
@@ -77,7 +77,7 @@ export function Controls({ position, selected, rowEnd, show }: ControlsProps) {
     <>
       <div class="moves">
         <h2>
-          <label title="Shortcut: w">
+          <label>
             {"What if, after step "}
             <input
               ref={stepInput}

@@ -1,14 +1,18 @@
 /** The page of a trace, which shows a branch instead once the reader has made a move. */
 
 import { attempt } from "es-toolkit";
-import { useMemo, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import { ExecutionViewer } from "../../../traces/render/html/execution-viewer.tsx";
 import {
   buildPageHeaderData,
   type ExecutionPageData,
 } from "../../../traces/render/html/page-data.ts";
-import { Prose, formatStepUrlHash } from "../../../traces/render/html/page-helpers.tsx";
+import {
+  Prose,
+  formatStepUrlHash,
+  useKeyboardShortcuts,
+} from "../../../traces/render/html/page-helpers.tsx";
 import { openBranch } from "./branch.ts";
 import { Controls, describeFailure } from "./controls.tsx";
 import { loadPageModule, type EmbeddedModule } from "./modules.ts";
@@ -22,11 +26,12 @@ interface ViewerProps {
 
 /** The moves are in the URL's query, so that the page's links to its steps keep them. */
 const linkParameter = "what-if";
+const readLink = () => new URLSearchParams(location.search).get(linkParameter);
 
 function openPosition({ data: { trace }, module }: ViewerProps): Position {
   loadPageModule(trace, module);
   const start = { branch: openBranch(trace), moves: [] };
-  const link = new URLSearchParams(location.search).get(linkParameter);
+  const link = readLink();
   try {
     return link === null ? start : followLink(start, link);
   } catch (error) {
@@ -43,6 +48,27 @@ export function WhatIfViewer(props: ViewerProps) {
     [position],
   );
 
+  // On a phone, or with many members, the controls would push the state off the first screen.
+  const hasRoom = innerWidth > 1000 && data.trace.members.length <= 3;
+  const [panel, setPanel] = useState({ isOpen: hasRoom || readLink() !== null, takesFocus: false });
+  const section = useRef<HTMLElement>(null);
+  useLayoutEffect(() => {
+    if (!panel.takesFocus) return;
+    section.current!.scrollIntoView({ block: "nearest" });
+    section.current!.querySelector("input")?.focus();
+  }, [panel]);
+  const setOpen = (isOpen: boolean): void => setPanel({ isOpen, takesFocus: isOpen });
+  useKeyboardShortcuts({ w: () => setOpen(true) });
+  const toolsButton = (
+    <button
+      title="Go on differently (w)"
+      aria-pressed={panel.isOpen}
+      onClick={() => setOpen(!panel.isOpen)}
+    >
+      What if?
+    </button>
+  );
+
   function show(next: Position, stepCount: number): void {
     const url = new URL(formatStepUrlHash(Math.max(0, stepCount - 1)), location.href);
     if (next.moves.length > 0) url.searchParams.set(linkParameter, formatLink(next));
@@ -53,7 +79,7 @@ export function WhatIfViewer(props: ViewerProps) {
   }
 
   const renderTools = (selected: number, rowEnd: number) => (
-    <section class="what-if" aria-label="What if">
+    <section ref={section} hidden={!panel.isOpen} class="what-if" aria-label="What if">
       {position === null ? (
         <p>
           <b>What if? </b>
@@ -65,7 +91,7 @@ export function WhatIfViewer(props: ViewerProps) {
       <div role="alert">{violated && `This branch violates ${violated}.`}</div>
     </section>
   );
-  return <ExecutionViewer {...shown} renderTools={renderTools} />;
+  return <ExecutionViewer {...shown} {...{ renderTools, toolsButton }} />;
 }
 
 function present({ branch }: Position, original: ViewerProps["data"]) {

@@ -289,6 +289,7 @@ describe("What if", () => {
       await renderTracePage(figure8Trace),
       { width, height: 768, scheme },
       async ({ page }) => {
+        await page.keyboard.press("w");
         await page.press(".what-if summary", "Enter");
         await pressButton(page, "crashes", "sn-2");
         await pressButton(page, "Run 100 times");
