@@ -6,6 +6,7 @@ import {
 } from "../../../model/cluster/variant-modules.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
+import { toPlainLine } from "../../../traces/util/format.ts";
 import { UsageError } from "../../usage-error.ts";
 import { listStepCalls, markDifferences } from "../../variants/differences.ts";
 import * as helpers from "../../variants/helpers.ts";
@@ -79,9 +80,9 @@ function createStep(variant: VariantModule<unknown>): ConcreteTimeoutStepFunctio
     const { events, error = null, panic = null } = result;
     const effect =
       panic === null
-        ? { ...result, node: canonicalize(result.node) }
-        : { node: before, sent: [], events };
-    return reconcileEvents(before, input, { ...effect, drawn: countDrawn(), error, panic });
+        ? { ...result, node: canonicalize(result.node), panic }
+        : { node: before, sent: [], events, panic: toPlainLine(panic) };
+    return reconcileEvents(before, input, { ...effect, drawn: countDrawn(), error });
   };
 }
 
