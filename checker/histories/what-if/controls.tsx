@@ -235,7 +235,7 @@ function Messages({ branch, actions, move }: MovesProps) {
           <div key={key} class="moves" role="group" aria-label={text}>
             <button onClick={() => take("deliver")}>Deliver</button>
             <button onClick={() => take("lose")}>Lose</button>
-            {text}
+            {named.term ? `${text} (message term ${named.term})` : text}
           </div>
         );
       })}

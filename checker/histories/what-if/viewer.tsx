@@ -53,10 +53,13 @@ export function WhatIfViewer(props: ViewerProps) {
   const [panel, setPanel] = useState({ isOpen: hasRoom || readLink() !== null, takesFocus: false });
   const section = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
-    if (!panel.takesFocus) return;
-    section.current!.scrollIntoView({ block: "nearest" });
-    section.current!.querySelector("input")?.focus();
+    if (panel.takesFocus) section.current!.querySelector("input")?.focus();
   }, [panel]);
+  // A move can lengthen the heading, which would push the controls off a small screen.
+  useLayoutEffect(
+    () => void section.current!.scrollIntoView({ block: "nearest" }),
+    [panel, position],
+  );
   const setOpen = (isOpen: boolean): void => setPanel({ isOpen, takesFocus: isOpen });
   useKeyboardShortcuts({ w: () => setOpen(true) });
   const toolsButton = (
@@ -99,7 +102,8 @@ function present({ branch }: Position, original: ViewerProps["data"]) {
   const data = { ...original, trace };
   const variants = branch.stages.map(({ setup }) => setup.variant.name).join(", then ");
   const paragraphs = violations.map(
-    ({ claim, reason }) => `Step ${(claim.step ?? -1) + 1} violates ${claim.property}: ${reason}.`,
+    ({ claim, reason }) =>
+      `Step ${(claim.step ?? -1) + 1} violates ${claim.property}: ${reason.replace(/(?<![.?!])$/, ".")}`,
   );
   if (violations.length === 0)
     paragraphs.push(

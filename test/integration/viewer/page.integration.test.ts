@@ -92,6 +92,8 @@ describe("interactive HTML report", () => {
       await page.keyboard.press("Home");
       await waitForText(page, ".step-panel h2", /^Steps? 1\b/);
       await page.keyboard.press("j");
+      await waitForText(page, ".step-panel", /replies with its higher term/);
+      await page.keyboard.press("j");
       await waitForText(page, ".step-panel", /deposes sn-2/);
       const event = await readSelectedStep(page);
       await page.keyboard.press("e");
