@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 
-import { mapValues, snakeCase } from "es-toolkit";
+import { mapValues } from "es-toolkit";
 
 import type { CheckReport, Trace } from "../../../traces/format/documents.ts";
 import {
@@ -17,7 +17,7 @@ import { isModulePath } from "../../variants/compile.ts";
 import { findCheckoutDirectory, listModuleStatements } from "../../variants/load.ts";
 import { formatCommandHint } from "../../command-hint.ts";
 import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
-import { findGoTestObstacle } from "../../variants/etcd-library/go-test.ts";
+import { findGoTestObstacle, formatGoTestFileName } from "../../variants/etcd-library/go-test.ts";
 
 /** The arguments of `quorate check`, and the questions for each of its variants. */
 interface CheckArguments extends SearchLimitOptions {
@@ -88,7 +88,7 @@ export function formatExportCommand(
     );
     if (found === undefined) return [];
     const trace = join(report.traceDirectory!, found.trace!);
-    const file = join(directory, `quorate_${snakeCase(found.property)}_test.go`);
+    const file = join(directory, formatGoTestFileName(findTrace(found)!));
     const args = [trace, "--to", "go-test", "--variant", variant, "--out", file].map(quoteForShell);
     const purpose = 'To add a failing test to the checkout, for "go test -run Quorate":';
     return ["", purpose, `  ${formatCommandHint(`export ${args.join(" ")}`)}`];

@@ -29,6 +29,18 @@ const modulePath = "go.etcd.io/raft/v3";
 const releaseName = "raft@v3.7.0";
 const driverDirectory = fileURLToPath(new URL("driver", import.meta.url));
 
+/**
+ * With -trimpath, Go's build cache does not depend on a temporary directory. All commands need the
+ * same flags to share that cache. Fewer garbage collections speed up the compiler and the self-test.
+ */
+export const goEnvironment = {
+  GO111MODULE: "on",
+  GOWORK: "off",
+  GOFLAGS: "-trimpath",
+  CGO_ENABLED: "0",
+  GOGC: "800",
+};
+
 /** The texts of a Go module's files, by relative path. */
 type Sources = Readonly<Record<string, string>>;
 
@@ -181,8 +193,7 @@ function compile(name: string, library: Sources): string {
     for (const [path, text] of Object.entries(driver))
       write(path.replace("probe/", "raft/quorate_"), text);
     write("go.mod", `${driver["go.mod"]}\nreplace ${modulePath} => ./raft\n`);
-    // With -trimpath, Go's build cache does not depend on the temporary directory.
-    const build = ["go", "build", "-mod=mod", "-trimpath", "-buildvcs=false", "-ldflags=-s -w"];
+    const build = ["go", "build", "-mod=mod", "-buildvcs=false", "-ldflags=-s -w"];
     run(`${name}: the library does not compile with the driver for 3.7`, build, { cwd });
     run(`${name}: the driver cannot save this library's state`, [join(cwd, "driver"), "verify"]);
     renameSync(join(cwd, "driver"), binary);
@@ -198,11 +209,10 @@ function run(
   [program, ...args]: readonly string[],
   { cwd = driverDirectory, input = "" } = {},
 ): string {
-  const env = { ...process.env, GO111MODULE: "on", GOWORK: "off", GOFLAGS: "", CGO_ENABLED: "0" };
   const result = spawnSync(program!, args, {
     cwd,
     input,
-    env,
+    env: { ...process.env, ...goEnvironment },
     encoding: "utf8",
     maxBuffer: Infinity,
   });

@@ -17,6 +17,7 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 import { addCoverage } from "../coverage.ts";
 import type { StepFunctionCall } from "../step-call.ts";
 import type { BuiltDriver } from "./build.ts";
+import type { ForbiddenStateCause } from "./forbidden-state.ts";
 
 /** A quiet request gets no log lines. */
 export type EtcdDriverRequest = Omit<StepFunctionCall, "result"> & { readonly quiet: boolean };
@@ -24,6 +25,7 @@ export type EtcdDriverRequest = Omit<StepFunctionCall, "result"> & { readonly qu
 /** The result of a step, with the library's log lines. After a panic, `node` is meaningless. */
 export type EtcdDriverResult = Omit<RaftStepResult, "events"> & {
   readonly lines?: readonly string[];
+  readonly forbidden?: ForbiddenStateCause;
 };
 
 type EtcdDriverResponse = EtcdDriverResult | { readonly refused: string };

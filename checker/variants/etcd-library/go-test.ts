@@ -8,7 +8,7 @@
 
 import { readFileSync } from "node:fs";
 
-import { clamp, lowerFirst, upperFirst } from "es-toolkit";
+import { clamp, lowerFirst, snakeCase, upperFirst } from "es-toolkit";
 
 import { resolveSetupRules } from "../../../model/cluster/setup.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
@@ -18,27 +18,41 @@ import type { RaftRules } from "../../../model/raft/rules.ts";
 import type { EveryField } from "../../../model/raft/update.ts";
 import type { Trace, TraceStep } from "../../../traces/format/documents.ts";
 import { readScenario, type ModelClusterState } from "../../../traces/format/record.ts";
+import { hashForFileName } from "../../../traces/format/write.ts";
 import { findInvariant } from "../../properties/properties.ts";
 import { recoveryGoals } from "../../properties/recovery.ts";
 import { UsageError } from "../../usage-error.ts";
 import { findLibrary, loadVariantSteps } from "../load.ts";
 import { callStepForAllTimeouts } from "../timeouts.ts";
+import { decodeForbiddenState, type ForbiddenStateCause } from "./forbidden-state.ts";
 
-/** The driver reports a forbidden state as a panic. These helpers see it through the public API. */
-const forbiddenStateChecks = Object.entries({
-  checkDurability: /not on stable storage|MustSync/,
-  checkIndexes: /commit index is below|node\.commit|entries of a MsgApp/,
-  checkMembership: /the tracker disagrees/,
-});
+/** The helper that sees each kind of forbidden state through the public API, if one does. */
+const forbiddenStateChecks: Record<ForbiddenStateCause, string | null> = {
+  durability: "checkDurability",
+  indexes: "checkIndexes",
+  membership: "checkMembership",
+  handlers: null,
+  malformed: null,
+};
 
 const variantOf = ({ variant, rules }: Trace) => ({ name: variant, rules, description: "" });
 
 /** Names the helper that asserts the invariant of a trace, if there is one. */
-function findCheck({ claim, reason }: Trace): string | undefined {
+function findCheck({ claim, steps }: Trace): string | null {
   if (claim.kind === "trap") return "checkNoPanic";
-  if (!reason.includes("forbidden state: ")) return `check${claim.property}`;
-  return forbiddenStateChecks.find(([, pattern]) => pattern.test(reason))?.[0];
+  const last = steps.find(({ index }) => index === claim.step);
+  const panic = last?.changes.members[last.member]?.panic?.[1];
+  const cause = panic && decodeForbiddenState(panic);
+  return cause ? forbiddenStateChecks[cause] : `check${claim.property}`;
 }
+
+/** Tells the executions apart, so that several tests of one property fit into one package. */
+const hashExecution = ({ initial, steps }: Trace): string =>
+  hashForFileName([initial, ...steps].map(({ hash }) => hash)).slice(0, 6);
+
+/** Returns a name such as `quorate_election_safety_3fa9c1_test.go`. */
+export const formatGoTestFileName = (trace: Trace): string =>
+  `quorate_${snakeCase(trace.claim.property)}_${hashExecution(trace)}_test.go`;
 
 /** Says why a verified trace cannot become a Go test, or returns null if it can. */
 export function findGoTestObstacle(trace: Trace): string | null {
@@ -86,16 +100,17 @@ export function formatTraceAsGoTest(trace: Trace, states: readonly ModelClusterS
     ...formatSteps({ ...trace, steps }, nodes, rules),
     formatComment(`With the bug, ${trace.reason}.`),
   ];
-  const test = `// TestQuorate${property} repeats an execution that quorate found.
+  const name = `${property}${hashExecution(trace).toUpperCase()}`;
+  const test = `// TestQuorate${name} repeats an execution that quorate found.
 // A message that no step receives is lost. A step whose message was not sent is skipped.
-func TestQuorate${property}(t *testing.T) {
+func TestQuorate${name}(t *testing.T) {
 ${body.map((line) => line && `\t${line}`).join("\n")}
 }`;
   const callbacks = nodes[0]![0]!.applied === undefined ? ["Read"] : ["Read", "Snapshot"];
-  // With types of their own, the tests of several properties fit into one package.
+  // With types of their own, several tests fit into one package.
   return addHelpers(test, callbacks, appliesLate).replaceAll(
     /\btest(?=Cluster|Member)/g,
-    lowerFirst(property),
+    lowerFirst(name),
   );
 }
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 
-import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
+import { downloadEtcdRaft, goEnvironment } from "../../../checker/variants/etcd-library/build.ts";
 import { findCheckoutDirectory } from "../../../checker/variants/load.ts";
 
 const runs = 10;
@@ -12,6 +12,7 @@ const failureMessages: Readonly<Record<string, RegExp>> = {
   ElectionSafety: /is leader, and so is member|is not a voter in its own view/,
   LeaderCompleteness: /leads without a committed entry/,
   VoteOncePerTerm: /has changed or lost its vote/,
+  NoPanic: /has not stored its vote/,
   LinearizableReads: /serves a read at index/,
   EventuallyRecovers: /the cluster does not (?!settle)/,
 };
@@ -21,8 +22,9 @@ export function runGoTestBothWays(file: string, library: string): string {
   assert.equal(spawnSync("gofmt", ["-d", file], { encoding: "utf8" }).stdout, "");
   // The file is compiled alone, so it cannot use what the library exports only to its own tests.
   const run = (cwd: string, vet: string) =>
-    spawnSync("go", ["test", "-trimpath", `-vet=${vet}`, `-count=${runs}`, file], {
+    spawnSync("go", ["test", `-vet=${vet}`, `-count=${runs}`, file], {
       cwd,
+      env: { ...process.env, ...goEnvironment },
       encoding: "utf8",
     });
   const released = run(downloadEtcdRaft(), "all");

@@ -4,7 +4,7 @@
  */
 
 import assert from "node:assert/strict";
-import { execSync } from "node:child_process";
+import { execFileSync, execSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
@@ -23,7 +23,8 @@ import { ScheduleRunner, type ScheduleAction } from "../../../checker/methods/sa
 import { recordCounterexamples } from "../../../checker/methods/sampling/trace.ts";
 import { noPanicInvariant } from "../../../checker/properties/invariants.ts";
 import type { Property } from "../../../checker/properties/properties.ts";
-import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
+import { downloadEtcdRaft, goEnvironment } from "../../../checker/variants/etcd-library/build.ts";
+import { formatGoTestFileName } from "../../../checker/variants/etcd-library/go-test.ts";
 import { loadStepFunction, loadVariantSteps } from "../../../checker/variants/load.ts";
 import { listUnappliedConfChanges } from "../../../model/raft/membership.ts";
 import { stepNode } from "../../../model/raft/step.ts";
@@ -162,6 +163,7 @@ const bugs: readonly (readonly [name: string, property: string, edit: Edit, opti
     "VoteOncePerTerm",
     [/r\.abortLeaderTransfer\(\)\s+r\.trk\.ResetVotes\(\)/, "$&; r.Vote = None"],
   ],
+  ["the hard state lacks the vote", "NoPanic", [/Vote: +new\(r\.Vote\),/, ""]],
   [
     "a vote goes to a longer log, whatever its last term",
     "LeaderCompleteness",
@@ -294,13 +296,13 @@ test("a state that Raft forbids is a panic, and a former leader keeps its progre
       buildRules(variant.rules),
     );
   assert.equal(campaign(10).panic, null);
-  assert.match(campaign(11).panic!, /the vote is not on stable storage/);
-  assert.match(campaign(12).panic!, /member 2 is a voter/);
+  assert.match(campaign(11).panic!, /\[durability\]: the vote is not on stable storage/);
+  assert.match(campaign(12).panic!, /\[membership\]: .*member 2 is a voter/);
   assert.match(campaign(13).panic!, /the handler of another role/);
   assert.match(campaign(14).panic!, /the step does not end/);
-  assert.match(campaign(15).panic!, /node\.electionElapsed/);
-  assert.match(campaign(17).panic!, /ticks go to the handler of another role/);
-  assert.match(campaign(18).panic!, /the commit index is below an applied entry/);
+  assert.match(campaign(15).panic!, /\[malformed\]: node\.electionElapsed/);
+  assert.match(campaign(17).panic!, /\[handlers\]: ticks go to the handler of another role/);
+  assert.match(campaign(18).panic!, /\[indexes\]: the commit index is below an applied entry/);
   assert.equal(campaign(16).node.progress[1]!.match, 1);
 });
 
@@ -367,6 +369,19 @@ test("a patch is unknown if code did not run, or touches what the driver does no
   assert.match(reason!, /rawnode\.go:\d+ never ran/);
 });
 
+test("a change is judged by its own statements, not by a condition around it", async (context) => {
+  // After etcd-io/raft#453. The enclosing condition names an option that the driver never sets.
+  const library = patchLibrary(
+    context,
+    [/func stepLeader\(.*/, "$&\nvar refusal error"],
+    [/if failedCheck != "" && !r\.disableConfChangeValidation \{/, "$&\nrefusal = errRefused"],
+    [/(return ErrProposalDropped\s+\}\s+r\.bcastAppend\(\)\s+return) nil/, "$1 refusal"],
+    [/type raft struct/, 'var errRefused = errors.New("refused")\n$&'],
+  );
+  const { optional, reason } = await searchSample(library);
+  assert.equal(optional, true, reason);
+});
+
 test("a field that a patch adds to the raft struct is kept between steps", async (context) => {
   const library = patchLibrary(
     context,
@@ -418,8 +433,9 @@ test("a Go test repeats random executions with every kind of step", async (conte
   const missing = new Set(
     "restart compact MsgSnap reportSnapshot MsgTimeoutNow change resumeApply".split(" "),
   );
-  const file = join(createDirectory(context), "random_test.go");
-  while (missing.size > 0) {
+  const directory = createDirectory(context);
+  const files: string[] = [];
+  while (missing.size > 0 || files.length < 2) {
     const { runner: source, states } = executions.next().value;
     const { schedule, nodes } = states.findLast(({ length }) => length < 150)!;
     const kinds = new Set(schedule.map(kindOf).filter((kind) => missing.has(kind)));
@@ -433,9 +449,14 @@ test("a Go test repeats random executions with every kind of step", async (conte
       runner.properties,
       steps,
     ).values();
-    writeFileSync(file, await exportTrace(trace!, "go-test"));
+    const file = join(directory, formatGoTestFileName(trace!));
+    files.push(file);
+    writeFileSync(file, await exportTrace(trace!, "go-test"), { flag: "wx" });
     assert.match(runGoTestBothWays(file, library), /^panic: the last step/m);
   }
+  // The tests are of one property, and must fit into one package.
+  const env = { ...process.env, ...goEnvironment };
+  execFileSync("go", ["test", "-vet=off", ...files], { cwd: downloadEtcdRaft(), env });
 });
 
 const smallCheck = `--scenario rejoin --election-tick 3 --property NoPanic ${noTimeLimit}`;

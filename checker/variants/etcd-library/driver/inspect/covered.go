@@ -118,10 +118,15 @@ func findObjectFootprint(object types.Object) footprint {
 	return footprints[object]
 }
 
-// findUncovered names something that the driver does not cover, in a changed site, its conditions or
-// its function. kept is the changed code of the other library.
+// findUncovered names something that the driver does not cover, in a changed site, or in the loops,
+// cases and function that it serves. kept is the changed code of the other library.
 func findUncovered(s site, kept string) (name string) {
 	for _, root := range append([]ast.Node{s.node}, s.outer...) {
+		// An enclosing if only decides whether the site runs, which its probe shows. If the patch changes
+		// the condition, that is a site of its own.
+		if _, isIf := root.(*ast.IfStmt); isIf && root != s.node {
+			continue
+		}
 		name = cmp.Or(name, findFootprint(root, func(node ast.Node) bool {
 			// A struct literal sets the fields of every feature, so only those count that differ.
 			if _, isField := node.(*ast.KeyValueExpr); isField {

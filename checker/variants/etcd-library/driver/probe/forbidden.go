@@ -14,24 +14,28 @@ import (
 // probeHandlers is indexed by StateType.
 var probeHandlers = []stepFunc{stepFollower, stepCandidate, stepLeader, stepCandidate}
 
-func probeForbid(isForbidden bool, problem string) {
+// A probeCause is a ForbiddenStateCause of ../../forbidden-state.ts.
+type probeCause string
+
+func probeForbid(cause probeCause, isForbidden bool, problem string) {
 	if isForbidden {
-		panic("forbidden state: " + problem)
+		probeCurrent.result.Forbidden = cause
+		panic(problem)
 	}
 }
 
 // checkDurability tests that Ready has asked to store what Raft needs on stable storage (Figure 2).
 func (s *probeServer) checkDurability() {
 	r := s.raw.raft
-	probeForbid(r.Term > s.hardState.GetTerm(), "the term is not on stable storage")
-	probeForbid(r.Vote != None && r.Vote != s.hardState.GetVote(), "the vote is not on stable storage")
-	probeForbid(len(r.raftLog.unstable.entries) > 0, "entries are not on stable storage")
-	probeForbid(r.raftLog.committed < s.applied, "the commit index is below an applied entry")
+	probeForbid("durability", r.Term > s.hardState.GetTerm(), "the term is not on stable storage")
+	probeForbid("durability", r.Vote != None && r.Vote != s.hardState.GetVote(), "the vote is not on stable storage")
+	probeForbid("durability", len(r.raftLog.unstable.entries) > 0, "entries are not on stable storage")
+	probeForbid("indexes", r.raftLog.committed < s.applied, "the commit index is below an applied entry")
 }
 
 func (s *probeServer) checkSync(ready Ready) {
 	isChanged := ready.HardState != nil && (ready.GetTerm() > s.hardState.GetTerm() || ready.GetVote() != None && ready.GetVote() != s.hardState.GetVote())
-	probeForbid(!ready.MustSync && (isChanged || len(ready.Entries) > 0), "a term, a vote or an entry is written without MustSync")
+	probeForbid("durability", !ready.MustSync && (isChanged || len(ready.Entries) > 0), "a term, a vote or an entry is written without MustSync")
 }
 
 // checkHandlers tests that ticks and messages do not go to the handlers of another role.
@@ -39,13 +43,13 @@ func (s *probeServer) checkHandlers() {
 	r := s.raw.raft
 	address := func(handler any) uintptr { return reflect.ValueOf(handler).Pointer() }
 	for _, handler := range probeHandlers {
-		probeForbid(address(r.step) == address(handler) && address(handler) != address(probeHandlers[r.state]), "messages go to the handler of another role")
+		probeForbid("handlers", address(r.step) == address(handler) && address(handler) != address(probeHandlers[r.state]), "messages go to the handler of another role")
 	}
 	wrongTick := r.tickHeartbeat
 	if r.state == StateLeader {
 		wrongTick = r.tickElection
 	}
-	probeForbid(address(r.tick) == address(wrongTick), "ticks go to the handler of another role")
+	probeForbid("handlers", address(r.tick) == address(wrongTick), "ticks go to the handler of another role")
 }
 
 // checkMembership compares what the library believes about each member with the applied log.
@@ -58,7 +62,7 @@ func (s *probeServer) checkMembership(node probeNode) {
 		isRight := isVoter == (standings[id] == probeVoter) && isLearner == (standings[id] == probeLearner) &&
 			(pr != nil) == (isVoter || isLearner) && (pr == nil || pr.IsLearner == isLearner)
 		if !isRight {
-			panic(fmt.Sprintf("forbidden state: the tracker disagrees with the log, in which member %d is %s", id, probeStandingNames[standings[id]]))
+			probeForbid("membership", true, fmt.Sprintf("the tracker disagrees with the log, in which member %d is %s", id, probeStandingNames[standings[id]]))
 		}
 	}
 }
@@ -66,6 +70,6 @@ func (s *probeServer) checkMembership(node probeNode) {
 // probeCheckAppend tests that the entries of a MsgApp follow its index without a gap.
 func probeCheckAppend(m *pb.Message) {
 	for i, entry := range m.GetEntries() {
-		probeForbid(entry.GetIndex() != m.GetIndex()+uint64(i)+1, "the entries of a MsgApp do not follow its index")
+		probeForbid("indexes", entry.GetIndex() != m.GetIndex()+uint64(i)+1, "the entries of a MsgApp do not follow its index")
 	}
 }

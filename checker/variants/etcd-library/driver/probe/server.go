@@ -49,6 +49,8 @@ type probeResult struct {
 	Error      *string          `json:"error"`
 	Panic      *string          `json:"panic"`
 	ReadStates []map[string]any `json:"readStates,omitempty"`
+	// Forbidden is set if the panic comes from forbidden.go.
+	Forbidden probeCause `json:"forbidden,omitempty"`
 	// Refused says why the driver could not compute the step. The other fields are then meaningless.
 	Refused string `json:"refused,omitempty"`
 }
