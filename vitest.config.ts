@@ -9,9 +9,23 @@ import { defineConfig, type Plugin } from "vitest/config";
 const slowFiles = "test/**/*.slow.test.ts";
 const integrationFiles = "test/**/*.integration.test.ts";
 
-/** Real servers miss heartbeats under CPU contention, and the documents also build the package. */
-const exclusiveFiles =
-  "test/integration/{etcd-cluster/*,redis/*,incidents,package}.integration.test.ts";
+/**
+ * The files of the slow suite that take longest. They start first, so that no core waits for one of
+ * them at the end. Each has its own process, because the heap that earlier files leave would slow its
+ * garbage collections. The test of failed allocations collects garbage many times.
+ */
+const longFiles = [
+  "test/checker/check/verdicts/{false-verdicts,initial-states,metamorphic.slow}.test.ts",
+  "test/checker/explore/memory.slow.test.ts",
+  "test/checker/histories/incident/incidents.slow.test.ts",
+  "test/checker/methods/proofs/{any-state-edits,async-safety,untimed}.slow.test.ts",
+  "test/checker/methods/recovery.slow.test.ts",
+  "test/checker/variants/{examples,random-search,safety}.slow.test.ts",
+  "test/documents/transcripts.slow.test.ts",
+];
+
+/** Real servers miss heartbeats under CPU contention. */
+const exclusiveFiles = "test/integration/{etcd-cluster/*,redis/*,incidents}.integration.test.ts";
 
 /** The files of the fast suite that have larger sizes for the slow one. */
 const sizedFiles = readdirSync(join(import.meta.dirname, "test"), {
@@ -74,11 +88,20 @@ export default defineConfig({
       {
         extends: true,
         test: {
+          // Projects start in the order of their names.
+          name: "long",
+          provide: { suite: "slow" },
+          include: longFiles,
+          isolate: true,
+        },
+      },
+      {
+        extends: true,
+        test: {
           name: "slow",
           provide: { suite: "slow" },
           include: [slowFiles, ...sizedFiles],
-          // The caches of earlier files would make every garbage collection slow.
-          isolate: true,
+          exclude: longFiles,
         },
       },
       {

@@ -15,7 +15,6 @@ import { writeViewerBundles } from "../traces/render/html/page.tsx";
 import { bundleSources } from "../checker/cli/bundle.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
-const dist = join(root, "dist");
 
 /** Bundles the entry points for the package, and the script and style sheet of the HTML reports. */
 export async function bundleEntryPoints(outdir: string): Promise<Metafile> {
@@ -39,7 +38,7 @@ const allowedLicenses = [
   "BlueOak-1.0.0",
 ];
 
-function writeLicenses({ inputs }: Metafile): void {
+function writeLicenses(dist: string, { inputs }: Metafile): void {
   const directories = new Set(
     Object.keys(inputs).flatMap(
       (path) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
@@ -59,15 +58,19 @@ function writeLicenses({ inputs }: Metafile): void {
 }
 
 /** Rebuilds `dist/` from the sources. */
-export async function buildPackage(): Promise<void> {
+export async function buildPackage(dist = join(root, "dist")): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
-  writeLicenses(await bundleEntryPoints(dist));
+  writeLicenses(dist, await bundleEntryPoints(dist));
   // Ship the sample log as a file, because `quorate incident` reads it at run time.
   cpSync(join(root, "traces/examples/incident.txt"), join(dist, "incident.txt"));
-  execFileSync("npx", ["tsc", "--project", ".ci/tsconfig.types.json"], {
-    cwd: root,
-    stdio: "inherit",
-  });
+  execFileSync(
+    "npx",
+    ["tsc", "--project", ".ci/tsconfig.types.json", "--outDir", join(dist, "types")],
+    {
+      cwd: root,
+      stdio: "inherit",
+    },
+  );
   // The etcd-library variant compiles these sources on the user's machine.
   cpSync(join(root, "checker/variants/etcd-library/driver"), join(dist, "driver"), {
     recursive: true,

@@ -13,12 +13,17 @@ import { parseTranscript, readDocument } from "../documents/markdown.ts";
 import { repositoryRoot } from "../support/repository.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-afterAll(() => rmSync(directory, { recursive: true }));
+// The commands of the documents may be building the checkout's own dist/ at the same time.
+const source = mkdtempSync(join(tmpdir(), "quorate-"));
+afterAll(() => [directory, source].forEach((path) => rmSync(path, { recursive: true })));
 const modules = join(directory, "node_modules");
+
+// The CLI gets an empty cache directory, in which Go would compile its standard library again.
+const goCache = execFileSync("go", ["env", "GOCACHE"], { encoding: "utf8" }).trim();
 
 /** Runs the installed CLI and returns its exit code and output. */
 function quorate(...args: readonly string[]): string {
-  const env = { ...process.env, NO_COLOR: "1", XDG_CACHE_HOME: directory };
+  const env = { ...process.env, NO_COLOR: "1", XDG_CACHE_HOME: directory, GOCACHE: goCache };
   const bin = join(modules, ".bin", "quorate");
   // A verdict must not depend on the speed of the machine.
   const hasTimeLimit = ["check", "incident", "validate"].includes(args[0] ?? "");
@@ -32,7 +37,9 @@ function quorate(...args: readonly string[]): string {
 }
 
 beforeAll(async () => {
-  await buildPackage();
+  await buildPackage(join(source, "dist"));
+  for (const name of ["package.json", ".gitignore"])
+    cpSync(join(repositoryRoot, name), join(source, name));
   // `--install-links` packs the directory and installs the result.
   const flags = [
     "--install-links",
@@ -41,7 +48,7 @@ beforeAll(async () => {
     "--no-audit",
     "--no-fund",
   ];
-  execFileSync("npm", ["install", repositoryRoot, ...flags], { cwd: directory });
+  execFileSync("npm", ["install", source, ...flags], { cwd: directory });
 });
 
 test("installs without the optional Redis clients and prints its version", () => {
