@@ -2,9 +2,12 @@
 
 import { setImmediate } from "node:timers/promises";
 
-import type { MethodKind, MethodName, Verdict } from "../../traces/format/documents.ts";
+import { intersection } from "es-toolkit";
+
+import type { Verdict } from "../../traces/format/documents.ts";
 import { BudgetSpentError, type Budget } from "../explore/budget.ts";
 import {
+  isSampledScope,
   ProofFailure,
   type Finding,
   type Method,
@@ -21,19 +24,11 @@ import {
   isWorstCase,
   type Property,
 } from "../properties/properties.ts";
-import { recordCoverage, type ModuleCoverage } from "../variants/coverage.ts";
+import { recordCoverage } from "../variants/coverage.ts";
 import { listModuleStatements } from "../variants/load.ts";
+import { UnhostableModuleError } from "../variants/step-call.ts";
 import { methodTitles, planRuns } from "./order.ts";
-
-/** The outcome of running one method on some properties of a question. */
-export interface MethodRun extends MethodOutcome {
-  readonly method: MethodName;
-  readonly kind: MethodKind;
-  /** The names of the properties that the method was given. */
-  readonly examined: readonly string[];
-  /** It is null unless the variant is a module. */
-  readonly coverage: ModuleCoverage | null;
-}
+import type { MethodRun, PlanItem } from "./plan-item.ts";
 
 /** A search that stays this narrow has a few million states at most, and takes seconds. */
 const attemptLimits = { maxFrontier: 40_000 };
@@ -45,7 +40,7 @@ const attemptLimits = { maxFrontier: 40_000 };
  * @throws UsageError if a variant module or a user's property breaks its contract.
  */
 export async function answerQuestion(
-  question: Question,
+  question: PlanItem,
   budget: Budget,
   onPartial?: (runs: MethodRun[]) => void,
 ): Promise<MethodRun[]> {
@@ -76,9 +71,24 @@ export async function answerQuestion(
     };
     announce([]);
     runs.push(await runMethod(method, { ...question, properties }, share, announce));
-    if (refutesSafety(question, runs)) break;
+    if (runs.at(-1)!.skipsRest !== undefined || refutesSafety(question, runs)) break;
   }
-  return runs;
+  const rest = listPropertiesToResample(question, runs);
+  if (rest.length === 0) return runs;
+  const announceAll = (later: MethodRun[]) => onPartial?.([...runs, ...later]);
+  return [
+    ...runs,
+    ...(await answerQuestion({ ...question, properties: rest }, budget, announceAll)),
+  ];
+}
+
+/** A sample ends at a violation. If that was expected, it is taken again for the other properties. */
+function listPropertiesToResample(item: PlanItem, runs: readonly MethodRun[]): Property[] {
+  const { scope, properties, accepted = [] } = item;
+  const violated = properties.filter((property) => findBest(property, runs)?.finding.violation);
+  const isExpected = violated.length > 0 && violated.every(({ name }) => accepted.includes(name));
+  if (!isSampledScope(scope) || !isExpected) return [];
+  return properties.filter((each) => intersection(withPremises([each]), violated).length === 0);
 }
 
 /** Returns the answer that stands until the first method of a question begins. */
@@ -156,7 +166,9 @@ async function runMethod(
 }
 
 /** Returns the outcome of a method that gave up, so that the report can say why. */
-function describeFailure(error: unknown): MethodOutcome {
+function describeFailure(error: unknown): MethodOutcome & Pick<MethodRun, "skipsRest"> {
+  if (error instanceof UnhostableModuleError)
+    return { findings: [], searches: [], skipsRest: "cannotHost" };
   if (error instanceof BudgetSpentError)
     return { findings: [], searches: [{ states: 0, stopReason: error.stopReason }] };
   if (!(error instanceof ProofFailure)) throw error;
@@ -179,17 +191,6 @@ export function findBest(
   );
   return all.findLast(({ finding }) => deriveVerdict(finding) !== "unknown") ?? all.at(-1);
 }
-
-export const holdsEntirely = ({ properties }: Question, runs: readonly MethodRun[]): boolean =>
-  properties.every((property) => {
-    const best = findBest(property, runs);
-    return best !== undefined && deriveVerdict(best.finding) === "holds";
-  });
-
-/** Tests whether an answer has a violation that counts, whatever the other answers are. */
-export const failsCheck = (question: Question, runs: readonly MethodRun[]): boolean =>
-  !(question.isEverydayFault ?? question.isBaseline) &&
-  runs.some(({ findings }) => findings.some(({ violation }) => violation !== null));
 
 /**
  * Tests whether the protocol is unsafe, whatever the scenario. Its state space may then be infinite,

@@ -11,9 +11,6 @@ import type { TraceMemberState } from "../../traces/format/model-schema.ts";
 import type { Finding, Question } from "../methods/method.ts";
 import { safetyProperties } from "../properties/properties.ts";
 
-/** Begins the reason for a livelock whose faults leave no quorum. */
-export const noQuorumReason = "no quorum";
-
 /** Returns the finding with a reason that names the scenario's part, if that is decisive. */
 export function blameScenario(finding: Finding, { scope, setup: { scenario } }: Question): Finding {
   const { trace, violation, notes = [] } = finding;
@@ -25,15 +22,15 @@ export function blameScenario(finding: Finding, { scope, setup: { scenario } }: 
     const sentence = violation!.replace(/(?<![.?])$/, ".");
     return { ...finding, violation: `${sentence} The scenario starts ${flaw}` };
   }
-  const isLivelock =
-    trace.claim.kind === "lasso" && trace.claim.property === "EventuallyStableLeader";
+  const isLivelock = finding.cause === "livelock" && trace.claim.kind === "lasso";
   const loss = isLivelock && !scenario.unlimitedFaults ? describeLostQuorum(trace) : null;
   if (loss === null) return finding;
   const advice = "restarts and heals need not happen, so allow faults on only a minority";
   const hasFaults = trace.steps.some(({ action }) => ["crash", "isolate"].includes(action.kind));
   return {
     ...finding,
-    violation: `${noQuorumReason}: ${loss}`,
+    violation: loss,
+    cause: "noQuorum",
     notes: hasFaults ? [...notes, advice] : notes,
   };
 }

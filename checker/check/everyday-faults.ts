@@ -5,6 +5,8 @@ import type { ScenarioFile } from "../../traces/format/documents.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";
 
 interface EverydayFault {
+  /** The ID of its question. */
+  readonly id: string;
   /** The name of the scope. It completes a sentence, as in "it can livelock if …". */
   readonly name: string;
   readonly options: ModelOptions;
@@ -31,16 +33,19 @@ const createOutage = (name: string, down: string): ScenarioFile => ({
 
 export const everydayFaults: readonly EverydayFault[] = [
   ...names.map((name) => ({
+    id: `${name}-down`,
     name: `${name} stays down`,
     options: { scenario: createOutage(`${name}-down`, name) },
     properties: ["EventuallyStableLeader", "EventuallyCommitted"],
   })),
   {
+    id: "split-votes",
     name: "the leader stays down and votes split",
     options: { scenario: createOutage("split-votes", names.at(-1)!), delay: 1 },
     properties: ["EventuallyStableLeader"],
   },
   {
+    id: "follower-returns",
     name: "a follower drops out and returns",
     options: { scenario: "partition" },
     properties: ["StepDowns:0"],

@@ -1,7 +1,6 @@
 /** Compares verdicts with `--expect`. */
 
 import type { PropertyResult, Verdict } from "../../traces/format/documents.ts";
-import { findInvariant } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
 
 export type ExpectedVerdicts = ReadonlyMap<string, Verdict>;
@@ -63,55 +62,14 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
   });
 }
 
-/**
- * Returns whether a verdict is the expected one. A property without an explicit expectation is
- * expected to hold, or to be estimated. A safety invariant may also be vacuous in a scenario,
- * because few scenarios exercise every invariant.
- */
-export function hasExpectedVerdict(result: PropertyResult): boolean {
-  const { verdict, expected } = result;
-  if (expected !== undefined) return verdict === expected;
-  if (verdict === "estimated" || result.optional) return true;
-  return verdict === "holds" || (verdict === "vacuous" && mayBeVacuous(result));
-}
-
-const mayBeVacuous = (result: PropertyResult): boolean =>
-  isSafetyResult(result) && !isVacuousOnAnyNetwork(result);
-
-/** Tests whether no execution at all exercises a property, as when no entry is ever committed. */
-const isVacuousOnAnyNetwork = ({ verdict, method }: Pick<PropertyResult, "verdict" | "method">) =>
-  verdict === "vacuous" && method === "term-by-term";
-
-/** Returns whether a result is about one of the built-in safety invariants. */
-export const isSafetyResult = ({ property }: PropertyResult): boolean =>
-  findInvariant(property)?.kind === "safety";
-
-/** Returns whether a verdict neither verifies nor refutes its property. */
-export const isInconclusiveVerdict = (verdict: Verdict): boolean =>
-  verdict === "unknown" || verdict === "vacuous";
-
-/**
- * Returns the results that make a check fail: those without their expected verdict, and all results
- * of a variant for which every property is vacuous and none has an explicit expectation.
- */
-export function listUnexpectedResults<T extends PropertyResult>(results: readonly T[]): T[] {
-  const hasChecked = (variant: string): boolean =>
-    results.some(
-      (result) =>
-        result.variant === variant &&
-        !result.optional &&
-        (result.verdict !== "vacuous" || result.expected !== undefined),
-    );
-  return results.filter(
-    (result) => !hasExpectedVerdict(result) || !(result.optional ?? hasChecked(result.variant)),
-  );
-}
-
 /** Summarizes verdicts, such as "2 violated, 10 hold". */
 export function summarizeVerdicts(results: readonly PropertyResult[]): string {
+  const counted = results.filter(
+    ({ optional, notChecked }) => !optional && notChecked !== "stopped",
+  );
   const parts: string[] = [];
   for (const verdict of ["violated", "unknown", "vacuous", "estimated", "holds"] as const) {
-    const count = results.filter((result) => result.verdict === verdict && !result.optional).length;
+    const count = counted.filter((result) => result.verdict === verdict).length;
     if (count > 0) parts.push(`${count} ${verdict === "holds" && count > 1 ? "hold" : verdict}`);
   }
   return parts.join(", ");

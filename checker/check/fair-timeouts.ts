@@ -4,7 +4,7 @@
  * they are measured by running each member alone.
  */
 
-import { partition, uniq } from "es-toolkit";
+import { attempt, partition, uniq } from "es-toolkit";
 
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { StepCache } from "../../model/cluster/step-cache.ts";
@@ -17,6 +17,7 @@ import { withoutStateSpaceReductions } from "../methods/exhaustive/reductions.ts
 import { assumesFairTimeouts } from "../../model/cluster/collisions.ts";
 import type { Question } from "../methods/method.ts";
 import { dependsOnFairTimeouts, withPremises } from "../properties/properties.ts";
+import { UnhostableModuleError } from "../variants/step-call.ts";
 
 /** Lists what the properties of a question assume to be fair. */
 export function listFairness({ setup, properties: asked }: Question): ("delivery" | "timeouts")[] {
@@ -39,10 +40,11 @@ export function explainUnfairTimeouts(setup: ModelSetup): string | null {
   const { delay, skew } = setup.searchConfig.network;
   if (typeof delay !== "number" || skew === "async") return null;
   const searchConfig = withoutStateSpaceReductions(setup.searchConfig);
-  const { initial, steps, memberRules } = createCluster({
-    ...setup,
-    searchConfig,
-  });
+  const [error, cluster] = attempt(() => createCluster({ ...setup, searchConfig }));
+  // Nothing is checked in such a scenario, so nothing is assumed.
+  if (error instanceof UnhostableModuleError) return null;
+  if (cluster === null) throw error;
+  const { initial, steps, memberRules } = cluster;
   const roundTrip = 2 * (delay + skew);
   for (const [i, { node }] of initial[0].localStates.entries()) {
     const { members, electionTick } = memberRules[i]!;

@@ -9,10 +9,11 @@ import {
   type SearchLimitOptions,
 } from "../../traces/format/options.ts";
 import { Budget, type BudgetLimits, type MemoryLimit } from "../explore/budget.ts";
-import type { Question } from "../methods/method.ts";
 import { isLibraryVariant } from "../variants/load.ts";
 import { createOptionsValidator } from "./options/options-validator.ts";
 import { computeMemoryLimitBytes } from "./threads/worker-entry.ts";
+import type { Plan } from "./plan-item.ts";
+import { lastRound } from "./plan.ts";
 
 /** Returns its argument, or throws `UsageError` if a limit is malformed. */
 export const validateSearchLimits = createOptionsValidator(
@@ -29,14 +30,15 @@ export const defaultMaxSeconds = 60;
  * Returns the time limit of a check, unless the user sets one. There is none if states bound every
  * search of a scenario, so that the verdict is the same on a busy machine.
  */
-export function getDefaultMaxSeconds(questions: readonly Question[]): number {
-  const searches = questions.filter(({ scope }) => scope.kind === "scenario");
+export function getDefaultMaxSeconds(plan: Plan): number {
+  const searches = plan.filter(({ scope }) => scope.kind === "scenario");
   if (searches.length > 0 && searches.every(({ maxStates }) => maxStates !== undefined))
     return Infinity;
   // A step of etcd's library takes several times as long as one of the model.
-  return (
-    (questions.some(({ setup }) => isLibraryVariant(setup.variant)) ? 3 : 1) * defaultMaxSeconds
-  );
+  const libraryFactor = plan.some(({ setup }) => isLibraryVariant(setup.variant)) ? 3 : 1;
+  // The long samples of a change come last, so its searches must not use up their time.
+  const changeFactor = plan.some(({ round }) => round === lastRound) ? 3 : 1;
+  return libraryFactor * changeFactor * defaultMaxSeconds;
 }
 
 /**

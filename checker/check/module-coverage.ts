@@ -6,16 +6,18 @@
 import { groupBy, isEqual, uniqWith } from "es-toolkit";
 
 import type { RaftVariant } from "../../model/cluster/variants.ts";
+import type { VersionRules } from "../../model/raft/rules.ts";
 import type { CheckConfigurationSummary } from "../../traces/format/documents.ts";
 import { deriveVerdict } from "../properties/evidence.ts";
+import { listChangedRules } from "../variants/base-rules.ts";
 import type { ModuleStatement } from "../variants/instrument.ts";
 import { findLibrary, listModuleStatements } from "../variants/load.ts";
 import type { Finding, Question } from "../methods/method.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
-import { refutesSafety, type MethodRun } from "./answer.ts";
+import { isJudgedAgainstBase, type Outcome } from "./plan-item.ts";
 
 /** What a check has left out. */
-interface UncheckedCode {
+export interface UncheckedCode {
   /** The statements that never ran. */
   readonly unreached: NonNullable<CheckConfigurationSummary["unreached"]>;
   /** Why the random search of a default check does not speak for the whole module, or null. */
@@ -30,25 +32,22 @@ interface UncheckedCode {
  * Combines the coverage of the runs that covered their whole scope for some property, and of the
  * samples of a default check. A proof that fails does not count, nor a search that a limit stops.
  *
- * @returns null if the variant is not a module, or if there is no such run.
+ * @returns null if the variant is a release, there is no such run, or a violation ended the sample.
  */
-export function findUncheckedCode(
-  questions: readonly Question[],
-  answers: readonly (readonly MethodRun[])[],
-): UncheckedCode | null {
-  const complete = answers
-    .filter((_, i) => !(questions[i]!.isEverydayFault ?? questions[i]!.isBaseline))
-    .flat()
+export function findUncheckedCode(outcomes: readonly Outcome[]): UncheckedCode | null {
+  const samples = outcomes.filter(({ item }) => samplesSafety(item));
+  if (samples.some((each) => each.skipped === "stopped" || endsAtViolation(each))) return null;
+  const complete = outcomes
+    .filter(({ item }) => !isJudgedAgainstBase(item))
+    .flatMap(({ runs }) => runs)
     .filter(({ findings }) =>
       findings.some(({ violation, gaps }) => !violation && gaps.length === 0),
     )
     .flatMap(({ coverage }) => coverage ?? []);
-  const sampled = answers
-    .filter((runs, i) => samplesSafety(questions[i]!) && !refutesSafety(questions[i]!, runs))
-    .flatMap((runs) => runs.flatMap(({ coverage }) => coverage ?? []));
+  const sampled = samples.flatMap(({ runs }) => runs.flatMap(({ coverage }) => coverage ?? []));
   const all = [...complete, ...sampled];
-  if (all.length === 0) return null;
-  const { variant } = questions[0]!.setup;
+  const { variant } = outcomes[0]!.item.setup;
+  if (all.length === 0) return findUncheckedRules(variant, samples);
   const [unreached, unsearched] = [listUnreached(variant, all), listUnreached(variant, complete)];
   const library = findLibrary(variant);
   const unmodeled = listModuleStatements(variant)!.filter(
@@ -78,6 +77,23 @@ export function findUncheckedCode(
   return { ...common, gap: null, vacuity: unchanged };
 }
 
+/** The rules that the server follows around the library, and that therefore change no step. */
+const serverRules: readonly string[] = [
+  "restartTicks",
+  "repeatedRead",
+] satisfies (keyof VersionRules)[];
+
+/** Like a module, a JSON variant has not been checked if none of its steps differed from the base. */
+function findUncheckedRules(
+  variant: RaftVariant,
+  [sample]: readonly Outcome[],
+): UncheckedCode | null {
+  if (sample?.runs[0]?.searches[0]!.differingSteps !== 0) return null;
+  if (listChangedRules(variant).some((name) => serverRules.includes(name))) return null;
+  const gap = `no sampled step differed from that of ${variant.base!.name}`;
+  return { unreached: [], gap, vacuity: null, notes: [] };
+}
+
 /** Says why no verdict is about these statements, or returns null if there are none. */
 function describeMissedCode(statements: readonly ModuleStatement[]): string | null {
   const groups = groupBy(statements, ({ uncovered, isRemoved }) => uncovered ?? String(isRemoved));
@@ -97,6 +113,11 @@ function describeMissedCode(statements: readonly ModuleStatement[]): string | nu
 /** A statement that ran only in the search for traps was not checked against any invariant. */
 const samplesSafety = ({ scope, properties }: Question): boolean =>
   scope.kind === "sample" && properties.some(({ kind }) => kind === "safety");
+
+const endsAtViolation = ({ item, runs }: Outcome): boolean =>
+  runs
+    .flatMap(({ findings }) => findings)
+    .some(({ property, violation }) => violation && !item.accepted?.includes(property.name));
 
 /** Lists the statements of a module that none of the records contains. */
 function listUnreached(variant: RaftVariant, records: readonly ModuleCoverage[]) {

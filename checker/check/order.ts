@@ -17,6 +17,7 @@ import { termByTermProof } from "../methods/proofs/any-network/method.ts";
 import { anyStateProof } from "../methods/proofs/any-state/method.ts";
 import { untimedProof } from "../methods/proofs/untimed/method.ts";
 import { untimedFeatures } from "../methods/proofs/untimed/model.ts";
+import { generatedStartSearch } from "../methods/recovery/livelocks.ts";
 import { trapSearch } from "../methods/recovery/method.ts";
 import { randomSearch } from "../methods/sampling/method.ts";
 import { isWorstCase, type Property } from "../properties/properties.ts";
@@ -28,6 +29,7 @@ export const methodOrder: readonly Method[] = [
   termByTermProof,
   randomSearch,
   trapSearch,
+  generatedStartSearch,
   absentMemberProof,
   anyStateProof,
   // A small model is left to the exhaustive search, which finds shorter lassos than the next two
@@ -53,6 +55,7 @@ export const methodOrder: readonly Method[] = [
 export const methodTitles: Readonly<Record<MethodName, string>> = {
   "random-search": "random search",
   "trap-search": "search for traps",
+  "generated-starts": "search from generated starts",
   "term-by-term": "term-by-term proof",
   "absent-member": "absent-member proof",
   "any-state": "any-state proof",

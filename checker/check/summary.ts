@@ -1,9 +1,6 @@
-/**
- * Derives the answer of a check from its results. The exit code and every format read this summary,
- * so they cannot disagree.
- */
+/** Groups the results of a check into the rows that every format shows. */
 
-import { sortBy, uniq } from "es-toolkit";
+import { partition, sortBy, uniq } from "es-toolkit";
 
 import type {
   CheckConfigurationSummary,
@@ -11,14 +8,16 @@ import type {
   PropertyResult,
 } from "../../traces/format/documents.ts";
 import { groupToMap } from "../../traces/util/group.ts";
-import { rankByHarm, safetyProperties, visibleHarms } from "../properties/properties.ts";
-import { isInconclusiveVerdict, isSafetyResult, listUnexpectedResults } from "./expectations.ts";
-
-export const exitCodes = { pass: 0, fail: 1, unknown: 3 } as const;
+import { isSampledScope } from "../methods/method.ts";
+import { safetyProperties } from "../properties/properties.ts";
+import { everydayFaults } from "./everyday-faults.ts";
+import { isSafetyResult, judge, listUnexpectedResults, sortByImportance } from "./verdict.ts";
 
 /** A result, and its scope unless it was not checked. */
 export interface ScopedResult extends PropertyResult {
   readonly check: CheckConfigurationSummary | undefined;
+  /** Whether a violation ended the check before this was decided. */
+  readonly isStopped: boolean;
 }
 
 /** What is known about one question of the user. */
@@ -27,6 +26,8 @@ export interface SummaryRow {
   readonly title: string;
   /** The results that answer it, the most important first. Each stands for its scope. */
   readonly evidence: readonly ScopedResult[];
+  /** The results of the other scopes that were planned for it, and that say nothing about it. */
+  readonly omitted: readonly ScopedResult[];
   /** All results about the question. */
   readonly results: readonly ScopedResult[];
 }
@@ -40,19 +41,33 @@ export interface VariantSummary {
   readonly results: readonly ScopedResult[];
 }
 
-export interface CheckSummary extends Pick<VariantSummary, "verdict" | "culprit"> {
+export interface CheckSummary extends Pick<VariantSummary, "verdict" | "culprit" | "results"> {
   readonly variants: readonly VariantSummary[];
 }
+
+type Subject = Pick<PropertyResult, "variant" | "question">;
+
+/** Joins the results, scopes and searches of a report. */
+export const isSameQuestion = (a: Subject, b: Subject): boolean =>
+  a.variant === b.variant && a.question === b.question;
 
 export function summarizeCheck({
   results,
   checks,
 }: Pick<CheckReport, "results" | "checks">): CheckSummary {
+  const failures = listUnexpectedResults(results).filter(({ verdict }) => verdict === "violated");
+  const endedEarly = (result: PropertyResult): boolean =>
+    result.role === "added" &&
+    result.verdict === "unknown" &&
+    failures.some(
+      (failure) =>
+        isSameQuestion(failure, result) ||
+        (failure.variant === result.variant && failure.property === result.property),
+    );
   const scoped = results.map((result) => ({
     ...result,
-    check: checks.find(
-      ({ variant, scope }) => variant === result.variant && scope === result.scope,
-    ),
+    check: checks.find((check) => isSameQuestion(check, result)),
+    isStopped: result.notChecked === "stopped" || endedEarly(result),
   }));
   const variants = [...groupToMap(scoped, ({ variant }) => variant)].map(([name, own]) => ({
     name,
@@ -60,34 +75,13 @@ export function summarizeCheck({
     rows: listRows(own),
     results: own,
   }));
-  return { ...judge(scoped), variants };
+  return { ...judge(scoped), results: scoped, variants };
 }
-
-function judge(results: readonly ScopedResult[]): Pick<VariantSummary, "verdict" | "culprit"> {
-  const [culprit] = sortByImportance(listUnexpectedResults(results));
-  if (culprit === undefined) return { verdict: "pass", culprit };
-  return { verdict: isInconclusiveVerdict(culprit.verdict) ? "unknown" : "fail", culprit };
-}
-
-/** Harm that a client can see comes before a broken internal rule, and a cause before its effects. */
-const propertiesByImportance = uniq([
-  ...sortBy([...visibleHarms, ...safetyProperties], [rankByHarm]).map(({ name }) => name),
-  ...["EventuallyRecovers", "EventuallyStableLeader"],
-]).reverse();
-
-const sortByImportance = (results: readonly ScopedResult[]): ScopedResult[] =>
-  sortBy(results, [
-    ({ verdict }) => isInconclusiveVerdict(verdict),
-    ({ verdict }) => verdict !== "violated",
-    ({ suspected }) => !suspected,
-    ({ basis }) => !basis?.states,
-    ({ property }) => -propertiesByImportance.indexOf(property),
-  ]);
 
 function listRows(results: readonly ScopedResult[]): SummaryRow[] {
   const invariants = uniq(results.filter(isSafetyResult).map(({ property }) => property));
   function classify(result: ScopedResult): Pick<SummaryRow, "topic" | "title"> {
-    if (result.check?.kind === "everydayFault")
+    if (everydayFaults.some(({ id }) => id === result.question))
       return { topic: "everydayFaults", title: "Everyday faults" };
     if (isSafetyResult(result) && invariants.length === safetyProperties.length)
       return { topic: "safety", title: `Safety (${invariants.length} invariants)` };
@@ -95,48 +89,60 @@ function listRows(results: readonly ScopedResult[]): SummaryRow[] {
   }
   const unexpected = listUnexpectedResults(results);
   const groups = groupToMap(results, (result) => classify(result).title);
-  return [...groups.values()].flatMap((group) => {
+  const rows = [...groups.values()].map((group): SummaryRow => {
+    const row = { ...classify(group[0]!), results: group };
     const notable = group.filter(
       (result) => unexpected.includes(result) || (result.expected ?? "holds") !== "holds",
     );
-    const ranked = sortBy(sortByImportance(notable), [(result) => !unexpected.includes(result)]);
-    const evidence = ranked.length > 0 ? ranked.slice(0, 1) : selectSupport(group, results);
-    return evidence.length === 0 ? [] : { ...classify(group[0]!), evidence, results: group };
+    const [first] = sortBy(sortByImportance(notable), [(result) => !unexpected.includes(result)]);
+    if (first?.verdict === "violated") return { ...row, evidence: [first], omitted: [] };
+    const [silent, others] = partition(selectOnePerQuestion(group), saysNothing);
+    const support = first === undefined ? selectSupport(others, results) : [first];
+    if (support.length > 0) return { ...row, evidence: support, omitted: silent };
+    return { ...row, evidence: silent.slice(0, 1), omitted: silent.slice(1) };
   });
+  const requested = results.filter(({ role }) => role !== "added");
+  return sortBy(rows, [
+    ({ topic }) => ["safety", "property", "everydayFaults"].indexOf(topic),
+    (row) => [...requested, ...results].findIndex((result) => row.results.includes(result)),
+  ]);
 }
 
-/** Selects, for a question without a violation, one result from each scope that adds something. */
-function selectSupport(
-  group: readonly ScopedResult[],
-  all: readonly ScopedResult[],
-): ScopedResult[] {
-  const byScope = [...groupToMap(group, ({ scope }) => scope).values()].map(
+const selectOnePerQuestion = (group: readonly ScopedResult[]): ScopedResult[] =>
+  [...groupToMap(group, ({ question }) => question).values()].map(
     (results) =>
       results.find(({ verdict }) => verdict === "unknown") ??
       results.find(({ verdict }) => verdict === "holds") ??
       results[0]!,
   );
-  const isProved = byScope.some(
-    ({ verdict, check, basis }) =>
-      verdict === "holds" && check?.kind !== "scenario" && !basis?.missesChange,
+
+const saysNothing = ({ isStopped, notChecked, basis, check, verdict }: ScopedResult): boolean =>
+  isStopped ||
+  notChecked !== undefined ||
+  basis?.missesChange === true ||
+  (check?.kind === "anyState" && verdict !== "holds");
+
+/**
+ * Orders the results about a property without a violation. It drops those that a proof implies and,
+ * if others remain, the samples that have their line in the row of their first property.
+ */
+function selectSupport(
+  results: readonly ScopedResult[],
+  all: readonly ScopedResult[],
+): ScopedResult[] {
+  const isProved = results.some(
+    ({ verdict, check }) => verdict === "holds" && check?.kind !== "scenario",
   );
-  const informative = byScope.filter(({ verdict, scope, check, basis }) => {
-    if (check === undefined || basis?.missesChange) return false;
-    switch (check.kind) {
-      case "anyState":
-        return verdict === "holds";
-      case "scenario":
-        return !isProved || check.network.delay !== "sync" || check.assumptions.faults.length > 0;
-      case "sample":
-      case "anyNetwork":
-        // A violation of another property has ended this search.
-        return !all.some((other) => other.scope === scope && other.verdict === "violated");
-      default:
-        return true;
-    }
-  });
-  return sortBy(informative, [
-    ({ verdict }) => verdict !== "holds",
-    ({ check }) => check!.kind !== "sample",
-  ]);
+  const isPlainScenario = ({ check }: ScopedResult): boolean =>
+    check?.kind === "scenario" &&
+    check.network.delay === "sync" &&
+    check.assumptions.faults.length === 0;
+  const isShownElsewhere = (result: ScopedResult): boolean =>
+    result.basis?.kind === "sample" &&
+    all.find((first) => isSameQuestion(first, result)) !== result;
+  const needed = results.filter((result) => !isProved || !isPlainScenario(result));
+  return sortBy(
+    needed.every(isShownElsewhere) ? needed : needed.filter((result) => !isShownElsewhere(result)),
+    [({ verdict }) => verdict !== "holds", ({ check }) => !check || !isSampledScope(check)],
+  );
 }

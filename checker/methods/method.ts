@@ -12,6 +12,7 @@ import type {
   RecoveryTimeEstimate,
   SearchStatistics,
   Trace,
+  ViolationCause,
 } from "../../traces/format/documents.ts";
 import type { Budget } from "../explore/budget.ts";
 import type { Evidence } from "../properties/evidence.ts";
@@ -24,6 +25,8 @@ export interface Sampling {
   readonly electionTicks: readonly number[];
   /** The size of each sample, as a fraction of its usual size. */
   readonly effort: number;
+  /** The last fraction of a sample, in which windows of appends fill and entries are applied late. */
+  readonly loadShare?: number;
 }
 
 /** A set of executions of one variant, for which a verdict is valid. */
@@ -40,40 +43,30 @@ export type Scope =
       readonly kind: "anyNetwork";
       readonly maxEntries: number;
       /** Whether a wider sample includes such executions, so that only a suspicion needs its own. */
-      readonly isSampledElsewhere?: true;
+      readonly isSampledElsewhere?: boolean;
+      /** The number of states at which the proof gives up. */
+      readonly maxProofStates?: number;
     } & Sampling)
   /** Random executions of `setup`, with no further fault and this mean one-way latency. */
   | ({ readonly kind: "latency"; readonly latencyMs: number } & Pick<Sampling, "seed" | "effort">)
   /** Random executions of clusters with these sizes. Nothing can hold in such a scope. */
-  | ({ readonly kind: "sample"; readonly sizes: readonly number[] } & Sampling);
+  | ({ readonly kind: "sample"; readonly sizes: readonly number[] } & Sampling)
+  /** All executions without faults from each of some random starts, with the timing of `setup`. */
+  | ({ readonly kind: "starts" } & Pick<Sampling, "seed" | "effort">);
+
+/** Tests whether a scope is only a random selection, in which a property can be refuted at most. */
+export const isSampledScope = ({ kind }: { readonly kind: string }): boolean =>
+  kind === "sample" || kind === "starts";
 
 /** Asks whether properties hold in one scope. */
 export interface Question<Asked extends Property = Property, Kind = Scope["kind"]> {
   readonly scope: Scope & { readonly kind: Kind };
-  /** The scope's name in reports, such as "any network" or "rejoin, sync, crashes 1". */
-  readonly scopeName: string;
   readonly setup: ModelSetup;
   readonly properties: readonly Asked[];
-  /** Marks a scope that the check added by itself, and in which it need not reach a verdict. */
-  readonly optional?: true;
-  /** The names of the properties that a check has by default on other networks, but not on this. */
-  readonly omitted?: readonly string[];
-  /** The names of the properties that the check added by itself, and gives up on in a large model. */
-  readonly attempted?: readonly string[];
   /** Under fair timeouts, worst cases are computed for each number of collisions up to this. Default: 0. */
   readonly collisions?: number;
-  /** The `scopeName` of an earlier question. If all of that one holds, this one is left out. */
-  readonly unlessHoldsIn?: string;
-  /** Whether this question is left out if an earlier one has made the check fail. */
-  readonly unlessFailed?: boolean;
   /** Whether no trace will be shown, so that no time is spent on finding a short one. */
   readonly needsOnlyVerdicts?: boolean;
-  /** The state limit of each search, unless the user sets one. */
-  readonly maxStates?: number;
-  /** Marks a scenario in which a variant need only do as well as its base. */
-  readonly isEverydayFault?: true;
-  /** Marks the repetition, for the variant's base, of the earlier question with this `scopeName`. */
-  readonly isBaseline?: true;
 }
 
 /** A way to decide properties. */
@@ -121,7 +114,7 @@ export interface MethodOutcome {
 }
 
 /** The size of a search that a method ran, and why it stopped. */
-export type MethodSearch = Omit<SearchStatistics, "variant" | "scope" | "method">;
+export type MethodSearch = Omit<SearchStatistics, "variant" | "question" | "scope" | "method">;
 
 /** The evidence about one property, with the values and the trace that the method computed. */
 export interface Finding extends Evidence {
@@ -140,8 +133,14 @@ export interface Finding extends Evidence {
   readonly recovery?: RecoveryTimeEstimate;
   /** The counterexample, or an execution that attains `largest`. */
   readonly trace?: Trace;
-  /** Marks a violation in the abstraction of a proof that no execution has confirmed. */
+  /** Marks a violation that a proof or a finite run suggests, and no counterexample has confirmed. */
   readonly suspected?: true;
+  /** Marks a sample whose only violations were those of the variant's base. */
+  readonly isInherited?: true;
+  /** Why no leader becomes stable, if that is the violation. */
+  readonly cause?: ViolationCause;
+  /** For a violation from a generated start, from which the base has none: that start in words. */
+  readonly start?: string;
   /** Remarks that do not affect the verdict. */
   readonly notes?: readonly string[];
 }

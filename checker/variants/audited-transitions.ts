@@ -14,7 +14,6 @@ import type {
 import { createNumbering } from "../../model/memoize.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
-import { UsageError } from "../usage-error.ts";
 import {
   addCoverage,
   recordCoverage,
@@ -31,6 +30,7 @@ import {
   listOutcomes,
 } from "./timeouts.ts";
 import {
+  UnhostableModuleError,
   VariantModuleContractError,
   describeFirstDifference,
   isSameStepResult,
@@ -176,7 +176,7 @@ function extractRestartedNode(
     others.length === 0
   )
     return branch.step.node;
-  throw new UsageError(
+  throw new UnhostableModuleError(
     `${file}: the scenario begins just after a restart, so the module's restart step must produce a single state with ` +
       "a single range of timeouts. The step must also preserve the member's term, vote and log, and must not send messages. To check this module, use --scenario partition, which begins before the restart.",
   );

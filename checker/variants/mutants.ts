@@ -4,11 +4,7 @@
  */
 
 import type { ScenarioName } from "../../model/cluster/scenarios.ts";
-import {
-  etcd3_1_4RaftRules,
-  etcd3_4RaftRules,
-  type RaftVariant,
-} from "../../model/cluster/variants.ts";
+import { etcdVariants, withSetting, type RaftVariant } from "../../model/cluster/variants.ts";
 import {
   decrementIndex,
   incrementTerm,
@@ -106,142 +102,142 @@ const useMinorityQuorum: MutantStep = (before, input, rules, base) => {
   return { ...won, sent: [...result.sent, ...won.sent], events: [...result.events, ...events] };
 };
 
-/** CheckQuorum and the initial tick advance are disabled, so that neither can mask a bug. */
-const defaultRules: VersionRules = {
-  ...etcd3_4RaftRules,
-  checkQuorum: false,
-  restartTicks: "none",
-};
+const findRelease = (name: string): RaftVariant => etcdVariants.find((each) => each.name === name)!;
 
-const definitions: readonly (Omit<Mutant, "rules"> & { rules?: VersionRules; step: MutantStep })[] =
-  [
-    {
-      name: "mutant:vote-not-kept-over-restart",
-      hash: "c86700f1c1af58d41f98dc1d",
-      description: "A member loses its vote when it restarts.",
-      caughtBy: "VoteOncePerTerm",
-      scenario: "bootstrap",
-      step: forgetOnRestart({ vote: noNode }),
+/** CheckQuorum and the initial tick advance are disabled, so that neither can mask a bug. */
+const defaultBase = withSetting(findRelease("etcd-3.4+no-tick-advance"), "+no-check-quorum", {
+  checkQuorum: false,
+});
+
+const definitions: readonly (Omit<Mutant, "rules"> & { step: MutantStep })[] = [
+  {
+    name: "mutant:vote-not-kept-over-restart",
+    hash: "c86700f1c1af58d41f98dc1d",
+    description: "A member loses its vote when it restarts.",
+    caughtBy: "VoteOncePerTerm",
+    scenario: "bootstrap",
+    step: forgetOnRestart({ vote: noNode }),
+  },
+  {
+    name: "mutant:term-not-kept-over-restart",
+    hash: "e11f9fb552a5e0096bab310e",
+    description: "A member loses its term when it restarts.",
+    caughtBy: "TermMonotonic",
+    scenario: "bootstrap",
+    step: forgetOnRestart({ term: noTerm }),
+  },
+  {
+    name: "mutant:two-votes-in-one-term",
+    hash: "333d6dd2ceae3ecee99a5d97",
+    description:
+      "A member votes for every candidate whose log is up to date, even if it has already voted.",
+    caughtBy: "ElectionSafety",
+    scenario: "bootstrap",
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      if (!isMessage(input, "MsgVote")) return result;
+      const repeated = base({ ...node, vote: input.message.from }, input, rules);
+      return repeated.sent[0]?.reject === false ? repeated : result;
     },
-    {
-      name: "mutant:term-not-kept-over-restart",
-      hash: "e11f9fb552a5e0096bab310e",
-      description: "A member loses its term when it restarts.",
-      caughtBy: "TermMonotonic",
-      scenario: "bootstrap",
-      step: forgetOnRestart({ term: noTerm }),
+  },
+  {
+    name: "mutant:no-log-comparison-in-votes",
+    hash: "2254c543722428a86bf4ab20",
+    description: "A vote is granted to a candidate with a stale log.",
+    caughtBy: "LeaderCompleteness",
+    scenario: "rejoin",
+    base: findRelease("etcd-3.1.4"),
+    step: misread(["MsgVote", "MsgPreVote"], ({ log }) => ({
+      logTerm: logs.lastTerm(log),
+      index: logs.lastIndex(log),
+    })),
+  },
+  {
+    name: "mutant:minority-quorum",
+    hash: "9091b867ebafa346ec3f63a1",
+    description: "The quorum for elections and commits is one member short of a majority.",
+    caughtBy: "ElectionSafety",
+    scenario: "bootstrap",
+    step: useMinorityQuorum,
+  },
+  {
+    name: "mutant:commits-older-term-by-counting",
+    hash: "ad809cdc33044e6002fd8fc5",
+    description: "A leader commits an entry of an older term by counting replicas (Figure 8).",
+    caughtBy: "StateMachineSafety",
+    scenario: "figure-8",
+    step(before, input, rules, base) {
+      const result = base(before, input, rules);
+      const { node } = result;
+      if (node.role !== "leader") return result;
+      const commit = findQuorumMatchIndex(membershipOf(node, rules), node.progress);
+      return commit > node.commit ? update(result, { commit }) : result;
     },
-    {
-      name: "mutant:two-votes-in-one-term",
-      hash: "333d6dd2ceae3ecee99a5d97",
-      description:
-        "A member votes for every candidate whose log is up to date, even if it has already voted.",
-      caughtBy: "ElectionSafety",
-      scenario: "bootstrap",
-      step(node, input, rules, base) {
-        const result = base(node, input, rules);
-        if (!isMessage(input, "MsgVote")) return result;
-        const repeated = base({ ...node, vote: input.message.from }, input, rules);
-        return repeated.sent[0]?.reject === false ? repeated : result;
-      },
+  },
+  {
+    name: "mutant:append-without-consistency-check",
+    hash: "8835e2359639f9b58eff18b1",
+    description: "A follower accepts entries without checking the preceding entry.",
+    caughtBy: "LogMatching",
+    scenario: "figure-8",
+    step: misread(["MsgApp"], ({ log }, { index }) => ({ logTerm: logs.termAt(log, index) })),
+  },
+  {
+    name: "mutant:truncates-committed-entries",
+    hash: "80dd6ccdf4edcb687f24fa84",
+    description: "A follower truncates its log on every append, and removes one entry too many.",
+    caughtBy: "CommittedEntriesSurvive",
+    scenario: "rejoin",
+    base: findRelease("etcd-3.1.4"),
+    step: afterAccepting(({ log }, { type, index, entries }) => {
+      if (type !== "MsgApp") return {};
+      return { log: logs.appendEntryRuns(logs.truncateLog(log, decrementIndex(index)), entries) };
+    }),
+  },
+  // Raising the term violates no safety property, but it defeats PreVote: a partitioned member
+  // rejoins and deposes a healthy leader.
+  {
+    name: "mutant:pre-vote-changes-term",
+    hash: "970c65ed107fb48ca0cf708b",
+    description: "A pre-candidate increments its term before it requests pre-votes.",
+    caughtBy: "StepDowns:0",
+    scenario: "partition",
+    base: findRelease("etcd-3.4+prevote"),
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      if (!result.events.some(({ kind }) => kind === "becamePreCandidate")) return result;
+      return base({ ...node, term: incrementTerm(node.term) }, input, rules);
     },
-    {
-      name: "mutant:no-log-comparison-in-votes",
-      hash: "2254c543722428a86bf4ab20",
-      description: "A vote is granted to a candidate with a stale log.",
-      caughtBy: "LeaderCompleteness",
-      scenario: "rejoin",
-      rules: etcd3_1_4RaftRules,
-      step: misread(["MsgVote", "MsgPreVote"], ({ log }) => ({
-        logTerm: logs.lastTerm(log),
-        index: logs.lastIndex(log),
-      })),
+  },
+  {
+    name: "mutant:leader-overwrites-its-log",
+    hash: "d6d86610faa9920d62d96a8f",
+    description: "A proposal overwrites the leader's uncommitted entries.",
+    caughtBy: "LeaderAppendOnly",
+    scenario: "figure-8",
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      const hasGrown = logs.lastIndex(result.node.log) > logs.lastIndex(node.log);
+      if (result.node.role !== "leader" || !hasGrown) return result;
+      return base({ ...node, log: logs.truncateLog(node.log, node.commit) }, input, rules);
     },
-    {
-      name: "mutant:minority-quorum",
-      hash: "9091b867ebafa346ec3f63a1",
-      description: "The quorum for elections and commits is one member short of a majority.",
-      caughtBy: "ElectionSafety",
-      scenario: "bootstrap",
-      step: useMinorityQuorum,
-    },
-    {
-      name: "mutant:commits-older-term-by-counting",
-      hash: "ad809cdc33044e6002fd8fc5",
-      description: "A leader commits an entry of an older term by counting replicas (Figure 8).",
-      caughtBy: "StateMachineSafety",
-      scenario: "figure-8",
-      step(before, input, rules, base) {
-        const result = base(before, input, rules);
-        const { node } = result;
-        if (node.role !== "leader") return result;
-        const commit = findQuorumMatchIndex(membershipOf(node, rules), node.progress);
-        return commit > node.commit ? update(result, { commit }) : result;
-      },
-    },
-    {
-      name: "mutant:append-without-consistency-check",
-      hash: "8835e2359639f9b58eff18b1",
-      description: "A follower accepts entries without checking the preceding entry.",
-      caughtBy: "LogMatching",
-      scenario: "figure-8",
-      step: misread(["MsgApp"], ({ log }, { index }) => ({ logTerm: logs.termAt(log, index) })),
-    },
-    {
-      name: "mutant:truncates-committed-entries",
-      hash: "80dd6ccdf4edcb687f24fa84",
-      description: "A follower truncates its log on every append, and removes one entry too many.",
-      caughtBy: "CommittedEntriesSurvive",
-      scenario: "rejoin",
-      rules: etcd3_1_4RaftRules,
-      step: afterAccepting(({ log }, { type, index, entries }) => {
-        if (type !== "MsgApp") return {};
-        return { log: logs.appendEntryRuns(logs.truncateLog(log, decrementIndex(index)), entries) };
-      }),
-    },
-    // Raising the term violates no safety property, but it defeats PreVote: a partitioned member
-    // rejoins and deposes a healthy leader.
-    {
-      name: "mutant:pre-vote-changes-term",
-      hash: "970c65ed107fb48ca0cf708b",
-      description: "A pre-candidate increments its term before it requests pre-votes.",
-      caughtBy: "StepDowns:0",
-      scenario: "partition",
-      rules: { ...etcd3_4RaftRules, preVote: true },
-      step(node, input, rules, base) {
-        const result = base(node, input, rules);
-        if (!result.events.some(({ kind }) => kind === "becamePreCandidate")) return result;
-        return base({ ...node, term: incrementTerm(node.term) }, input, rules);
-      },
-    },
-    {
-      name: "mutant:leader-overwrites-its-log",
-      hash: "d6d86610faa9920d62d96a8f",
-      description: "A proposal overwrites the leader's uncommitted entries.",
-      caughtBy: "LeaderAppendOnly",
-      scenario: "figure-8",
-      step(node, input, rules, base) {
-        const result = base(node, input, rules);
-        const hasGrown = logs.lastIndex(result.node.log) > logs.lastIndex(node.log);
-        if (result.node.role !== "leader" || !hasGrown) return result;
-        return base({ ...node, log: logs.truncateLog(node.log, node.commit) }, input, rules);
-      },
-    },
-    {
-      name: "mutant:commit-taken-from-message",
-      hash: "527c4beb66e417addb23955a",
-      description:
-        "A follower adopts the commit index of a heartbeat or append, even if it is lower than its own.",
-      caughtBy: "CommitMonotonic",
-      scenario: "figure-8",
-      step: afterAccepting((node, { commit }) => ({ commit: minIndex(node.commit, commit) })),
-    },
-  ];
+  },
+  {
+    name: "mutant:commit-taken-from-message",
+    hash: "527c4beb66e417addb23955a",
+    description:
+      "A follower adopts the commit index of a heartbeat or append, even if it is lower than its own.",
+    caughtBy: "CommitMonotonic",
+    scenario: "figure-8",
+    step: afterAccepting((node, { commit }) => ({ commit: minIndex(node.commit, commit) })),
+  },
+];
 
 export const mutantVariants: readonly Mutant[] = definitions.map(
-  ({ step, rules = defaultRules, ...mutant }) => ({
+  ({ step, base = defaultBase, ...mutant }) => ({
     ...mutant,
-    rules: { ...rules, module: mutant.hash },
+    base,
+    rules: { ...base.rules, module: mutant.hash },
   }),
 );
 

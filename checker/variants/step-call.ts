@@ -86,6 +86,9 @@ export class VariantModuleContractError extends UsageError {
   }
 }
 
+/** Thrown if a scenario begins just after a restart, and cannot show what a module does in that step. */
+export class UnhostableModuleError extends UsageError {}
+
 /**
  * Returns a key for comparing step results. Two results have the same key if and only if a search
  * cannot distinguish them. The key omits the text of log lines and panic messages.

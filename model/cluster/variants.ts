@@ -84,8 +84,18 @@ export interface RaftVariant {
   readonly name: string;
   readonly description: string;
   readonly rules: VersionRules;
-  /** For a user's variant, the name of the built-in one that it changes. */
-  readonly base?: string;
+  /** For a module, a JSON variant, a mutant or a checkout, the built-in variant that it changes. */
+  readonly base?: RaftVariant;
+}
+
+/** Applies a setting, such as "+lease-reads", to a variant and to its base. */
+export function withSetting(
+  { name, description, rules, base }: RaftVariant,
+  suffix: string,
+  setting: Partial<VersionRules>,
+): RaftVariant {
+  const changed = { name: name + suffix, description, rules: { ...rules, ...setting } };
+  return base === undefined ? changed : { ...changed, base: withSetting(base, suffix, setting) };
 }
 
 const variant = (name: string, description: string, rules: VersionRules): RaftVariant => ({
@@ -298,8 +308,5 @@ export function findReleaseVariant(name: string): RaftVariant | null {
 export const leaseReadsSuffix = "+lease-reads";
 
 /** Returns a copy of a variant with lease-based reads enabled. etcd's server does not use them. */
-export const withLeaseReads = <Variant extends RaftVariant>(variant: Variant): Variant => ({
-  ...variant,
-  name: `${variant.name}${leaseReadsSuffix}`,
-  rules: { ...variant.rules, readOnly: "leaseBased" },
-});
+export const withLeaseReads = (variant: RaftVariant): RaftVariant =>
+  withSetting(variant, leaseReadsSuffix, { readOnly: "leaseBased" });

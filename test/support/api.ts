@@ -6,8 +6,9 @@
 import assert from "node:assert/strict";
 
 import * as api from "../../checker/api.ts";
-import type { Question } from "../../checker/methods/method.ts";
-import { exitCodes, summarizeCheck } from "../../checker/check/summary.ts";
+import type { Plan } from "../../checker/check/plan-item.ts";
+import { exitCodes } from "../../checker/check/verdict.ts";
+import { summarizeCheck } from "../../checker/check/summary.ts";
 
 /** A time limit that no test reaches, in seconds. */
 const unreachedSeconds = 3600;
@@ -19,7 +20,7 @@ export const validateHistories: typeof api.validateHistories = (sources, options
   api.validateHistories(sources, { maxSeconds: unreachedSeconds, ...options });
 
 /** Scales the random samples of questions, for tests of something other than what those find. */
-export const scaleSamples = (questions: readonly Question[], factor: number): Question[] =>
+export const scaleSamples = (questions: Plan, factor: number): Plan =>
   questions.map(({ scope, ...question }) => ({
     ...question,
     scope: "effort" in scope ? { ...scope, effort: factor * scope.effort } : scope,

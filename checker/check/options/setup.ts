@@ -159,7 +159,7 @@ export function resolveVariant(name: string): RaftVariant {
   const found = findBuiltInVariant(name);
   if (found !== null) return found;
   if (isModuleOrLibraryVariantName(name))
-    return loadModuleOrEtcdLibraryVariant(name, (base) => resolveVariant(base).rules);
+    return loadModuleOrEtcdLibraryVariant(name, resolveVariant);
   if (isJsonFile(name)) return readVariantFile(name);
   if (isModuleOrLibraryVariantName(name.replace(/\+[\w-]+$/, "")))
     throw new UsageError(
@@ -186,14 +186,15 @@ function findScenario(name: string): Scenario {
 }
 
 /**
- * Enables or disables PreVote. Returns the built-in variant with the resulting rules, if there is
- * one.
+ * Enables or disables PreVote. A release becomes the built-in variant with the resulting rules, if
+ * there is one.
  */
 function withPreVote(variant: RaftVariant, preVote: boolean | undefined): RaftVariant {
   if (preVote === undefined || preVote === variant.rules.preVote) return variant;
   const rules = { ...variant.rules, preVote };
-  const known = etcdVariants.find((variant) => isJsonEqual(variant.rules, rules));
-  return known ?? { ...variant, name: `${variant.name}${preVote ? "+" : "+no-"}prevote`, rules };
+  const renamed = { ...variant, name: `${variant.name}${preVote ? "+" : "+no-"}prevote`, rules };
+  if (variant.base !== undefined) return { ...renamed, base: withPreVote(variant.base, preVote) };
+  return etcdVariants.find((known) => isJsonEqual(known.rules, rules)) ?? renamed;
 }
 
 function validateScenarioOptions(

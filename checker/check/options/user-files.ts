@@ -8,6 +8,7 @@ import {
   findReleaseVariant,
   latestKnownPatchVersions,
   leaseReadsSuffix,
+  withSetting,
   type RaftVariant,
 } from "../../../model/cluster/variants.ts";
 import {
@@ -100,8 +101,8 @@ export function findBuiltInVariant(name: string): RaftVariant | null {
   if (listed !== null || suffix === undefined) return listed;
   const base = findBuiltInVariant(name.slice(0, -suffix.length));
   if (base === null) return null;
-  const rules = { ...base.rules, ...rulesBySuffix[suffix] };
-  return { ...base, name: base.name + suffix, description: `${base.name} with ${suffix}.`, rules };
+  const description = `${base.name} with ${suffix}.`;
+  return { ...withSetting(base, suffix, rulesBySuffix[suffix]!), description };
 }
 
 function findListedVariant(name: string): RaftVariant | null {
@@ -137,7 +138,7 @@ function buildVariant(text: string, where: string): RaftVariant {
     name,
     description: description ?? `${extended}, changed by ${where}.`,
     rules: { ...known.rules, ...rules },
-    base: extended,
+    base: known.base ?? known,
   };
 }
 

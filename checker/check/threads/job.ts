@@ -1,17 +1,17 @@
 /** Converts questions and answers to plain data, which another thread or machine can read. */
 
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
-import type { Finding, Question } from "../../methods/method.ts";
+import type { Finding } from "../../methods/method.ts";
 import { withPremises } from "../../properties/properties.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
-import type { MethodRun } from "../answer.ts";
+import type { MethodRun, PlanItem } from "../plan-item.ts";
 import { resolveProperties } from "../options/user-files.ts";
 
 /**
  * A question whose built-in properties are given by name. A variant module is identified by its
  * hash, so such a question never causes code to be loaded.
  */
-export type SerializedQuestion = Omit<Question, "properties"> & {
+export type SerializedQuestion = Omit<PlanItem, "properties"> & {
   readonly properties: readonly string[];
 };
 
@@ -25,7 +25,7 @@ export interface CheckJob {
   readonly limits: SearchLimitOptions;
 }
 
-export const serializeQuestion = (question: Question): SerializedQuestion => ({
+export const serializeQuestion = (question: PlanItem): SerializedQuestion => ({
   ...question,
   properties: question.properties.map(({ name }) => name),
 });
@@ -35,7 +35,7 @@ export const serializeQuestion = (question: Question): SerializedQuestion => ({
  *
  * @throws UsageError if the main thread has not loaded that module.
  */
-export function restoreQuestion(question: SerializedQuestion): Question {
+export function restoreQuestion(question: SerializedQuestion): PlanItem {
   ensureVariantModuleLoaded(question.setup.variant);
   return { ...question, properties: resolveProperties(question.properties) };
 }
@@ -45,7 +45,7 @@ export const serializeRun = (run: MethodRun): SerializedRun => ({
   findings: run.findings.map((finding) => ({ ...finding, property: finding.property.name })),
 });
 
-export const restoreRun = (run: SerializedRun, { properties }: Question): MethodRun => ({
+export const restoreRun = (run: SerializedRun, { properties }: PlanItem): MethodRun => ({
   ...run,
   findings: run.findings.map((finding) => ({
     ...finding,

@@ -3,7 +3,7 @@
 import type { Worker } from "node:worker_threads";
 
 import type { Budget, BudgetLimits } from "../../explore/budget.ts";
-import type { Question } from "../../methods/method.ts";
+import type { PlanItem } from "../plan-item.ts";
 import { UsageError } from "../../usage-error.ts";
 import type { QuestionRunner } from "../check.ts";
 import {
@@ -72,7 +72,7 @@ export class WorkerPool {
   /** Returns whether the thread has finished its answer, rather than overrun. */
   #ask(
     worker: Worker,
-    question: Question,
+    question: PlanItem,
     { limits, progress, options }: Budget,
     onRuns: (runs: readonly SerializedRun[]) => void,
   ): Promise<boolean> {

@@ -16,9 +16,9 @@ import {
 import { check, buildUnstartedResult, type QuestionRunner } from "../../check/check.ts";
 import { parseExpectedVerdicts } from "../../check/expectations.ts";
 import { getDefaultMaxSeconds, validateSearchLimits } from "../../check/limits.ts";
-import type { Question } from "../../methods/method.ts";
+import type { Plan } from "../../check/plan-item.ts";
 import { answerQuestion } from "../../check/answer.ts";
-import { resolveQuestions } from "../../check/questions.ts";
+import { acceptExpectedViolations, resolvePlan } from "../../check/plan.ts";
 import { buildCheckReport, type CheckResult } from "../../check/results.ts";
 import { loadProperties } from "../../check/options/user-files.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
@@ -40,7 +40,7 @@ import { formatExportCommand, formatNextCommand } from "../output/next-command.t
 import { TraceFileSaver } from "../output/trace-files.ts";
 import { setPartialReport, startCommandClock, type PartialReport } from "../output/supervisor.ts";
 import type { Budget } from "../../explore/budget.ts";
-import { exitCodes } from "../../check/summary.ts";
+import { exitCodes } from "../../check/verdict.ts";
 
 interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
   readonly property: readonly string[];
@@ -137,7 +137,7 @@ async function runCheckCommand(
     options,
     Object.keys(modelOptionSchemas) as (keyof ModelOptions)[],
   );
-  const checks = variants.map((variant) => resolveQuestions(variant, modelOptions, properties));
+  const checks = variants.map((variant) => resolvePlan(variant, modelOptions, properties));
   assertDistinctVariantNames(checks.map(([question]) => question!.setup.variant));
   listTimeoutNotes(options.electionTimeout, checks[0]![0]!.setup.scenario).forEach(note);
   const names = checks.flat().flatMap((question) => question.properties.map(({ name }) => name));
@@ -178,11 +178,8 @@ async function runCheckCommand(
   setPartialReport(() => buildReport(known));
   const budget = startSearches(getDefaultMaxSeconds(checks.flat()));
   const outcomes = await checkVariants(checks, options, budget, async (i, share, runners) => {
-    // A violation that is expected does not make the check fail.
-    const questions = checks[i]!.map((each) =>
-      expectations.size > 0 ? { ...each, unlessFailed: false } : each,
-    );
-    const result = await check(questions, share, runners, (partial) =>
+    const plan = acceptExpectedViolations(checks[i]!, expectations);
+    const result = await check(plan, share, runners, (partial) =>
       setPartialReport(() => {
         known[i] = files.saveWithPages(partial);
         return buildReport(known);
@@ -208,7 +205,7 @@ async function runCheckCommand(
  * of one variant among its questions.
  */
 async function checkVariants(
-  checks: readonly (readonly Question[])[],
+  checks: readonly Plan[],
   options: CheckCommandOptions,
   budget: Budget,
   checkVariant: (i: number, share: Budget, runners: QuestionRunner[]) => Promise<void>,
@@ -244,7 +241,7 @@ async function checkVariants(
 const briefCheckSeconds = 5;
 
 function countThreads(
-  questions: readonly Question[],
+  questions: Plan,
   { jobs, maxStates = Infinity, maxSeconds = Infinity }: CheckCommandOptions,
 ): number {
   // A user-defined property is a function, which cannot be sent to a worker.

@@ -4,13 +4,7 @@ import type { Command } from "commander";
 
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import { mutantVariants } from "../../variants/mutants.ts";
-import {
-  builtInScenarios,
-  initialStatesByScenario,
-  listScenarioMembers,
-  scenarioNames,
-  startsWithNewMember,
-} from "../../../model/cluster/scenarios.ts";
+import { builtInScenarios, scenarioNames } from "../../../model/cluster/scenarios.ts";
 import {
   optionalRuleDefinitions,
   requiredRuleDefinitions,
@@ -19,8 +13,7 @@ import {
 import { reductionRegistry } from "../../../model/reductions/registry.ts";
 import { propertyCatalog, livenessGroupPropertyNames } from "../../properties/properties.ts";
 import type { ScenarioFile } from "../../../traces/format/documents.ts";
-import { nameMembers } from "../../../traces/format/member-names.ts";
-import { pickDefined } from "../../../traces/format/options.ts";
+import { toScenarioFile } from "../../../traces/format/scenario-file.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
 import { wrapText } from "../../../traces/util/format.ts";
@@ -36,41 +29,17 @@ export function addListCommand(program: Command, { out }: CommandContext): void 
     .argument("[name]", "a scenario to print as a file, to edit and pass to --scenario")
     .action((topic: string | undefined, name: string | undefined) => {
       if (name === undefined) runListCommand(topic, out);
-      else if (topic === "scenarios") out(serializeQuorateDocument(toScenarioFile(name)).trimEnd());
+      else if (topic === "scenarios")
+        out(serializeQuorateDocument(spellOutScenario(name)).trimEnd());
       else throw new UsageError(`unexpected "${name}": only "list scenarios" takes a name.`);
     });
 }
 
 /** Returns a file that spells out a built-in scenario. */
-function toScenarioFile(name: string): ScenarioFile {
+function spellOutScenario(name: string): ScenarioFile {
   const scenario = builtInScenarios.find((known) => known.name === name);
   if (!scenario) throw new UsageError(formatUnknownNameError("scenario", name, scenarioNames));
-  const identities = listScenarioMembers(scenario);
-  const names = identities.map(({ name }) => name);
-  const members = identities.map(({ node }) => node);
-  const cluster = identities.map(({ name, node }) => {
-    const spec = initialStatesByScenario[scenario.start].member(node, scenario.term, { members });
-    const { progress, ...fields } = nameMembers(spec, identities);
-    const peers = progress?.map(({ member, ...peer }) => [member, peer] as const);
-    const lead = spec.condition === "up" ? fields.lead : null;
-    return { name, ...fields, lead, ...(peers && { progress: Object.fromEntries(peers) }) };
-  });
-  return {
-    format: "quorate-scenario",
-    version: 2,
-    extends: name,
-    ...pickDefined(scenario, [
-      "properties",
-      "electionTick",
-      "tickMs",
-      "oneEntryPerAppend",
-      "budgets",
-    ]),
-    targets: names.filter((_, i) => scenario.targets.includes(i + 1)),
-    ...(startsWithNewMember(scenario) && { voters: names.slice(0, -1), learners: [] }),
-    ...(scenario.steps && { changes: nameMembers(scenario.steps, identities) }),
-    cluster,
-  };
+  return toScenarioFile(scenario);
 }
 
 /** Variants that modify an etcd release with an option or a patch, such as etcd-3.1.4+prevote. */

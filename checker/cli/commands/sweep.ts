@@ -8,7 +8,6 @@ import { availableParallelism } from "node:os";
 import { Option, type Command } from "commander";
 import { groupBy, intersection, sumBy, uniq, uniqBy } from "es-toolkit";
 
-import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import type { SweepReport, SweepCell } from "../../../traces/format/sweep.ts";
 import { formatChance, formatEstimate } from "../../../traces/render/estimate.ts";
@@ -29,9 +28,10 @@ import {
 import { nameBriefly } from "../output/bounds.ts";
 import { createInterruptSignal, createProgressReporter } from "../output/supervisor.ts";
 import { formatCsvTable, formatTerminalTable, type TextTable } from "../output/table.ts";
-import { exitCodes, summarizeCheck } from "../../check/summary.ts";
+import { exitCodes } from "../../check/verdict.ts";
+import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
 import { describeRow } from "../output/check-report.ts";
-import { describeVerdict } from "../output/result-text.ts";
+import { describeResult, listQualifications } from "../output/result-text.ts";
 
 interface SweepCommandOptions {
   readonly jobs?: number;
@@ -278,13 +278,15 @@ function listMeasurements({ result, error }: SweepCell, isCsv: boolean): [string
   );
 }
 
-/** Returns the title and text of each column of a result. In CSV, an exact value stands alone. */
-function listResultCells(result: PropertyResult, isCsv: boolean): [string, string][] {
+/** Returns the title and text of each column of a result. In CSV, a value without conditions stands alone. */
+function listResultCells(result: ScopedResult, isCsv: boolean): [string, string][] {
   const { property, verdict, worst, recovery } = result;
-  if (isCsv && verdict === "holds" && worst !== undefined) return [[property, String(worst)]];
+  const isPlain = listQualifications(result).length === 0 && !result.basis?.missesChange;
+  if (isCsv && isPlain && verdict === "holds" && worst !== undefined)
+    return [[property, String(worst)]];
   if (recovery !== undefined && recovery.unrecovered.value > 0)
     return [[property, `${verdict}, ${formatChance(recovery.unrecovered)} do not recover`]];
-  if (verdict !== "estimated") return [[property, describeVerdict(result)]];
+  if (verdict !== "estimated") return [[property, describeResult(result)]];
   const { atLeast, meanMs, p99Ms } = recovery!;
   if (atLeast[0] !== undefined) return [[property, formatChance(atLeast[0].chance)]];
   return [

@@ -10,6 +10,8 @@ import type {
 import { formatWithThousandsSeparators, wrapText } from "../../../traces/util/format.ts";
 import { formatLocations } from "../../check/module-coverage.ts";
 import { methodTitles } from "../../check/order.ts";
+import { isSameQuestion } from "../../check/summary.ts";
+import { isSampledScope } from "../../methods/method.ts";
 
 /** The texts that describe one variant or cell of a table, keyed by their titles in the report. */
 export interface LabeledFields {
@@ -21,7 +23,7 @@ export interface LabeledFields {
 export function nameBriefly({ kind, scenarioSettings }: CheckConfigurationSummary): string {
   if (kind === "anyNetwork") return "any network";
   if (kind === "anyState") return "any state";
-  return kind === "sample" ? "sample" : scenarioSettings.name;
+  return isSampledScope({ kind }) ? kind : scenarioSettings.name;
 }
 
 /** Returns the distinct bounds of some scopes. */
@@ -38,9 +40,11 @@ export function formatScopeBounds(
   isVerbose = false,
 ): string[][] {
   return Object.entries(groupBy(checks, ({ scope }) => scope)).map(([scope, summaries]) => {
-    const searches = explorations.filter((search) => search.scope === scope);
+    const searches = explorations.filter((search) =>
+      summaries.some((each) => isSameQuestion(each, search)),
+    );
     const entries = summaries.map((summary) => {
-      const ownSearches = searches.filter(({ variant }) => variant === summary.variant);
+      const ownSearches = searches.filter((search) => isSameQuestion(search, summary));
       const fields = { ...listAssumptions(summary), ...describeSearches(summary, ownSearches) };
       return { label: summary.variant, fields };
     });
@@ -74,10 +78,11 @@ function describeSearches(
 ): LabeledFields["fields"] {
   const byTitle = groupBy(searches, ({ method }) => methodTitles[method]);
   const sizes = Object.entries(byTitle).map(([title, group]) => {
-    const { seed, testedSteps, failure } = group[0]!;
+    const { seed, starts, testedSteps, failure } = group[0]!;
     const parts = [title];
     const states = sumBy(group, (search) => search.states);
-    if (seed !== undefined)
+    if (starts !== undefined) parts.push(`${starts} starts (--seed ${seed})`);
+    else if (seed !== undefined)
       parts.push(`${formatWithThousandsSeparators(states)} steps (--seed ${seed})`);
     else if (states > 0) parts.push(`${formatWithThousandsSeparators(states)} states`);
     if (testedSteps !== undefined)

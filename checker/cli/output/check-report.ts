@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 
-import { chunk, compact, uniq, uniqBy } from "es-toolkit";
+import { chunk, compact, partition, uniq, uniqBy } from "es-toolkit";
 
 import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/documents.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
@@ -16,7 +16,7 @@ import {
   wrapText,
 } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
-import { listUnexpectedResults } from "../../check/expectations.ts";
+import { listUnexpectedResults } from "../../check/verdict.ts";
 import {
   summarizeCheck,
   type CheckSummary,
@@ -24,10 +24,17 @@ import {
   type SummaryRow,
   type VariantSummary,
 } from "../../check/summary.ts";
+import { isSampledScope } from "../../methods/method.ts";
+import { linearizableReadsInvariant } from "../../properties/invariants.ts";
 import { formatBriefBounds, formatScopeBounds } from "./bounds.ts";
 import { explainCulprit, explainVerdict } from "./headline.ts";
 import { formatRecoveryDistribution } from "./recovery-time.ts";
-import { describeEvidence, describeVerdict, listQualifications } from "./result-text.ts";
+import {
+  describeEvidence,
+  describeResult,
+  describeVerdict,
+  listQualifications,
+} from "./result-text.ts";
 import { colorVerdict, formatTerminalTable } from "./table.ts";
 
 type FindTrace = (result: PropertyResult) => Trace | undefined;
@@ -47,6 +54,7 @@ export function formatCheckReport(
   const paragraphs = [
     wrapText(explainVerdict(summary), answer, " ".repeat(answer.length)),
     ...(isVerbose ? formatDetails : formatSummary)(summary, report, findTrace),
+    formatStop(summary),
   ];
   const lines = paragraphs.flatMap((each) => (each.length > 0 ? ["", ...each] : [])).slice(1);
   const isCrowded = !isVerbose && summary.verdict === "pass" && lines.length > maxLinesOfPass;
@@ -62,19 +70,20 @@ function formatSummary(
   findTrace: FindTrace,
 ) {
   const isComparison = variants.length > 1;
-  const rows = variants.flatMap((variant) => variant.rows);
+  const rows = variants.flatMap((variant) => variant.rows).filter((row) => !isStopped(row));
   const shown = rows.flatMap(selectShown);
   const trace = culprit?.verdict === "violated" ? findTrace(culprit) : undefined;
-  const notes = [...groupToMap(listNotes(rows, culprit), ({ text }) => text)].map(([text, all]) => {
-    const names = uniq(all.map(({ variant }) => variant));
-    return names.length === variants.length ? text : `${formatList(names)}: ${text}`;
-  });
+  const nameVariants = (entries: readonly { variant: string; text: string }[]): string[] =>
+    [...groupToMap(entries, ({ text }) => text)].map(([text, all]) => {
+      const names = uniq(all.map(({ variant }) => variant));
+      return names.length === variants.length ? text : `${formatList(names)}: ${text}`;
+    });
   // A random counterexample needs no bounds, and a failed proof covers nothing.
-  const bounded = shown.filter(({ check, verdict }) =>
-    check?.kind === "sample"
-      ? verdict !== "violated"
-      : check?.kind !== "anyNetwork" || verdict === "holds",
-  );
+  const bounded = shown.filter(({ check, verdict, basis }) => {
+    if (check === undefined || basis?.missesChange) return false;
+    if (isSampledScope(check)) return verdict !== "violated";
+    return verdict === "holds" || (check.kind !== "anyNetwork" && check.kind !== "anyState");
+  });
   return [
     isComparison ? tabulateComparison(variants) : tabulateRows(rows),
     ...variants.map(({ name }) => formatRecoveryTimes(name, report.results, false)),
@@ -83,7 +92,8 @@ function formatSummary(
     [
       ...formatFooter("Basis", isComparison ? listBases(variants) : []),
       ...formatFooter("Bounds", formatBriefBounds(compact(bounded.map(({ check }) => check)))),
-      ...formatFooter("Note", notes),
+      ...formatFooter("Omitted", nameVariants(variants.flatMap(listOmissions))),
+      ...formatFooter("Note", nameVariants(listNotes(rows, culprit))),
       ...formatTracePaths(culprit?.trace ? [culprit] : shown, report),
     ],
   ];
@@ -92,9 +102,34 @@ function formatSummary(
 const formatFooter = (title: string, entries: readonly string[]): string[] =>
   entries.flatMap((text, i) => wrapText(text, (i === 0 ? title : "").padEnd(8), " ".repeat(10)));
 
-/** Tests whether a row has everyday faults, of which none is worse than in the base or undecided. */
+/** Tests whether a violation ended the check before it came to a row that the user did not ask for. */
+const isStopped = ({ results }: SummaryRow): boolean =>
+  results.every((result) => result.isStopped && result.role !== "asked");
+
+/** Says what was planned and not decided, with one entry for each reason that no row gives. */
+function listOmissions({ name: variant, rows }: VariantSummary) {
+  const explain = (result: ScopedResult): string =>
+    `${describeVerdict(result)}${result.check?.kind === "anyState" ? "" : ":"} ${describeEvidence(result, false)}`;
+  const [stopped, others] = partition(rows, isStopped);
+  const given = others.flatMap(selectShown).map(explain);
+  const [cut, open] = partition(
+    others.flatMap(({ title, omitted }) => omitted.map((result) => ({ title, result }))),
+    ({ result }) => result.isStopped,
+  );
+  const listTitles = (group: readonly { title: string }[]) =>
+    formatList(uniq(group.map(({ title }) => title)));
+  const texts = [...groupToMap(open, ({ result }) => explain(result))]
+    .filter(([text]) => !given.includes(text))
+    .map(([text, group]) => `${listTitles(group)}: ${text}`);
+  const rest = cut.length > 0 && `the other searches for ${listTitles(cut)}`;
+  texts.push(compact([listTitles(stopped), rest]).join("; "));
+  return compact(texts).map((text) => ({ variant, text }));
+}
+
+/** Tests whether a row has everyday faults, of which some ran, and none counts against the variant. */
 const isNoWorse = ({ topic, results }: SummaryRow): boolean =>
   topic === "everydayFaults" &&
+  results.some(({ notChecked }) => notChecked === undefined) &&
   results.every(({ verdict, optional }) => optional ?? verdict === "holds");
 
 const selectShown = (row: SummaryRow): readonly ScopedResult[] =>
@@ -107,7 +142,7 @@ export function describeRow(
 ): { verdict: string; basis: string }[] {
   if (isNoWorse(row)) {
     const count = (results: readonly ScopedResult[]) =>
-      uniqBy(results, ({ scope }) => scope).length;
+      uniqBy(results, ({ question }) => question).length;
     const [all, open] = [count(row.results), count(row.results.filter(isUndecided))];
     if (open === all) return [{ verdict: "not decided", basis: `in ${all} searches of 3 members` }];
     const searches = open === 0 ? all : `${all - open} of ${all}`;
@@ -165,7 +200,7 @@ function tabulateComparison(
 function listBases(variants: readonly VariantSummary[]): string[] {
   const cells = variants.flatMap(({ name, rows }) =>
     rows
-      .filter((row) => selectShown(row)[0]?.verdict !== "violated")
+      .filter((row) => !isStopped(row) && selectShown(row)[0]?.verdict !== "violated")
       .map((row) => ({ name, title: row.title, basis: describeRow(row, false)[0]!.basis })),
   );
   const nameCell = ({ name, title, basis }: (typeof cells)[number]): string =>
@@ -177,25 +212,50 @@ function listBases(variants: readonly VariantSummary[]): string[] {
   );
 }
 
-/** Says how to accept the results of a row that a user may have foreseen. */
-function listAcceptances(row: SummaryRow, isAcceptable: (result: ScopedResult) => boolean) {
-  const options = listUnexpectedResults(row.results)
-    .filter(isAcceptable)
-    .map(({ property, verdict }) => `--expect ${property}=${verdict}`);
-  return options.length === 0 ? [] : [`to accept this, add ${uniq(options).join(" ")}`];
+/** Returns the options that accept the unexpected results among those that `isAcceptable` selects. */
+function formatAcceptance(
+  results: readonly ScopedResult[],
+  isAcceptable: (result: ScopedResult) => boolean,
+) {
+  const accepted = listUnexpectedResults(results).filter(isAcceptable);
+  return uniq(accepted.map(({ property, verdict }) => `--expect ${property}=${verdict}`)).join(" ");
+}
+
+/** Returns the last paragraph of a check that a violation has ended. */
+function formatStop({ variants, culprit }: CheckSummary): string[] {
+  const { results = [] } = variants.find(({ name }) => name === culprit?.variant) ?? {};
+  const isCut = ({ notChecked, basis }: ScopedResult) =>
+    notChecked === "stopped" || (basis?.kind === "sample" && basis.isPartial);
+  if (culprit?.verdict !== "violated" || !results.some(isCut)) return [];
+  const options = formatAcceptance(results, ({ verdict }) => verdict === "violated");
+  const line = `It stopped at this violation; ${options} goes on.`;
+  return line.length <= 80
+    ? [line]
+    : ["It stopped at this violation. To go on, add:", `  ${options}`];
 }
 
 /** Lists the caveats of the rows. */
 function listNotes(rows: readonly SummaryRow[], culprit: ScopedResult | undefined) {
   return rows.flatMap((row) => {
-    const { variant, scope, verdict } = row.evidence[0]!;
+    const { variant, question, verdict } = row.evidence[0]!;
     const texts = selectShown(row).flatMap((result) => {
       const { reason, notes = [], check } = result;
-      if (row.topic === "everydayFaults" && result.verdict === "violated")
-        return listAcceptances(row, ({ verdict }) => verdict === "violated");
+      if (row.topic === "everydayFaults" && result.verdict === "violated") return [];
       if (result.verdict !== "unknown") return [...notes, ...(check?.notes ?? [])];
-      if (result.suspected) return listAcceptances(row, ({ suspected }) => suspected === true);
-      if (result === culprit) return notes;
+      if (result.suspected)
+        return result.expected
+          ? []
+          : [
+              `to accept this, add ${formatAcceptance(row.results, ({ suspected }) => suspected === true)}`,
+            ];
+      if (result === culprit || result.notChecked !== undefined) return notes;
+      if (
+        result.optional &&
+        result.property === linearizableReadsInvariant.name &&
+        !culprit &&
+        result.basis?.differingSteps === undefined
+      )
+        return ["the sample has few reads; --scenario reads searches them all"];
       const isExplained = result.optional
         ? check?.kind !== "scenario"
         : reason === culprit?.reason || (variant === culprit?.variant && !result.basis?.states);
@@ -203,12 +263,12 @@ function listNotes(rows: readonly SummaryRow[], culprit: ScopedResult | undefine
       return isExplained ? [] : [`${check?.kind === "sample" ? "sample" : row.title}: ${reason}`];
     });
     const vacuous = row.results.filter(
-      (each) => each.scope === scope && each.verdict === "vacuous",
+      (each) => each.question === question && each.verdict === "vacuous",
     );
     if (verdict === "holds" && vacuous.length > 0)
       texts.push(`no state exercises ${formatList(vacuous.map(({ property }) => property))}`);
     for (const open of isNoWorse(row) ? row.results.filter(isUndecided) : [])
-      texts.push(`too many states to decide if ${open.scope}`);
+      if (open.notChecked === undefined) texts.push(`too many states to decide if ${open.scope}`);
     return texts.map((text) => ({ variant, text }));
   });
 }
@@ -222,7 +282,7 @@ function formatDetails({ variants }: CheckSummary, report: CheckReport, findTrac
         rows: results.map((result) => [
           result.property,
           result.scope,
-          [describeVerdict(result), ...listQualifications(result)].join("; "),
+          describeResult(result),
           describeMethod(result),
         ]),
       }),
@@ -281,6 +341,8 @@ function formatRecoveryTimes(
 
 /** Lists the files of some results. Paths are never wrapped, so that they remain clickable. */
 function formatTracePaths(results: readonly PropertyResult[], { traceDirectory }: CheckReport) {
-  const names = uniq(compact(results.flatMap(({ trace, html }) => [html, trace])));
+  const names = uniq(
+    compact(results.flatMap(({ trace, html, scenarioFile }) => [html, trace, scenarioFile])),
+  );
   return names.map((name, i) => (i === 0 ? "Trace" : "").padEnd(8) + join(traceDirectory!, name));
 }

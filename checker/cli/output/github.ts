@@ -1,14 +1,12 @@
 /** Formats the report of `quorate check` as GitHub Actions annotations. */
 
-import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
+import type { CheckReport } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
-import {
-  listUnexpectedResults,
-  summarizeVerdicts,
-  isInconclusiveVerdict,
-} from "../../check/expectations.ts";
-import { summarizeCheck } from "../../check/summary.ts";
+import { listUnexpectedResults, isInconclusiveVerdict } from "../../check/verdict.ts";
+import { summarizeVerdicts } from "../../check/expectations.ts";
+import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
 import { explainVerdict } from "./headline.ts";
+import { describeResult } from "./result-text.ts";
 
 /**
  * Returns an error annotation for each unexpected verdict, or a warning if the verdict is unknown
@@ -16,10 +14,10 @@ import { explainVerdict } from "./headline.ts";
  * with the answer, the totals and the bounds.
  */
 export function formatGithubAnnotations(report: CheckReport): string {
-  const { results } = report;
+  const summary = summarizeCheck(report);
+  const { results } = summary;
   const unexpected = listUnexpectedResults(results);
   const totals = `Properties: ${summarizeVerdicts(results)}. Unexpected verdicts: ${unexpected.length}.`;
-  const summary = summarizeCheck(report);
   const answer = `${summary.verdict.toUpperCase()}  ${explainVerdict(summary)}`;
   const notice = [
     answer,
@@ -38,18 +36,10 @@ export function formatGithubAnnotations(report: CheckReport): string {
   ].join("\n");
 }
 
-function formatAnnotation({
-  variant,
-  scope,
-  property,
-  verdict,
-  reason,
-  expected,
-  trace,
-}: PropertyResult): string {
-  const lines = [`${property}: ${verdict}`];
+function formatAnnotation(result: ScopedResult): string {
+  const { variant, scope, property, verdict, reason, trace } = result;
+  const lines = [`${property}: ${describeResult(result)}`];
   if (reason !== undefined) lines.push(reason);
-  if (expected !== undefined) lines.push(`expected verdict: ${expected}`);
   if (trace !== undefined) lines.push(`trace: ${trace}`);
   const title = escapeProperty(`quorate: ${property} ${verdict} (${variant}, ${scope})`);
   return `::${isInconclusiveVerdict(verdict) ? "warning" : "error"} title=${title}::${escapeData(lines.join("\n"))}`;

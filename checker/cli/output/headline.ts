@@ -1,19 +1,11 @@
 /** Words the answer of a check, which begins its report. */
 
-import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
-import { noQuorumReason } from "../../check/blame.ts";
 import type { CheckSummary, ScopedResult, VariantSummary } from "../../check/summary.ts";
 import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
 import { summarizeRecoveryTime } from "./recovery-time.ts";
-import { isSafetyResult } from "../../check/expectations.ts";
-
-export const isLivelock = ({ reason }: PropertyResult): boolean =>
-  reason === eventuallyStableLeader.violation;
-
-export const lacksQuorum = ({ reason = "" }: PropertyResult): boolean =>
-  reason.startsWith(`${noQuorumReason}: `);
+import { isSafetyResult } from "../../check/verdict.ts";
 
 /** Returns the sentences that follow PASS, FAIL or UNKNOWN. */
 export function explainVerdict({ variants, culprit }: CheckSummary): string {
@@ -37,11 +29,11 @@ export function explainVerdict({ variants, culprit }: CheckSummary): string {
 function describeOutcome(culprit: ScopedResult | undefined, count = 1): string {
   const s = count === 1 ? "s" : "";
   if (culprit === undefined) return count === 1 ? "passes" : "pass";
-  const { property, verdict, expected } = culprit;
+  const { property, verdict, expected, cause } = culprit;
   switch (verdict) {
     case "violated":
-      if (lacksQuorum(culprit)) return `can be left with ${noQuorumReason}`;
-      return isLivelock(culprit) ? "can livelock" : `violate${s} ${property}`;
+      if (cause === "noQuorum") return "can be left with no quorum";
+      return cause === "livelock" ? "can livelock" : `violate${s} ${property}`;
     case "vacuous":
       return `never put${s} ${property} to the test`;
     case "unknown":
@@ -53,15 +45,15 @@ function describeOutcome(culprit: ScopedResult | undefined, count = 1): string {
 }
 
 export function explainCulprit(culprit: ScopedResult): string {
-  const { variant, scope, check, base, reason } = culprit;
+  const { variant, scope, check, base, reason, cause, start } = culprit;
   let text = `${variant} ${describeOutcome(culprit)}`;
   if (check?.kind === "everydayFault") text += ` if ${scope}`;
+  if (start !== undefined) text += ` with ${start}`;
   if (culprit.verdict === "violated" && base?.verdict === "holds")
     text += `, unlike ${base.variant}`;
   if (culprit.verdict === "violated" && base?.verdict === "violated")
     text += `, like ${base.variant}`;
-  if (isLivelock(culprit)) return `${text}: no leader becomes stable`;
-  if (lacksQuorum(culprit)) return text + reason!.slice(noQuorumReason.length);
+  if (cause === "livelock") return `${text}: no leader becomes stable`;
   return reason === undefined ? text : `${text}: ${reason.replace(/\.$/, "")}`;
 }
 

@@ -1,12 +1,13 @@
 /** Formats a report as JUnit XML, with one test case per property. */
 
-import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
+import type { CheckReport } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
-import { summarizeRecoveryTime } from "./recovery-time.ts";
-import { listUnexpectedResults } from "../../check/expectations.ts";
+import { describeResult } from "./result-text.ts";
+import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
+import { listUnexpectedResults } from "../../check/verdict.ts";
 
 export function formatJunitReport(report: CheckReport): string {
-  const { results } = report;
+  const { results } = summarizeCheck(report);
   const bounds = formatScopeBounds(report).map((lines) => lines.join("\n"));
   const unexpected = new Set(listUnexpectedResults(results));
   const failures = unexpected.size;
@@ -21,18 +22,14 @@ export function formatJunitReport(report: CheckReport): string {
   ].join("\n");
 }
 
-function formatTestCase(result: PropertyResult, isExpected: boolean): readonly string[] {
+function formatTestCase(result: ScopedResult, isExpected: boolean): readonly string[] {
   const { variant, scope, property, verdict, reason } = result;
   const start = `    <testcase classname="${escapeXml(`${variant}.${scope}`)}" name="${escapeXml(property)}"`;
-  const isUndecided = result.optional === true && result.expected === undefined;
-  if (isExpected && (verdict === "vacuous" || verdict === "estimated" || isUndecided)) {
-    const estimate = result.recovery ? `: ${summarizeRecoveryTime(result.recovery)}` : "";
-    const why = escapeXml(isUndecided ? reason! : verdict + estimate);
-    return [`${start}>`, `      <skipped message="${why}"/>`, "    </testcase>"];
-  }
-  if (isExpected) return [`${start}/>`];
-  const message = escapeXml(reason === undefined ? verdict : `${verdict}: ${reason}`);
-  return [`${start}>`, `      <failure message="${message}"/>`, "    </testcase>"];
+  const isDecided = verdict === "holds" ? !result.basis?.missesChange : verdict === result.expected;
+  if (isExpected && isDecided) return [`${start}/>`];
+  const message = escapeXml(describeResult(result) + (reason === undefined ? "" : `: ${reason}`));
+  const element = isExpected ? "skipped" : "failure";
+  return [`${start}>`, `      <${element} message="${message}"/>`, "    </testcase>"];
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 
-import { mapValues } from "es-toolkit";
+import { attempt, mapValues } from "es-toolkit";
 
 import type { CheckReport, Trace } from "../../../traces/format/documents.ts";
 import {
@@ -12,17 +12,19 @@ import {
 } from "../../../traces/format/options.ts";
 import { quoteForShell } from "../../../traces/util/format.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
-import type { Question } from "../../methods/method.ts";
+import type { Plan } from "../../check/plan-item.ts";
 import { isModulePath } from "../../variants/compile.ts";
 import { findCheckoutDirectory, listModuleStatements } from "../../variants/load.ts";
 import { formatCommandHint } from "../../command-hint.ts";
-import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
+import { isSameQuestion, summarizeCheck, type ScopedResult } from "../../check/summary.ts";
 import { findGoTestObstacle, formatGoTestFileName } from "../../variants/etcd-library/go-test.ts";
+import { rejectModelWithoutProbabilities } from "../../check/options/ineffective-options.ts";
+import { findProgressProperty } from "../../properties/properties.ts";
 
 /** The arguments of `quorate check`, and the questions for each of its variants. */
 interface CheckArguments extends SearchLimitOptions {
   readonly variants: readonly string[];
-  readonly checks: readonly (readonly Question[])[];
+  readonly checks: readonly Plan[];
   readonly modelOptions: ModelOptions;
   readonly property: readonly string[];
   readonly expect: readonly string[];
@@ -96,20 +98,25 @@ export function formatExportCommand(
 }
 
 function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArguments): Suggestion {
-  const { variant, scope, method, verdict, check } = culprit;
+  const { method, verdict, check } = culprit;
   const { modelOptions, maxSeconds = defaultMaxSeconds } = given;
   const sampleMore = {
     purpose: "To take ten times as many random steps",
     changes: { effort: 10 * (modelOptions.effort ?? 1) },
   };
   if (culprit.suspected) return sampleMore;
+  if (culprit.notChecked === "cannotHost")
+    return {
+      purpose: "To begin before the restart",
+      changes: { scenario: "partition", maxEntries: undefined, ...withoutSampling },
+    };
   if (culprit.searchedCampaigns !== undefined)
     return {
       purpose: "To accept this bound",
       changes: { maxCampaigns: culprit.searchedCampaigns },
     };
   const search = report.explorations.findLast(
-    (run) => run.variant === variant && run.scope === scope && run.method === method,
+    (run) => isSameQuestion(run, culprit) && run.method === method,
   );
   const hasStopped = search?.stopReason != null;
   if (hasStopped && check?.kind === "anyNetwork" && modelOptions.maxEntries === undefined)
@@ -126,6 +133,16 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
     case "time":
       if (search.stopReason === "interrupted" && given.maxSeconds === undefined)
         return { purpose: "To run it again", changes: {} };
+      if (canEstimateInstead(culprit, given))
+        return {
+          purpose: "A search of so many members may take hours. To simulate them instead",
+          changes: {
+            property: "RecoveryTime",
+            maxSeconds: undefined,
+            maxEntries: undefined,
+            noReduction: undefined,
+          },
+        };
       return raise({ maxSeconds: Math.max(defaultMaxSeconds, 10 * maxSeconds) });
     case "states":
       return raise(given.maxStates === undefined ? { maxStates: largeMaxStates } : {});
@@ -160,6 +177,26 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
     purpose: "The default check tries more kinds of faults and requests",
     changes: defaults,
   };
+}
+
+/** Tests whether a simulation is the better way on, because a module's cluster is too large to search. */
+function canEstimateInstead(
+  { variant, question, property }: ScopedResult,
+  given: CheckArguments,
+): boolean {
+  const { setup, scope } = given.checks
+    .flat()
+    .find(({ id, setup }) => id === question && setup.variant.name === variant)!;
+  const isLarge = setup.variant.rules.module !== undefined && setup.scenario.members >= 5;
+  const [obstacle] = attempt(() =>
+    rejectModelWithoutProbabilities(setup, given.modelOptions, property),
+  );
+  return (
+    isLarge &&
+    scope.kind === "scenario" &&
+    findProgressProperty(property) !== null &&
+    obstacle === null
+  );
 }
 
 const withoutSampling = { seed: undefined, effort: undefined };

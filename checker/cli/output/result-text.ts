@@ -1,33 +1,38 @@
-/** Words one result of a check: its verdict, and what that rests on. */
+/** Words one result of a check: its verdict, and what that rests on. Every format uses this. */
 
 import { compact } from "es-toolkit";
 
 import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
 import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { formatCountWithNoun, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
-import { hasExpectedVerdict } from "../../check/expectations.ts";
+import { hasExpectedVerdict } from "../../check/verdict.ts";
 import type { ScopedResult } from "../../check/summary.ts";
+import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
 import {
   dependsOnFairTimeouts,
   findProgressProperty,
   findProperty,
   presupposesStableLeader,
 } from "../../properties/properties.ts";
-import { isLivelock, lacksQuorum } from "./headline.ts";
 import { summarizeRecoveryTime } from "./recovery-time.ts";
+import { nameBriefly } from "./bounds.ts";
 
-/** Returns a verdict or, where it says more, a value such as "at most 1". */
+/** Returns a verdict or a value together with its conditions, for a place that has no room beside it. */
+export const describeResult = (result: ScopedResult): string =>
+  (result.verdict === "estimated" ? "estimated: " : "") +
+  [describeVerdict(result), ...listQualifications(result)].join("; ");
+
+/** Returns a verdict or, where it says more, a value such as "at most 1". See also its qualifications. */
 export function describeVerdict(result: PropertyResult): string {
   const { property, verdict, basis, worst, atLeast, upperBound, recovery } = result;
-  if (basis === undefined) return "not checked";
+  if (basis === undefined || basis.missesChange) return "not checked";
   if (result.suspected) return "suspected";
+  if (result.optional && basis.kind === "sample" && result.base?.verdict === "violated")
+    return "no worse";
   if (result.optional && verdict === "unknown" && basis.kind !== "exhaustive")
     return basis.kind === "sample" ? "none found" : "not proved";
   if (verdict === "estimated") return summarizeRecoveryTime(recovery!);
-  if (lacksQuorum(result)) return verdict;
   if (worst === "unbounded") return worst;
-  // A number within the limit is not the violation, which is the lack of a stable leader.
-  if (isLivelock(result)) return verdict;
   const isTime = findProgressProperty(property)?.expectation === "boundedTime";
   const format = (count: number) => (isTime ? formatCountWithNoun(count, "tick") : count);
   if (atLeast !== undefined) return `${verdict}, at least ${format(atLeast)}`;
@@ -43,7 +48,12 @@ export function describeVerdict(result: PropertyResult): string {
  */
 export function describeEvidence(result: ScopedResult, hasSize: boolean): string {
   const { verdict, basis, check, scope, property } = result;
-  if (basis === undefined || check === undefined) return "";
+  if (basis === undefined || check === undefined) return result.reason!;
+  if (basis.missesChange)
+    return `the change never runs in ${check.kind === "anyNetwork" ? "the proof" : nameBriefly(check)}`;
+  const isEffect = result.cause === "livelock" && property !== eventuallyStableLeader.name;
+  if (isEffect && check.kind !== "everydayFault") return "by a livelock";
+  if (result.start !== undefined) return "from a generated start";
   const size = hasSize ? `${formatWithThousandsSeparators(basis.states)} ` : "";
   const proved = verdict === "holds" ? "proved " : "";
   const scenario = check.scenarioSettings.name;
@@ -59,11 +69,12 @@ export function describeEvidence(result: ScopedResult, hasSize: boolean): string
       return verdict === "violated"
         ? "in a random execution"
         : `in a sample of ${size}random steps`;
+    case "starts":
+      return `from ${hasSize ? `${basis.starts ?? 0} ` : ""}generated starts`;
     case "latency":
       return "in a simulated sample";
     case "scenario":
-      if (lacksQuorum(result)) return `without a quorum, in the scenario ${scenario}`;
-      if (isLivelock(result) && property !== "EventuallyStableLeader") return "by a livelock";
+      if (result.cause === "noQuorum") return `without a quorum, in the scenario ${scenario}`;
       if (verdict === "holds" && basis.kind === "exhaustive")
         return `in all ${size}states of ${scenario}`;
       return `${proved}in the scenario ${scenario}`;

@@ -7,6 +7,8 @@ import { omit, pick } from "es-toolkit";
 
 import type { PropertyResult, Trace } from "../../../traces/format/documents.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
+import { readScenario } from "../../../traces/format/record.ts";
+import { toScenarioFile } from "../../../traces/format/scenario-file.ts";
 import {
   formatTraceFileName,
   hashForFileName,
@@ -15,6 +17,7 @@ import {
 } from "../../../traces/format/write.ts";
 import type { CheckResult } from "../../check/results.ts";
 import type { Property } from "../../properties/properties.ts";
+import { isSampledScope } from "../../methods/method.ts";
 import { UsageError } from "../../usage-error.ts";
 import { findCheckoutDirectory } from "../../variants/load.ts";
 import { toCanonicalJson } from "../sweep/store.ts";
@@ -61,10 +64,10 @@ export class TraceFileSaver {
   async saveTraces(checked: CheckResult): Promise<CheckResult> {
     if (this.directory === null) return checked;
     const pages = new Map<Trace, string | null>();
-    for (const { property, verdict, scope, depth } of checked.results) {
+    for (const { property, verdict, question, depth } of checked.results) {
       const trace = depth === undefined ? undefined : checked.traces[property];
       if (trace === undefined || verdict !== "violated" || pages.has(trace)) continue;
-      const jsonPath = join(this.directory, this.#chooseFile(checked, scope, trace).name);
+      const jsonPath = join(this.directory, this.#chooseFile(checked, question, trace).name);
       pages.set(trace, await this.#renderPage(trace, jsonPath));
     }
     return this.saveWithPages(checked, pages);
@@ -83,11 +86,22 @@ export class TraceFileSaver {
         results.push(result);
         continue;
       }
-      const { name, question } = this.#chooseFile(checked, result.scope, trace);
+      const { name, question } = this.#chooseFile(checked, result.question, trace);
       files.set(name, serializeQuorateDocument({ ...trace, question }, directory));
       const page = pages.get(trace) ?? null;
       if (page !== null) files.set(toPageName(name), page);
-      results.push({ ...result, trace: name, ...(page !== null && { html: toPageName(name) }) });
+      const scenarioFile = result.start && name.replace(/trace\.json$/, "scenario.json");
+      if (scenarioFile)
+        files.set(
+          scenarioFile,
+          serializeQuorateDocument(toScenarioFile(readScenario(trace)), directory),
+        );
+      results.push({
+        ...result,
+        ...(scenarioFile && { scenarioFile }),
+        trace: name,
+        ...(page !== null && { html: toPageName(name) }),
+      });
     }
     const { variant } = checked.results[0]!;
     const earlier = this.#saved.get(variant) ?? [];
@@ -107,7 +121,7 @@ export class TraceFileSaver {
    */
   #chooseFile(
     { checks }: CheckResult,
-    scope: string,
+    id: string,
     trace: Parameters<typeof formatTraceFileName>[0],
   ): { name: string; question: string } {
     const { variants, properties, modelOptions } = this.#request;
@@ -117,11 +131,10 @@ export class TraceFileSaver {
       findCheckoutDirectory(variant) ?? /^.*\.(json|[cm]?[jt]s)\b/.exec(variant)?.[0],
       property && "origin" in property ? property.origin : undefined,
     ].map((path) => path && resolve(path));
-    const check = checks.find((each) => each.scope === scope)!;
-    const settings =
-      check.kind === "sample"
-        ? omit(modelOptions, ["effort"])
-        : pick(check, ["scenarioSettings", "network", "bounds", "maxEntries"]);
+    const check = checks.find((each) => each.question === id)!;
+    const settings = isSampledScope(check)
+      ? omit(modelOptions, ["effort"])
+      : pick(check, ["scenarioSettings", "network", "bounds", "maxEntries"]);
     const question = hashForFileName(toCanonicalJson([paths, settings]));
     const plain = formatTraceFileName(trace);
     const suffixed = plain.replace(/trace\.json$/, `${question}.$&`);
@@ -133,10 +146,10 @@ export class TraceFileSaver {
 
   /** Returns the name that a trace would have for each result that is not unknown. */
   #listDecidedNames(checked: CheckResult): string[] {
-    return checked.checks.flatMap(({ variant, scope, scenarioSettings: { name: scenario } }) =>
+    return checked.checks.flatMap(({ variant, question, scenarioSettings: { name: scenario } }) =>
       checked.results
-        .filter((result) => result.scope === scope && result.verdict !== "unknown")
-        .map((claim) => this.#chooseFile(checked, scope, { variant, scenario, claim }).name),
+        .filter((result) => result.question === question && result.verdict !== "unknown")
+        .map((claim) => this.#chooseFile(checked, question, { variant, scenario, claim }).name),
     );
   }
 

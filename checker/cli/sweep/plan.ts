@@ -18,7 +18,7 @@ import type {
   SweepPlan,
 } from "../../../traces/format/sweep.ts";
 import { quoteForShell } from "../../../traces/util/format.ts";
-import { resolveQuestions } from "../../check/questions.ts";
+import { resolvePlan } from "../../check/plan.ts";
 import { resolveProperties, readTextFile, isJsonFile } from "../../check/options/user-files.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
 import { isModulePath } from "../../variants/compile.ts";
@@ -113,7 +113,7 @@ function createSweepJob(
     noReduction: noReduction?.split(","),
   } as unknown as ModelOptions;
   const properties = resolveProperties(property?.split(",") ?? []);
-  const questions = resolveQuestions(resolvePath(variant), options, properties);
+  const questions = resolvePlan(resolvePath(variant), options, properties);
   const job = { questions: questions.map(serializeQuestion), limits };
   const args = [resolvePath(variant), ...toCliArguments({ property, ...options, ...limits })];
   const command = `check ${args.map(quoteForShell).join(" ")}`;

@@ -20,9 +20,10 @@ import type {
 } from "../../../traces/format/incident.ts";
 import { toCliArguments, type ModelOptions } from "../../../traces/format/options.ts";
 import { formatChance, formatEstimatedTime } from "../../../traces/render/estimate.ts";
-import type { Question } from "../../methods/method.ts";
+import type { Plan } from "../../check/plan-item.ts";
 import { buildUnstartedResult, check, type QuestionRunner } from "../../check/check.ts";
-import { defaultLatencyMs, resolveQuestions } from "../../check/questions.ts";
+import { defaultLatencyMs } from "../../check/questions.ts";
+import { resolvePlan } from "../../check/plan.ts";
 import type { CheckResult } from "../../check/results.ts";
 import { buildModel, resolveVariant } from "../../check/options/setup.ts";
 import { resolveProperties } from "../../check/options/user-files.ts";
@@ -94,7 +95,7 @@ const firstShare = 0.7;
 /** A check, whose result is unknown until `runChecks` replaces it. */
 interface PlannedCheck {
   readonly options: ModelOptions;
-  readonly questions: readonly Question[];
+  readonly questions: Plan;
   result: CheckResult;
 }
 
@@ -187,7 +188,7 @@ function selectVariants(asItWas: Heading): Columns<Heading> {
 }
 
 function planCheck({ variant }: Heading, options: ModelOptions, names: string[]): PlannedCheck {
-  const questions = halveSamples(resolveQuestions(variant, options, resolveProperties(names)));
+  const questions = halveSamples(resolvePlan(variant, options, resolveProperties(names)));
   return { options, questions, result: buildUnstartedResult(questions) };
 }
 
@@ -241,7 +242,7 @@ const planHarderRows = (columns: readonly Column[], scenario: ScenarioFile) =>
   });
 
 /** The table shows at most two digits, so it makes do with half of the usual sample. */
-const halveSamples = (questions: readonly Question[]): Question[] =>
+const halveSamples = (questions: Plan): Plan =>
   questions.map(({ scope, ...question }) => ({
     ...question,
     scope: scope.kind === "latency" ? { ...scope, effort: scope.effort / 2 } : scope,

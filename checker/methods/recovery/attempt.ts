@@ -105,6 +105,21 @@ export class RecoveryAttempt {
     }
   }
 
+  /** Runs on without faults or requests, and counts the ticks in which a leader loses its place. */
+  countLostLeaders(timeouts: number): number {
+    let lost = 0;
+    for (let left = timeouts * this.runner.rules.electionTick; left > 0; left -= 1) {
+      const leaders = this.listRunning().filter(({ role }) => role === "leader");
+      this.#tickAll();
+      const stillLeads = ({ id, term }: NodeState): boolean => {
+        const after = this.execution.nodes[id - 1]!;
+        return after.role === "leader" && after.term === term;
+      };
+      if (!leaders.every(stillLeads)) lost += 1;
+    }
+    return lost;
+  }
+
   /** Lets the members that are down return, after changes of their standing and a compaction. */
   endOutage(): this {
     for (let left = this.dice.roll(3); left > 0; left -= 1)

@@ -2,6 +2,7 @@
  * Searches for a trap. It tries to recover from the rarest states of random executions (attempt.ts),
  * and gives the attempts that fail to an exhaustive search (trap.ts). Only that search can refute
  * recovery, because a cluster without PreVote may take hundreds of timeouts and still recover.
+ * If it is also asked for a stable leader, it watches the clusters that have recovered (livelocks.ts).
  */
 
 import { sortBy, uniq } from "es-toolkit";
@@ -12,6 +13,10 @@ import type { NodeState } from "../../../model/raft/node.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import {
+  eventuallyStableLeader,
+  type ProgressProperty,
+} from "../../properties/progress-properties.ts";
+import {
   eventuallyRecovers,
   isCaughtUp,
   type RecoveryGoal,
@@ -19,8 +24,14 @@ import {
 } from "../../properties/recovery.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import { searchWithFastSteps, type VariantSteps } from "../../variants/step-call.ts";
-import { stopDescriptions } from "../exhaustive/search-gaps.ts";
-import { selectProperties, type Method, type MethodOutcome, type Question } from "../method.ts";
+import { describeSampleGap } from "../sampling/method.ts";
+import {
+  selectProperties,
+  type Finding,
+  type Method,
+  type MethodOutcome,
+  type Question,
+} from "../method.ts";
 import { Dice, rarely } from "../dice.ts";
 import { ScheduleRunner } from "../sampling/runner.ts";
 import { shrinkFailure, type Failure } from "../sampling/shrink.ts";
@@ -28,6 +39,7 @@ import type { SamplingOptions } from "../sampling/starts.ts";
 import { RandomSearch } from "../sampling/random-search.ts";
 import { followSchedule } from "../sampling/trace.ts";
 import { listMembers, RecoveryAttempt } from "./attempt.ts";
+import { LeaderWatch } from "./livelocks.ts";
 import { recordTrap, searchWayOut } from "./trap.ts";
 
 /** The work is done in batches, so that the smallest suspicions can be searched first. */
@@ -36,11 +48,11 @@ const stepsPerBatch = 50_000;
 const searchCostPerBatch = 10_000;
 const attemptsPerExecution = 4;
 
-export const trapSearch: Method<RecoveryProperty, "sample"> = {
+export const trapSearch: Method<RecoveryProperty | ProgressProperty, "sample"> = {
   name: "trap-search",
   kind: "sample",
   scopes: ["sample"],
-  plan: (question) => [selectProperties(question, "trap")],
+  plan: (question) => [selectProperties(question, "trap", "progress")],
   run: (question, budget) =>
     searchWithFastSteps(loadVariantSteps(question.setup.variant), (steps) =>
       searchTraps(question, steps, budget),
@@ -54,7 +66,7 @@ interface Suspicion {
 }
 
 async function searchTraps(
-  { setup, scope }: Question<RecoveryProperty, "sample">,
+  { setup, scope, properties }: Question<RecoveryProperty | ProgressProperty, "sample">,
   variantSteps: VariantSteps,
   budget: Budget,
 ): Promise<MethodOutcome> {
@@ -70,25 +82,32 @@ async function searchTraps(
   const request = { ...scope, electionTicks, setup, steps, properties: [], maxSteps };
   const sample = new RandomSearch(request, budget);
   const takeRarest = createRarityFilter();
+  const leaders = properties.includes(eventuallyStableLeader)
+    ? new LeaderWatch(steps, scope.electionTicks, budget)
+    : null;
+  const isRefuted = (): boolean => trace !== null || leaders?.finding?.trace !== undefined;
 
-  for (let batch = 1; batch <= batches && trace === null && stopReason === null; batch += 1) {
+  for (let batch = 1; batch <= batches && !isRefuted() && stopReason === null; batch += 1) {
     const suspicions: Suspicion[] = [];
-    while (sample.steps < batch * stepsPerBatch * scope.effort && stopReason === null) {
+    while (sample.steps < batch * stepsPerBatch * scope.effort && !stopReason && !isRefuted()) {
       const { runner, states } = sample.sampleExecution();
       const attempts = states.map((state) =>
         new RecoveryAttempt(runner, dice, state).resumeApplying().crashMinority(),
       );
       for (const attempt of takeRarest(attempts)) {
         attempt.collideTimeouts();
-        const goal = attempt.run() ?? (dice.happens(rarely) ? attempt.endOutage().run() : null);
-        if (goal !== null) suspicions.push({ attempt, goal });
+        let goal = attempt.run();
+        await leaders?.watch(attempt);
+        if (goal === null && dice.happens(rarely)) goal = attempt.endOutage().run();
+        if (goal !== null && properties.includes(eventuallyRecovers))
+          suspicions.push({ attempt, goal });
       }
       stopReason = await budget.poll(sample.steps);
     }
     searchCredit += searchCostPerBatch * scope.effort;
     undecided += suspicions.length;
     for (const suspicion of sortBy(suspicions, [estimateStates])) {
-      if (searchCredit <= 0 || trace !== null || budget.isSpent()) break;
+      if (searchCredit <= 0 || isRefuted() || budget.isSpent()) break;
       const { runner, execution, down } = suspicion.attempt;
       const found = searchWayOut(runner.start.setup, listMembers(execution, down), suspicion.goal);
       searchCredit -= found.cost;
@@ -96,24 +115,26 @@ async function searchTraps(
       if (found.outcome === "trap")
         trace = await shrinkAndRecord(suspicion, { ...scope, setup }, variantSteps, budget);
     }
-    stopReason ??= trace === null ? budget.findStopReason() : null;
+    stopReason ??= isRefuted() ? null : budget.findStopReason();
   }
 
-  const gap =
-    stopReason === null
-      ? "a sample cannot show that a property holds"
-      : `the search ${stopDescriptions[stopReason]}`;
+  const open = {
+    violation: null,
+    gaps: [describeSampleGap(stopReason, isRefuted())],
+    vacuity: null,
+  };
   const doubt =
     "an attempt to recover ran out of time, and no exhaustive search decided whether there is a way out";
-  const finding = {
-    property: eventuallyRecovers,
-    violation: trace?.reason ?? null,
-    gaps: [gap],
-    vacuity: null,
-    ...(trace === null ? { notes: undecided > 0 ? [doubt] : [] } : { trace }),
-  };
+  const recovery =
+    trace === null
+      ? { notes: undecided > 0 && !isRefuted() ? [doubt] : [] }
+      : { violation: trace.reason, trace };
   return {
-    findings: [finding],
+    findings: properties.map((property): Finding => ({
+      ...open,
+      property,
+      ...(property === eventuallyRecovers ? recovery : leaders!.finding),
+    })),
     searches: [
       { states: sample.steps, executions: sample.executions, seed: scope.seed, stopReason },
     ],

@@ -1,5 +1,6 @@
 /** Searches for violations of safety with random executions. */
 
+import type { SearchStopReason } from "../../explore/budget.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import { searchWithFastSteps } from "../../variants/step-call.ts";
@@ -31,15 +32,23 @@ export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
     // On any network, the proof says more about a property that the sample does not violate.
     if (counterexamples.size === 0 && scope.kind === "anyNetwork")
       return { findings: [], searches };
-    let gap = "a sample cannot show that a property holds";
-    if (counterexamples.size > 0)
-      gap = "the search ended early, because another invariant is violated";
-    else if (stopReason !== null) gap = `the search ${stopDescriptions[stopReason]}`;
+    const gaps = [describeSampleGap(stopReason, counterexamples.size > 0)];
     const findings = properties.map((property): Finding => {
       const trace = counterexamples.get(property);
-      const violation = trace?.reason ?? null;
-      return { property, violation, gaps: [gap], vacuity: null, ...(trace && { trace }) };
+      const open = { property, violation: null, gaps, vacuity: null };
+      if (trace !== undefined) return { ...open, violation: trace.reason, trace };
+      return search.inherited.has(property) ? { ...open, isInherited: true } : open;
     });
     return { findings, searches };
   },
 };
+
+/** Says why a sample leaves a property unknown. */
+export function describeSampleGap(
+  stopReason: SearchStopReason | null,
+  hasViolation: boolean,
+): string {
+  if (hasViolation) return "the search ended early, because another property is violated";
+  if (stopReason !== null) return `the search ${stopDescriptions[stopReason]}`;
+  return "a sample cannot show that a property holds";
+}

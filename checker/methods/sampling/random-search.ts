@@ -9,12 +9,13 @@
 
 import { maxBy, remove, sortBy } from "es-toolkit";
 
-import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
+import type { VersionRules } from "../../../model/raft/rules.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { Budget, SearchStopReason } from "../../explore/budget.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { rankByHarm, visibleHarms } from "../../properties/properties.ts";
+import { mendInheritedRules, undoChangedRules } from "../../variants/base-rules.ts";
 import { getCurrentCoverage } from "../../variants/coverage.ts";
 import { listDifferences } from "../../variants/differences.ts";
 import { HelperCallError } from "../../variants/helper-calls.ts";
@@ -56,7 +57,7 @@ const maxStarts = 300;
  * This last part of the search starts afresh with a cluster under load: its window of appends fills,
  * and it applies entries late. If the parts are mixed, its states crowd out those of other bugs.
  */
-const loadShare = 0.15;
+const usualLoadShare = 0.15;
 
 /** The steps between two executions that are repeated with the checks of a module's contract. */
 const stepsBetweenContractChecks = 30_000;
@@ -64,6 +65,8 @@ const stepsBetweenContractChecks = 30_000;
 export class RandomSearch {
   /** The invariants that the one shrunk execution violates. */
   counterexamples = new Map<ClusterInvariant, Trace>();
+  /** The invariants with a violation that did not count, because it is a bug of the base. */
+  readonly inherited = new Set<ClusterInvariant>();
   executions = 0;
   steps = 0;
   /** The number of steps whose result differed from that of the base. */
@@ -140,8 +143,9 @@ export class RandomSearch {
   }
 
   #addLoadIfDue(): void {
-    const { sizes, maxSteps } = this.request;
-    if (this.#isUnderLoad || !sizes || this.steps <= (1 - loadShare) * maxSteps) return;
+    const { sizes, maxSteps, loadShare = usualLoadShare } = this.request;
+    if (this.#isUnderLoad || !sizes || this.#failures.length > 0) return;
+    if (this.steps < (1 - loadShare) * maxSteps) return;
     this.#isUnderLoad = true;
     this.#runners = [];
     this.#saved = new SavedStates(this.#dice);
@@ -317,22 +321,42 @@ export class RandomSearch {
     return null;
   }
 
-  /** Tests whether an execution violates an invariant by a bug that the base does not have. */
-  readonly #isOwnViolation = ({ runner, execution }: Failure): boolean => {
-    const { steps, sizes } = this.request;
-    if (execution.violated === null) return false;
-    if (sizes === undefined) return true;
-    const base = new ScheduleRunner(runner.start, steps.base ?? stepNodeUnfrozen, [
-      execution.violated,
-    ]);
-    return base.run(execution.schedule).violated === null;
+  /**
+   * Tests whether an execution violates an invariant by a bug that the base does not have. The base
+   * may escape its own bug by chance, so the violation must also survive the mending of known bugs.
+   */
+  readonly #isOwnViolation = ({ runner: { start }, execution }: Failure): boolean => {
+    const {
+      steps,
+      sizes,
+      setup: { variant },
+    } = this.request;
+    const { violated } = execution;
+    if (violated === null) return false;
+    if (sizes === undefined || variant.base === undefined) return true;
+    const isViolatedWith = (rules: VersionRules, step: ConcreteTimeoutStepFunction): boolean => {
+      const setup = { ...start.setup, variant: { ...variant, rules } };
+      const runner = new ScheduleRunner({ ...start, setup }, step, [violated]);
+      return runner.run(execution.schedule).violated !== null;
+    };
+    return (
+      !isViolatedWith(undoChangedRules(variant.rules, variant), steps.base!) &&
+      (violated.kind !== "reads" || isViolatedWith(mendInheritedRules(variant), steps.lean))
+    );
   };
 
   /** Keeps a violation. Later executions run on past a broken internal rule, to show its harm. */
   #collect(failure: Failure): void {
-    if (!this.#isOwnViolation(failure)) return;
+    const { violated } = failure.execution;
+    if (violated === null) return;
+    if (!this.#isOwnViolation(failure)) {
+      this.inherited.add(violated);
+      return;
+    }
+    // The check ends here, so even a short part of its sample takes the steps to show harm.
+    if (this.#failures.length === 0 && this.request.sizes)
+      this.#maxSteps = this.steps + stepsAfterFailure;
     this.#failures.push(failure);
-    const violated = failure.execution.violated!;
     if (visibleHarms.includes(violated))
       this.#maxSteps = Math.min(this.#maxSteps, this.steps + stepsAfterHarm);
     else remove(this.#undecided, (property) => property === violated);

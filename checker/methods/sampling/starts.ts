@@ -6,7 +6,6 @@ import {
   type Scenario,
 } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { VersionRules } from "../../../model/raft/rules.ts";
 import { listTermConstants } from "../../variants/load.ts";
 import type { Sampling } from "../method.ts";
 import { sometimes, type Dice } from "../dice.ts";
@@ -40,10 +39,6 @@ export const listNotableTerms = ({ variant }: ModelSetup): number[] => [
   ...listTermConstants(variant).filter((term) => term >= roundTerms[0]!),
 ];
 
-/** Tests whether the built-in rules serve no stale read, however the clocks drift. */
-export const hasSafeReads = ({ readOnly, earlyRead, repeatedRead }: VersionRules): boolean =>
-  readOnly !== "leaseBased" && earlyRead !== "answered" && repeatedRead !== "sameId";
-
 /**
  * Draws a start. A budget of 1 in its scenario allows any number of requests of that kind.
  *
@@ -65,8 +60,7 @@ export function drawStart(
     oneEntryPerAppend: dice.happens(sometimes),
   };
   if (sizes !== undefined) {
-    const reads = Number(hasSafeReads(setup.variant.rules));
-    const budgets = { ...scenario.budgets, reads, transfers: 1, compactions: 1 };
+    const budgets = { ...scenario.budgets, reads: 1, transfers: 1, compactions: 1 };
     if (isUnderLoad) scenario = { ...scenario, maxInflight: 1 + dice.roll(2), appliesLate: true };
     scenario = drawCluster({ ...scenario, budgets, members: dice.pick(sizes) }, drawNumber(), dice);
   }

@@ -7,12 +7,12 @@ import { test } from "vitest";
 
 import { answerQuestion } from "../../../checker/check/answer.ts";
 import { check, type QuestionRunner } from "../../../checker/check/check.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { runQuorate } from "../cli/in-process.ts";
 
 test("a violation of safety stops the later questions, and discards even their errors", async () => {
-  const questions = resolveQuestions("mutant:minority-quorum", { maxEntries: 1, delay: 0 });
+  const questions = resolvePlan("mutant:minority-quorum", { maxEntries: 1, delay: 0 });
   const run: QuestionRunner = async (question, budget) => {
     if (question === questions[0]) return await answerQuestion(question, budget);
     while (!budget.isSpent()) await setImmediate();
@@ -20,7 +20,7 @@ test("a violation of safety stops the later questions, and discards even their e
   };
   const { results } = await check(questions, new Budget(), [run, run]);
   assert.equal(results[0]!.verdict, "violated");
-  assert.match(results.at(-1)!.reason!, /not checked, because safety is violated/);
+  assert.equal(results.at(-1)!.notChecked, "stopped");
 });
 
 test("a proof that declines keeps its row, says why, and does not affect the exit code", async () => {

@@ -7,7 +7,7 @@ import { test } from "vitest";
 import { answerQuestion } from "../../../checker/check/answer.ts";
 import { check } from "../../../checker/check/check.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { scaleSamples } from "../../support/api.ts";
@@ -15,7 +15,7 @@ import { scaleSamples } from "../../support/api.ts";
 const small = { members: 2, maxEntries: 1, electionTick: 3 };
 
 test("the result is the same for any number of runners", async () => {
-  const questions = scaleSamples(resolveQuestions("etcd-3.6", small), 0.1);
+  const questions = scaleSamples(resolvePlan("etcd-3.6", small), 0.1);
   const runners = [answerQuestion, answerQuestion, answerQuestion];
   assert.deepEqual(
     await check(questions, new Budget(), runners),
@@ -25,7 +25,7 @@ test("the result is the same for any number of runners", async () => {
 
 test("only the proof that a default check of seven members adds is bounded to one entry", () => {
   const nameProof = (options: ModelOptions, given: string[] = []): string =>
-    resolveQuestions("etcd-3.6", options, resolveProperties(given))[0]!.scopeName;
+    resolvePlan("etcd-3.6", options, resolveProperties(given))[0]!.scopeName;
   assert.equal(nameProof({ members: 7 }), "any network, 7 members, 1 entry");
   assert.equal(nameProof({ members: 6 }), "any network, 6 members, 2 entries");
   const full = "any network, 7 members, 2 entries";
@@ -36,7 +36,7 @@ test("only the proof that a default check of seven members adds is bounded to on
 
 test("no search for lassos runs once a stable leader is proved", async () => {
   const properties = resolveProperties(["ElectionRounds"]);
-  const questions = resolveQuestions("etcd-3.6", { delay: 1, loss: 1 }, properties);
+  const questions = resolvePlan("etcd-3.6", { delay: 1, loss: 1 }, properties);
   const runs = await answerQuestion(questions[0]!, new Budget({ maxStates: 2000 }));
   assert.equal(runs[0]!.method, "any-state");
   assert.deepEqual(
@@ -47,7 +47,7 @@ test("no search for lassos runs once a stable leader is proved", async () => {
 
 test("an unknown verdict says why each proof gave up", async () => {
   const properties = resolveProperties(["EventuallyStableLeader"]);
-  const questions = resolveQuestions("etcd-3.6", { delay: 2 }, properties);
+  const questions = resolvePlan("etcd-3.6", { delay: 2 }, properties);
   const [result] = (await check(questions, new Budget({ maxStates: 100 }))).results;
   assert.deepEqual(result!.notes, [
     "the any-state proof gave up, because for this delay and skew, it needs --election-tick 7 or more",

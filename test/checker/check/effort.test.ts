@@ -5,16 +5,16 @@ import { expect, test } from "vitest";
 
 import { answerQuestion } from "../../../checker/check/answer.ts";
 import { check } from "../../../checker/check/check.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
-import type { Question } from "../../../checker/methods/method.ts";
+import type { Plan } from "../../../checker/check/plan-item.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 
 const variant = join(repositoryRoot, "checker/examples/variants/keep-timer.variant.ts");
 
 /** Lists the samples of a default check with `--effort 3`, each cut down to a few executions. */
-const listSmallSamples = (): Question[] =>
-  resolveQuestions(variant, { effort: 3 }).flatMap(({ scope, ...question }) =>
+const listSmallSamples = (): Plan =>
+  resolvePlan(variant, { effort: 3 }).flatMap(({ scope, ...question }) =>
     scope.kind === "sample" ? [{ ...question, scope: { ...scope, effort: 0.0005 } }] : [],
   );
 
@@ -24,25 +24,29 @@ test("the repetitions of a sample differ, and add up to one result with any numb
   const runners = range(4).map(() => answerQuestion);
   expect(await check(questions, new Budget(), runners)).toEqual(report);
 
-  const parts = await Promise.all(questions.slice(0, 3).map((each) => check([each], new Budget())));
+  const ofSafety = questions.filter(({ id }) => id === "random-search");
+  const parts = await Promise.all(ofSafety.map((each) => check([each], new Budget())));
   const searches = parts.flatMap(({ explorations }) => explorations);
-  expect(new Set(searches.map(({ states }) => states)).size).toBe(3);
+  expect(new Set(searches.map(({ seed }) => seed)).size).toBe(3 * 4);
+  expect(new Set(searches.map(({ states }) => states)).size).toBeGreaterThan(8);
   expect(report.results[0]!.basis!.states).toBe(sumBy(searches, ({ states }) => states));
-  expect(report.results).toHaveLength(parts[0]!.results.length + 1);
+  expect(report.results).toHaveLength(parts[0]!.results.length + 2);
   expect(report.checks).toHaveLength(2);
 });
 
 test("a sample is incomplete if a later repetition is stopped", async () => {
-  const questions = listSmallSamples().slice(0, 2);
+  const questions = listSmallSamples()
+    .filter(({ id }) => id === "random-search")
+    .slice(0, 2);
   const stopAtOnce: typeof answerQuestion = (question) =>
     answerQuestion(question, new Budget({ maxStates: 0 }));
   const report = await check(questions, new Budget(), [answerQuestion, stopAtOnce]);
-  expect(report.explorations).toMatchObject([{ seed: 1, stopReason: "states" }]);
+  expect(report.explorations).toMatchObject([{ stopReason: "states" }]);
   expect(report.results.filter(({ optional }) => optional)).toEqual([]);
 });
 
 test("rejects an effort if nothing is sampled", () => {
-  expect(() => resolveQuestions("etcd-3.5", { scenario: "rejoin", effort: 2 })).toThrow(
+  expect(() => resolvePlan("etcd-3.5", { scenario: "rejoin", effort: 2 })).toThrow(
     "--effort has no effect",
   );
 });

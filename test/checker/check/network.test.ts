@@ -7,7 +7,7 @@ import { test } from "vitest";
 import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { nameScope } from "../../../checker/check/assumptions.ts";
 import { buildModel } from "../../../checker/check/options/setup.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 
 test("each network has a distinct description", () => {
@@ -27,7 +27,9 @@ test("each network has a distinct description", () => {
 
 test("a scope names the size and the faults that options changed", () => {
   const nameScopes = (options: ModelOptions) =>
-    resolveQuestions("etcd-3.5", options).map(({ scopeName }) => scopeName);
+    resolvePlan("etcd-3.5", options)
+      .filter(({ round }) => round === 0)
+      .map(({ scopeName }) => scopeName);
   assert.deepEqual(nameScopes({ members: 5, crashes: 1, broken: ["1--2"] }), [
     "any network, 5 members, 2 entries",
     "rejoin, sync, 5 members, crashes 1, broken links",

@@ -158,7 +158,8 @@ test("a cycle in which no time passes is a gap, for a proof as well", async () =
 test("a lasso without a majority of running members is not blamed on the protocol", async () => {
   const config = { variant: "etcd-3.5", ...healthy, crashes: 2, targets: ["1", "2"] };
   const { results } = await check(config, { properties: ["EventuallyStableLeader"] });
-  assert.match(results[0]!.reason!, /^no quorum: 2 of 3 members stay down or isolated/);
+  assert.equal(results[0]!.cause, "noQuorum");
+  assert.match(results[0]!.reason!, /^2 of 3 members stay down or isolated/);
   assert.match(results[0]!.notes!.join(), /allow faults on only a minority/);
 });
 
@@ -174,7 +175,7 @@ test("broken links and an impossible start are not blamed on the protocol either
     return results[0]!.reason!;
   };
   const broken = ["mn-0--mn-1", "mn-0--sn-2", "mn-1->sn-2"];
-  assert.match(await explain({ broken }, "EventuallyStableLeader"), /^no quorum: the broken links/);
+  assert.match(await explain({ broken }, "EventuallyStableLeader"), /^the broken links/);
   const member = (name: string, last: number) => ({
     name,
     term: 1,
@@ -257,8 +258,7 @@ test("a cycle with growing terms violates only a condition that stays false", as
 });
 
 test("timeouts are fair only if they are random and can outlast a round trip", () => {
-  const load = (variant: VariantModule) =>
-    loadVariantModuleObject(variant, (base) => resolveVariant(base).rules);
+  const load = (variant: VariantModule) => loadVariantModuleObject(variant, resolveVariant);
   const explain = (variant: VariantModule | string, options: { delay: number }) =>
     explainUnfairTimeouts(
       buildModel(typeof variant === "string" ? variant : load(variant), options),

@@ -4,12 +4,13 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 
 const listSafetyScopes = (options: ModelOptions, names: readonly string[] = []): string[] =>
-  resolveQuestions("etcd-3.5", options, resolveProperties(names))
+  resolvePlan("etcd-3.5", options, resolveProperties(names))
+    .filter(({ scope }) => scope.kind !== "sample")
     .filter(({ properties }) => properties.some(({ kind }) => kind === "safety"))
     .map(({ scopeName }) => scopeName);
 

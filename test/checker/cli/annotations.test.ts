@@ -9,6 +9,9 @@ import type { CheckReport, PropertyResult } from "../../../traces/format/documen
 
 const result = (overrides: Partial<PropertyResult>): PropertyResult => ({
   variant: "mine",
+  question: "scenario-1",
+  role: "asked",
+  basis: { kind: "exhaustive", states: 1 },
   scope: "rejoin",
   property: "ElectionSafety",
   verdict: "holds",
@@ -61,7 +64,7 @@ test("annotates unexpected verdicts and escapes workflow commands", () => {
   const [first, , third, summary] = lines;
   assert.equal(first?.properties.get("title"), "quorate: ElectionSafety violated (a:b,c, rejoin)");
   assert.equal(first?.message, `ElectionSafety: violated\n${reason}\ntrace: t.json`);
-  assert.equal(third?.message, "TermMonotonic: holds\nexpected verdict: violated");
+  assert.equal(third?.message, "TermMonotonic: holds; expected: violated");
   assert.equal(
     summary?.message,
     'FAIL  a:b,c violates ElectionSafety. mine gets "holds" for TermMonotonic, but "violated" was expected.\n\n' +

@@ -6,7 +6,7 @@ import { test, vi } from "vitest";
 
 import { check } from "../../../checker/check/check.ts";
 import { methodOrder, planRuns } from "../../../checker/check/order.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { buildCheckReport } from "../../../checker/check/results.ts";
 import { formatScopeBounds } from "../../../checker/cli/output/bounds.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
@@ -39,7 +39,7 @@ test("all searches in one check share a single time limit", async () => {
 });
 
 test("the report lists a proof that ran out of time, and does not call its scope complete", async () => {
-  const questions = resolveQuestions("etcd-3.4+prevote", { scenario: "rejoin", members: 5 });
+  const questions = resolvePlan("etcd-3.4+prevote", { scenario: "rejoin", members: 5 });
   const budget = new Budget({ deadlineMs: 200, nowMs: createSteppingClock(10) });
   const report = buildCheckReport([await check(questions, budget)]);
   const text = formatScopeBounds(report).flat().join(" ").replaceAll(/\s+/g, " ");
@@ -56,7 +56,8 @@ test("methods that use all of their time leave some for every later method", asy
       return Promise.resolve({ findings: [], searches: [] });
     });
   }
-  const questions = resolveQuestions("etcd-3.6", { proposals: 2, crashes: 1, restarts: 1 });
+  // Its steps end a real sample, so no time is kept for the one after it.
+  const questions = resolvePlan("etcd-3.6", { proposals: 2, crashes: 1, restarts: 1 }).slice(0, -1);
   await check(questions, new Budget({ deadlineMs: 30_000, nowMs: () => nowMs }));
   assert.equal(shares.length, questions.flatMap(planRuns).length);
   assert.ok(Math.min(...shares) > 250, shares.join());

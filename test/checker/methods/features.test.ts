@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { methodOrder } from "../../../checker/check/order.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { Budget, BudgetSpentError } from "../../../checker/explore/budget.ts";
 import { ProofFailure, type Question } from "../../../checker/methods/method.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
@@ -29,8 +29,8 @@ const addFault: Readonly<Record<string, (setup: ModelSetup) => ModelSetup>> = {
 };
 
 const questions = [
-  ...resolveQuestions("etcd-3.6", { scenario: "partition" }),
-  ...resolveQuestions("etcd-3.6", {}),
+  ...resolvePlan("etcd-3.6", { scenario: "partition" }),
+  ...resolvePlan("etcd-3.6", {}),
 ];
 
 for (const [where, add] of Object.entries(addFault)) {

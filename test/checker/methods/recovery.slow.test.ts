@@ -43,10 +43,9 @@ for (const variant of ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6", "etcd-3.7"]) 
   });
 }
 
-test("the default check searches for traps only if the proof from any state fails", async () => {
+test("the default check takes the whole sample of traps only if the proof from any state fails", async () => {
   const unproved = await runCheckAndParseReport("etcd-3.1.4+prevote", "--election-tick 3");
   assert.deepEqual([unproved.code, unproved.result("EventuallyRecovers").verdict], [1, "violated"]);
-  const { report } = await runCheckAndParseReport("etcd-3.4+prevote", "--election-tick 3");
-  assert.ok(report.explorations.every(({ method }) => method !== "trap-search"));
-  assert.ok(report.results.every(({ property }) => property !== "EventuallyRecovers"));
+  const proved = await runCheckAndParseReport("etcd-3.4+prevote", "--election-tick 3");
+  assert.ok(proved.result("EventuallyRecovers").basis!.states < 60_000);
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 
 import { check } from "../../../checker/check/check.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { eventuallyRecovers } from "../../../checker/properties/recovery.ts";
 import { repositoryRoot } from "../../support/repository.ts";
@@ -15,7 +15,7 @@ import { repositoryRoot } from "../../support/repository.ts";
  */
 export async function checkRecovery(variant: string, effort = 1) {
   const name = variant.includes("/") ? join(repositoryRoot, variant) : variant;
-  const [question] = resolveQuestions(name, {}, [eventuallyRecovers]);
+  const [question] = resolvePlan(name, {}, [eventuallyRecovers]);
   assert.ok(question?.scope.kind === "sample");
   const scope = { ...question.scope, effort };
   const { results, traces } = await check([{ ...question, scope }], new Budget());

@@ -6,7 +6,7 @@ import { once } from "es-toolkit";
 import { test } from "vitest";
 
 import { buildModel } from "../../../checker/check/options/setup.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { searchWayOut, withStopOfFaults } from "../../../checker/methods/recovery/trap.ts";
@@ -90,8 +90,8 @@ test("recovery is required only of a majority of the committed and of each pendi
 
 test("rejects an option that has no effect on EventuallyRecovers", () => {
   assert.throws(
-    () => resolveQuestions("etcd-3.5", { scenario: "rejoin" }, [eventuallyRecovers]),
+    () => resolvePlan("etcd-3.5", { scenario: "rejoin" }, [eventuallyRecovers]),
     /--scenario has no effect: EventuallyRecovers/,
   );
-  assert.equal(resolveQuestions("etcd-3.5", { seed: 2 }, [eventuallyRecovers]).length, 1);
+  assert.equal(resolvePlan("etcd-3.5", { seed: 2 }, [eventuallyRecovers]).length, 1);
 });

@@ -6,7 +6,7 @@ import { test } from "vitest";
 
 import { check as checkQuestions } from "../../../checker/check/check.ts";
 import { attachExpectedVerdicts } from "../../../checker/check/expectations.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
 import { checkSmall, writeModule } from "./coverage.support.ts";
@@ -39,7 +39,7 @@ test("an operand that was always skipped counts as a statement that never ran", 
 test("a default check needs no proof, unless an expectation or a property asks for one", async () => {
   const variant = writeModule();
   const proveWith = async (properties: readonly Property[]) => {
-    const question = resolveQuestions(variant, {}, properties).find(
+    const question = resolvePlan(variant, {}, properties).find(
       ({ scope }) => scope.kind === "anyNetwork",
     )!;
     const scope = { ...question.scope, effort: 0.01 };

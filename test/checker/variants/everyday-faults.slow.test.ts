@@ -7,18 +7,18 @@ import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { check } from "../../../checker/check/check.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { acceptExpectedViolations, resolvePlan } from "../../../checker/check/plan.ts";
 import { buildCheckReport } from "../../../checker/check/results.ts";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
-import type { Question } from "../../../checker/methods/method.ts";
+import { isJudgedAgainstBase, type Plan } from "../../../checker/check/plan-item.ts";
 import { resolveExampleVariantPath } from "./support.ts";
 
 const findCase = (name: string): string =>
   fileURLToPath(new URL(`cases/everyday/${name}.variant.mjs`, import.meta.url));
 
-const listEverydayFaults = (variant: string): Question[] =>
-  resolveQuestions(variant, {}).filter(({ isEverydayFault }) => isEverydayFault);
+const listEverydayFaults = (variant: string): Plan =>
+  resolvePlan(variant, {}).filter(isJudgedAgainstBase);
 
 const disruption = ["a follower drops out and returns", "StepDowns:0"] as const;
 
@@ -29,19 +29,21 @@ test.for([
   ["no-lease-prevote", [disruption]],
 ] as const)("%s fails under everyday faults, unless that is expected", async ([name, faults]) => {
   const [[scope, property]] = faults;
-  const result = await check(listEverydayFaults(findCase(name)), new Budget());
+  const plan = listEverydayFaults(findCase(name));
+  const result = await check(plan, new Budget());
   assert.equal(result.verdict, "fail");
-  const violated = result.results.filter(({ verdict }) => verdict === "violated");
-  assert.deepEqual(
-    violated.map((each) => [each.scope, each.property, each.base?.verdict]),
-    faults.map((fault) => [...fault, "holds"]),
-  );
   assert.ok(replay(result.traces[property]!).ok);
   const text = formatCheckReport(buildCheckReport([result]), () => undefined, false).join(" ");
   assert.match(text.replaceAll(/ +/g, " "), new RegExp(`^FAIL .* if ${scope}, unlike etcd-3.6`));
   assert.ok(text.includes(`--expect ${property}=violated`), text);
   const expectations = new Map(faults.map(([, each]) => [each, "violated"] as const));
-  assert.equal(buildCheckReport([result], expectations).verdict, "pass");
+  const whole = await check(acceptExpectedViolations(plan, expectations), new Budget());
+  const violated = whole.results.filter(({ verdict }) => verdict === "violated");
+  assert.deepEqual(
+    violated.map((each) => [each.scope, each.property, each.base?.verdict]),
+    faults.map((fault) => [...fault, "holds"]),
+  );
+  assert.equal(buildCheckReport([whole], expectations).verdict, "pass");
 });
 
 test("a violation that the base has too does not fail the check", async () => {

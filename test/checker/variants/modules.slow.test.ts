@@ -9,7 +9,7 @@ import { check } from "../../support/api.ts";
 import { runCheckAndParseReport } from "./support.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { WorkerPool } from "../../../checker/check/threads/worker-pool.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import { unchanged, writeLoadDetectingModule, writeModule } from "./modules.support.ts";
 
@@ -17,7 +17,7 @@ test("a worker thread rejects a job whose module has not already been loaded", a
   // The absent-member proof runs first here, and builds its cluster without loading the module.
   const options = { scenario: "partition", electionTick: 3, preVote: true };
   const properties = resolveProperties(["ElectionRounds:0"]);
-  const [question] = resolveQuestions(writeModule(""), options, properties);
+  const [question] = resolvePlan(writeModule(""), options, properties);
   const pool = new WorkerPool(1);
   context.onTestFinished(() => pool.close());
   const [run] = await pool.answer(question!, new Budget());

@@ -8,26 +8,24 @@ import { minBy } from "es-toolkit";
 import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
-import { describeAssumptions } from "../../../checker/check/assumptions.ts";
 import { check } from "../../../checker/check/check.ts";
 import type { Question } from "../../../checker/methods/method.ts";
 import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
 import { randomSearch } from "../../../checker/methods/sampling/method.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
-import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { computeCheckExitCode } from "../../support/api.ts";
+import { resolveWholeSample, type SampleItem } from "../../support/plan.ts";
 
 const findCase = (path: string): string => fileURLToPath(new URL(`cases/${path}`, import.meta.url));
 
 const readLocal = "default-check/read-local.variant.mjs";
 
-function resolveSample(path: string, effort = 1): Question<Property, "sample"> {
-  const { scope, ...question } = resolveQuestions(findCase(path), {})[0]!;
-  assert.equal(scope.kind, "sample");
+function resolveSample(path: string, effort = 1): SampleItem {
+  const { scope, ...question } = resolveWholeSample(findCase(path));
   return { ...question, scope: { ...scope, effort } };
 }
 
@@ -73,7 +71,9 @@ test("shrinking drops late application if it plays no part", async () => {
 
 /** Answers only the question of a default check that the proof of safety is for. */
 function proveSafety(path: string, effort: number) {
-  const { scope, ...question } = resolveQuestions(findCase(path), {})[1]!;
+  const { scope, ...question } = resolvePlan(findCase(path), {}).find(
+    ({ id }) => id === "any-network",
+  )!;
   assert.equal(scope.kind, "anyNetwork");
   return check([{ ...question, scope: { ...scope, effort } }], new Budget());
 }
@@ -161,7 +161,7 @@ test("a module is not blamed for a bug of its base variant", async () => {
 });
 
 test("a trace is recorded if membership changes were allowed, but it needs none", async () => {
-  const [question] = resolveQuestions(
+  const [question] = resolvePlan(
     "mutant:minority-quorum",
     {},
     resolveProperties(["ElectionSafety"]),
@@ -188,23 +188,11 @@ test("a sample that a limit cuts short is unknown", async () => {
   assert.ok(results.every(({ optional }) => optional === undefined));
 });
 
-test("only a default check of a module samples safety in a scope of its own", () => {
+test("only a default check samples safety in a scope of its own", () => {
   const variant = findCase(readLocal);
   for (const questions of [
-    resolveQuestions("etcd-3.5", {}),
-    resolveQuestions(variant, { scenario: "rejoin" }),
-    resolveQuestions(variant, {}, resolveProperties(["safety"])),
+    resolvePlan(variant, { scenario: "rejoin" }),
+    resolvePlan(variant, {}, resolveProperties(["safety"])),
   ])
     assert.ok(!questions.some(({ scopeName }) => scopeName === "random search"));
-});
-
-test("the scope names reads only if the schedules contain them", () => {
-  const question = resolveSample(readLocal);
-  const namesReads = (base: string): boolean => {
-    const setup = { ...question.setup, variant: resolveVariant(base) };
-    return describeAssumptions({ ...question, setup })
-      .faults.join()
-      .includes("reads");
-  };
-  assert.deepEqual(["etcd-3.6", "etcd-3.1.1"].map(namesReads), [true, false]);
 });

@@ -11,7 +11,7 @@ import { replay } from "../../../checker/api.ts";
 import type { Method } from "../../../checker/methods/method.ts";
 import { randomSearch } from "../../../checker/methods/sampling/method.ts";
 import { termByTermProof } from "../../../checker/methods/proofs/any-network/method.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { resolveProperties } from "../../../checker/check/options/user-files.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
@@ -31,7 +31,7 @@ async function runMethod(
   options: ModelOptions = {},
   effort = 1,
 ) {
-  const [question] = resolveQuestions(variant, options, resolveProperties([property]));
+  const [question] = resolvePlan(variant, options, resolveProperties([property]));
   const scope = { ...question!.scope, maxEntries: 1, effort };
   return method.run({ ...question!, scope }, new Budget());
 }

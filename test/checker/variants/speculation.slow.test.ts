@@ -4,11 +4,9 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
-import type { Question } from "../../../checker/methods/method.ts";
 import { RandomSearch } from "../../../checker/methods/sampling/random-search.ts";
-import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
 import {
   createSpeculation,
   type BatchStepFunction,
@@ -20,6 +18,7 @@ import {
   type VariantSteps,
 } from "../../../checker/variants/step-call.ts";
 import { stepNodeUnfrozen as base } from "../../../model/raft/step.ts";
+import { resolveWholeSample } from "../../support/plan.ts";
 
 /** Differs from its base in a few steps of a common kind, so that a prediction goes wrong. */
 const lean: ConcreteTimeoutStepFunction = (node, input, rules) => {
@@ -29,13 +28,10 @@ const lean: ConcreteTimeoutStepFunction = (node, input, rules) => {
 };
 
 test("a search with speculation has the outcome of one that waits for every step", async () => {
-  const [question] = resolveQuestions("mutant:commits-older-term-by-counting", {}) as Question<
-    Property,
-    "sample"
-  >[];
+  const question = resolveWholeSample("mutant:commits-older-term-by-counting");
   const request = {
-    ...question!.scope,
-    setup: question!.setup,
+    ...question.scope,
+    setup: question.setup,
     properties: safetyProperties,
     maxSteps: 8000,
   };

@@ -15,14 +15,11 @@ import { test, type TestContext } from "vitest";
 import { exportTrace, replay } from "../../../checker/api.ts";
 import { check } from "../../../checker/check/check.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
-import { resolveQuestions } from "../../../checker/check/questions.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
-import type { Question } from "../../../checker/methods/method.ts";
 import { generateExecutions } from "../../../checker/methods/sampling/random.ts";
 import { ScheduleRunner, type ScheduleAction } from "../../../checker/methods/sampling/runner.ts";
 import { recordCounterexamples } from "../../../checker/methods/sampling/trace.ts";
 import { noPanicInvariant } from "../../../checker/properties/invariants.ts";
-import type { Property } from "../../../checker/properties/properties.ts";
 import { downloadEtcdRaft, goEnvironment } from "../../../checker/variants/etcd-library/build.ts";
 import { formatGoTestFileName } from "../../../checker/variants/etcd-library/go-test.ts";
 import { loadStepFunction, loadVariantSteps } from "../../../checker/variants/load.ts";
@@ -33,6 +30,7 @@ import { runQuorate } from "../../checker/cli/in-process.ts";
 import { runCheckAndParseReport } from "../../checker/variants/support.ts";
 import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
 import { assertGoTestFinds, runGoTestBothWays } from "./go-test.ts";
+import { resolveWholeSample, type SampleItem } from "../../support/plan.ts";
 
 type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 
@@ -81,8 +79,8 @@ test("without PreVote, the library has a replayable livelock when a member rejoi
 
 for (const variant of ["etcd-library", "etcd-library+no-prevote"]) {
   test(`${variant} agrees with etcd-3.7 on random executions, including their log lines`, async () => {
-    const [question] = resolveQuestions(variant, {}) as Question<Property, "sample">[];
-    const { setup, scope } = question!;
+    const question = resolveWholeSample(variant);
+    const { setup, scope } = question;
     const executions = generateExecutions({ ...scope, setup }, loadStepFunction(setup.variant));
     for (let actions = 0; actions < 8000;) actions += executions.next().value.states.at(-1)!.length;
     assert.equal((await searchSample(variant)).optional, true);
@@ -90,14 +88,14 @@ for (const variant of ["etcd-library", "etcd-library+no-prevote"]) {
 }
 
 /** Returns a random search of a default check in which every execution may apply entries late. */
-function withLateApplication(question: Question<Property, "sample">): typeof question {
+function withLateApplication(question: SampleItem): typeof question {
   const scenario = { ...question.setup.scenario, appliesLate: true } as const;
   return { ...question, setup: { ...question.setup, scenario } };
 }
 
 test("the library agrees with etcd-3.7 while membership changes wait to be applied", () => {
-  const [question] = resolveQuestions("etcd-library", {}) as Question<Property, "sample">[];
-  const { setup, scope } = withLateApplication(question!);
+  const question = resolveWholeSample("etcd-library");
+  const { setup, scope } = withLateApplication(question);
   const library = loadStepFunction(setup.variant);
   const met = new Set<string>();
   const executions = generateExecutions({ ...scope, setup }, (node, input, rules) => {
@@ -118,9 +116,9 @@ test("the library agrees with etcd-3.7 while membership changes wait to be appli
 
 /** Runs the first tenth of the random search of a default check, and returns its first row. */
 async function searchSample(variant: string): Promise<PropertyResult> {
-  const [question] = resolveQuestions(variant, {}) as Question<Property, "sample">[];
-  const scope = { ...question!.scope, effort: question!.scope.effort / 10 };
-  return (await check([{ ...question!, scope }], new Budget())).results[0]!;
+  const question = resolveWholeSample(variant);
+  const scope = { ...question.scope, effort: 0.05 };
+  return (await check([{ ...question, scope }], new Budget())).results[0]!;
 }
 
 const inScenario = (path: string): string[] => [
@@ -255,9 +253,11 @@ const undoneFixes: readonly {
 for (const { name, property, reason, edit, seed = 1, appliesLate } of undoneFixes) {
   test(`a library without a past fix gets a counterexample that replays: ${name}`, async (context) => {
     const library = patchLibrary(context, edit);
-    const usual = resolveQuestions(library, { seed }).find(({ properties }) =>
-      properties.some((each) => each.name === property),
-    ) as Question<Property, "sample">;
+    const usual = resolveWholeSample(
+      library,
+      { seed },
+      property === "EventuallyRecovers" ? "recovery" : "random-search",
+    );
     const question = appliesLate ? withLateApplication(usual) : usual;
     const scope = { ...question.scope, effort: 0.1 };
     const trace = (await check([{ ...question, scope }], new Budget())).traces[property]!;
@@ -424,8 +424,8 @@ test("a Go test repeats random executions with every kind of step", async (conte
     '$& if transferee == rn.raft.id { panic("the last step") }',
     "rawnode.go",
   ]);
-  const [question] = resolveQuestions(library, {}) as Question<Property, "sample">[];
-  const { setup, scope } = withLateApplication(question!);
+  const question = resolveWholeSample(library);
+  const { setup, scope } = withLateApplication(question);
   const steps = loadVariantSteps(setup.variant);
   const executions = generateExecutions({ ...scope, setup, electionTicks: [3] }, steps.lean);
   const kindOf = (action: ScheduleAction): string =>

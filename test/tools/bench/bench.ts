@@ -171,9 +171,15 @@ function measure(checkout: string, args: string, maxCpuSeconds: number): string 
 const cases = join(root, "test/checker/variants/cases");
 
 /** Each folder holds only broken modules. */
-const detectionRates = ["unsafe", "beyond-bound", "default-check", "rare", "stuck", "everyday"].map(
-  (folder) => ({ name: `detection: ${folder}`, target: "95 %", folder }),
-);
+const detectionRates = [
+  "unsafe",
+  "beyond-bound",
+  "default-check",
+  "rare",
+  "stuck",
+  "everyday",
+  "livelock",
+].map((folder) => ({ name: `detection: ${folder}`, target: "95 %", folder }));
 
 /** Runs the default check of each module with seeds 1 to 3, and counts the runs that find a violation. */
 function measureDetection(checkout: string, folder: string): string {

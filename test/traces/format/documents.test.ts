@@ -49,6 +49,8 @@ const recovery: fc.Arbitrary<RecoveryTimeEstimate> = fc.record({
 const result = fc.record(
   {
     variant: name,
+    question: name,
+    role: fc.constantFrom("asked", "default", "added"),
     scope: name,
     method,
     property: name,
@@ -62,12 +64,13 @@ const result = fc.record(
     expected: verdict,
     notes: fc.array(name, { maxLength: 2 }),
   },
-  { requiredKeys: ["variant", "scope", "property", "verdict"] },
+  { requiredKeys: ["variant", "question", "role", "scope", "property", "verdict"] },
 );
 
 const exploration = fc.record(
   {
     variant: name,
+    question: name,
     scope: name,
     method,
     states: count,
@@ -78,7 +81,7 @@ const exploration = fc.record(
     frontier: count,
     stopReason: fc.constantFrom("states", "time", null),
   },
-  { requiredKeys: ["variant", "scope", "method", "states", "stopReason"] },
+  { requiredKeys: ["variant", "question", "scope", "method", "states", "stopReason"] },
 );
 
 const report: fc.Arbitrary<CheckReport> = fc.record({

@@ -20,23 +20,16 @@ import {
 
 const { memberFaults, messageFaults, asynchrony } = featureGroups;
 
-/** Bounds a proof of the default size that the user did not ask for. etcd needs 379 states. */
-const maxOptionalStates = 1500;
-
 export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
   name: "term-by-term",
   kind: "proof",
   scopes: ["anyNetwork"],
   plan: (question) => [selectProperties(question, "safety")],
 
-  async run({ setup, scope, properties, optional }, budget) {
+  async run({ setup, scope, properties }, budget) {
     assertCovered(setup, [...memberFaults, ...messageFaults, ...asynchrony, "proposals", "module"]);
     const request = { ...scope, setup, properties, step: loadStepFunction(setup.variant) };
-    const isSmall = setup.scenario.members <= 3 && scope.maxEntries <= 2;
-    const limit = Math.min(
-      optional && isSmall ? maxOptionalStates : Infinity,
-      budget.limits.maxStates,
-    );
+    const limit = Math.min(scope.maxProofStates ?? Infinity, budget.limits.maxStates);
     const outcome = await checkAsyncSafety(request, budget.with({ maxStates: limit }));
     if (
       outcome.stopReason === "states" &&

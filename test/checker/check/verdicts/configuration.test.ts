@@ -15,7 +15,7 @@ import {
 } from "../../../../checker/api.ts";
 import { resolveModelOptions, resolveVariant } from "../../../../checker/check/options/setup.ts";
 import { resolveProperties } from "../../../../checker/check/options/user-files.ts";
-import { resolveQuestions } from "../../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../../checker/check/plan.ts";
 import { reductionRegistry } from "../../../../model/reductions/registry.ts";
 import { check, computeCheckExitCode } from "../../../support/api.ts";
 import { runQuorate } from "../../cli/in-process.ts";
@@ -178,7 +178,7 @@ test("fault budgets apply to every member unless targets are given", async () =>
 
 test("a property uses its default scenario regardless of the other requested properties", () => {
   const setups = (options: object, ...names: string[]) =>
-    resolveQuestions("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
+    resolvePlan("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
   const reads = setups({ scenario: "reads" }, "LinearizableReads");
   assert.deepEqual(setups({}, "StepDowns", "LinearizableReads"), [
     ...setups({}, "StepDowns"),
@@ -257,12 +257,13 @@ test("a flag that disables a reduction never narrows what is checked", async () 
   assert.equal(await verdicts(config, "ElectionRounds:5"), "violated");
 });
 
-test("a property that is skipped after a safety violation is unknown", async () => {
-  const { code, out } = await runQuorate(
+test("a violation of safety skips the other properties, unless it is expected", async () => {
+  const args = [
     "check",
     "mutant:minority-quorum",
     ..."--property ElectionSafety,ElectionRounds --expect ElectionSafety=violated".split(" "),
-  );
-  assert.equal(code, 3);
-  assert.match(out, /ElectionRounds undecided: not checked,\s+because safety is violated/);
+  ];
+  const stopped = await runQuorate(...args.filter((arg) => !/^--expect$|=violated$/.test(arg)));
+  assert.match(stopped.out, /^FAIL[^]*ElectionRounds +not checked +the check stopped/);
+  assert.match((await runQuorate(...args)).out, /^PASS[^]*ElectionRounds +at most/);
 });

@@ -2,7 +2,7 @@
 
 import { test } from "vitest";
 
-import { isSafetyResult } from "../../../../checker/check/expectations.ts";
+import { isSafetyResult } from "../../../../checker/check/verdict.ts";
 import { etcdVariants } from "../../../../model/cluster/variants.ts";
 import { buildModel } from "../../../../checker/check/options/setup.ts";
 import { formatEstimate } from "../../../../traces/render/estimate.ts";

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { buildModel } from "../../../../checker/check/options/setup.ts";
-import { resolveQuestions } from "../../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../../checker/check/plan.ts";
 import type { ScenarioFile } from "../../../../traces/format/documents.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { isAnyStateProofApplicable } from "../../../support/proofs.ts";
@@ -74,7 +74,7 @@ test("applies only if every fair execution satisfies the assumptions", () => {
 
 test("only a default check asks about any state, with the largest covered delay", () => {
   const findScope = (options: ModelOptions) =>
-    resolveQuestions("etcd-3.6", options).find(({ scope }) => scope.kind === "anyState")?.scopeName;
+    resolvePlan("etcd-3.6", options).find(({ scope }) => scope.kind === "anyState")?.scopeName;
   assert.equal(findScope({ members: 5, electionTick: 10 }), "any state, delay 3, 5 members");
   assert.equal(findScope({ delay: 2 }), "any state, delay 1");
   assert.equal(findScope({ electionTick: 2 }), "any state, delay 0");

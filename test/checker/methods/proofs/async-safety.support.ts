@@ -1,6 +1,6 @@
 /** Shared by async-safety.test.ts and async-safety.slow.test.ts. */
 
-import { resolveQuestions } from "../../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../../checker/check/plan.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import {
   checkAsyncSafety,
@@ -10,8 +10,8 @@ import {
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 
-export const createAsyncNetworkSetup = (variant: Parameters<typeof resolveQuestions>[0]) =>
-  resolveQuestions(variant, {})[0]!.setup;
+export const createAsyncNetworkSetup = (variant: Parameters<typeof resolvePlan>[0]) =>
+  resolvePlan(variant, {})[0]!.setup;
 
 export const isVerified = ({
   frontier,

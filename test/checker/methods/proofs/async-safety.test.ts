@@ -9,7 +9,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { check as checkQuestions } from "../../../../checker/check/check.ts";
-import { resolveQuestions } from "../../../../checker/check/questions.ts";
+import { resolvePlan } from "../../../../checker/check/plan.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { currentTermPlaceholder } from "../../../../checker/methods/proofs/any-network/term-model.ts";
 import {
@@ -22,13 +22,16 @@ import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { check, scaleSamples } from "../../../support/api.ts";
 import { isVerified, search } from "./async-safety.support.ts";
 
-test("a check on the async network runs only the random search and the proof, and reports maxEntries and the seed", async () => {
-  const { checks, results, explorations } = await check({
-    variant: "etcd-3.5",
-    network: "async",
-    maxEntries: 1,
-    seed: 7,
-  });
+test("a check of safety on the async network runs only the random search and the proof, and reports maxEntries and the seed", async () => {
+  const { checks, results, explorations } = await check(
+    {
+      variant: "etcd-3.5",
+      network: "async",
+      maxEntries: 1,
+      seed: 7,
+    },
+    { properties: ["safety"] },
+  );
   assert.deepEqual(
     explorations.map(({ method, seed }) => [method, seed]),
     [
@@ -67,7 +70,7 @@ test("uses the exact search for an invariant that the term-by-term search does n
     checkTransition: null,
     relevant: () => true,
   };
-  const questions = resolveQuestions("etcd-3.4", { network: "async", maxEntries: 1 }, [
+  const questions = resolvePlan("etcd-3.4", { network: "async", maxEntries: 1 }, [
     electionSafetyInvariant,
     oneLeader,
   ]);
@@ -80,7 +83,7 @@ test("uses the exact search for an invariant that the term-by-term search does n
       ["OneLeader", "exact-invariants", "unknown"],
     ],
   );
-  const alone = resolveQuestions("etcd-3.4", { network: "async" }, [oneLeader]);
+  const alone = resolvePlan("etcd-3.4", { network: "async" }, [oneLeader]);
   assert.deepEqual(
     alone.map(({ scope, properties }) => [scope.kind, properties]),
     [["scenario", [oneLeader]]],

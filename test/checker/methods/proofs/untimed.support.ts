@@ -30,7 +30,6 @@ const provable = [
 
 export const ask = (setup: ModelSetup, names: readonly string[]): Question => ({
   scope: { kind: "scenario" } as const,
-  scopeName: "test",
   setup,
   properties: resolveProperties(names),
 });
@@ -45,10 +44,7 @@ export const listFindings = async (
 type ModuleStep = VariantModule["step"];
 
 export const loadModule = (base: string, step: ModuleStep): RaftVariant =>
-  loadVariantModuleObject(
-    { extends: base, step },
-    (name) => resolveModelOptions(name, {}).variant.rules,
-  );
+  loadVariantModuleObject({ extends: base, step }, (name) => resolveModelOptions(name, {}).variant);
 
 export type Condition = (...args: Parameters<ModuleStep>) => boolean;
 

@@ -1,0 +1,84 @@
+/** Works out which faults and requests a model allows, and which it leaves out. */
+
+import {
+  budgetDefinitions,
+  listBudgets,
+  listTargetedBudgets,
+} from "../../model/cluster/budgets.ts";
+import type { Scenario } from "../../model/cluster/scenarios.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { MethodSearch } from "../methods/method.ts";
+import { findUnusableBudgets } from "./options/ineffective-options.ts";
+
+/** Lists the faults and requests that can occur, each with its limit, which may be infinite. */
+export function listAllowedEvents(setup: ModelSetup) {
+  const { budgets, unlimitedFaults } = setup.scenario;
+  const { loss, dup } = setup.searchConfig.network;
+  const unusable = findUnusableBudgets(setup);
+  const budgeted = budgetDefinitions.map(({ name, role, ...event }) => {
+    if (unlimitedFaults && (name === "partitions" || name === "heals"))
+      return { ...event, count: Infinity, isNotedIfUnspent: false };
+    return { ...event, count: role === "timer" || unusable.has(name) ? 0 : (budgets[name] ?? 0) };
+  });
+  const messageFaults = [
+    { count: loss, action: "lose", nouns: ["lost message", "lost messages"] },
+    { count: dup, action: "duplicate", nouns: ["duplicated message", "duplicated messages"] },
+  ].map((event) => ({ ...event, isNotedIfUnspent: true }));
+  return [...budgeted, ...messageFaults].filter(({ count }) => count > 0);
+}
+
+/** Lists the allowed events that occur in no execution of some complete searches. */
+export const listUnspentEvents = (setup: ModelSetup, searches: readonly MethodSearch[]) =>
+  listAllowedEvents(setup).filter(
+    ({ action, isNotedIfUnspent }) =>
+      isNotedIfUnspent &&
+      searches.length > 0 &&
+      searches.every(({ actions }) => actions?.[action!] === 0),
+  );
+
+/** Tests whether some fault strikes the members in `targets`. */
+export const hasTargetedFaults = ({
+  budgets,
+  unlimitedFaults,
+  flappingLinks = [],
+}: Scenario): boolean =>
+  listTargetedBudgets(budgets).length > 0 ||
+  (unlimitedFaults === true && flappingLinks.length === 0);
+
+/** Only the random search lets a server apply an entry later than it commits it. */
+export const lateApplication = "late application";
+
+/** Names the kinds of fault and request that cannot occur. */
+export function listExcludedFaults(
+  { scenario, searchConfig: { network } }: ModelSetup,
+  { hasLatency = false } = {},
+): string[] {
+  const {
+    budgets,
+    targets,
+    broken = [],
+    flappingLinks = [],
+    pauseTicks,
+    unlimitedFaults,
+    steps,
+  } = scenario;
+  const mayIsolate = targets.length > 0 && (budgets.partitions > 0 || unlimitedFaults === true);
+  const isIncluded: Record<string, boolean> = {
+    crashes: targets.length > 0 && budgets.crashes > 0,
+    partitions:
+      (mayIsolate && pauseTicks === undefined) || broken.length + flappingLinks.length > 0,
+    // With unbounded skew and delay, any member may be paused for any length of time.
+    pauses: (mayIsolate && pauseTicks !== undefined) || network.skew === "async",
+    "message delay": hasLatency || network.delay !== "sync",
+    "message loss": network.loss > 0,
+    duplication: network.dup > 0,
+    reordering: network.order === "any",
+  };
+  for (const { name, nouns } of [...listBudgets("request"), ...listBudgets("fault")]) {
+    // Compaction is never listed as excluded, because logs may be compacted from the start.
+    if (name !== "compactions") isIncluded[nouns[1]] ??= (budgets[name] ?? 0) > 0;
+  }
+  isIncluded["membership changes"] ||= steps !== undefined;
+  isIncluded[lateApplication] = scenario.appliesLate === true;
+  return Object.entries(isIncluded).flatMap(([name, included]) => (included ? [] : [name]));
+}

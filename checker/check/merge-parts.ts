@@ -1,0 +1,42 @@
+/** Combines the parts in which a sample was taken. */
+
+import { sortBy, sumBy } from "es-toolkit";
+
+import { groupToMap } from "../../traces/util/group.ts";
+import { isSampledScope, type Finding } from "../methods/method.ts";
+import type { MethodRun, Outcome } from "./plan-item.ts";
+
+/** Returns one outcome for each question. A sample then has a single run, unless it was skipped. */
+export const mergeParts = (outcomes: readonly Outcome[]): Outcome[] =>
+  [...groupToMap(outcomes, ({ item }) => item.id).values()].map((parts) => {
+    const { item } = parts[0]!;
+    const runs = parts.flatMap((part) => part.runs);
+    if (!isSampledScope(item.scope) || runs.length === 0) return parts[0]!;
+    const skipped = parts.find((part) => part.skipped)?.skipped;
+    return { item, runs: [mergeRuns(runs)], ...(skipped && { skipped }) };
+  });
+
+/** Adds up the sizes and the coverage, and keeps for each property the finding that says most. */
+function mergeRuns(runs: readonly MethodRun[]): MethodRun {
+  const searches = runs.flatMap((run) => run.searches);
+  const stopped = runs.find((run) => run.searches.some(({ stopReason }) => stopReason !== null));
+  const total = { ...searches[0]!, stopReason: stopped?.searches[0]!.stopReason ?? null };
+  for (const count of ["states", "executions", "differingSteps", "starts"] as const)
+    if (count in total) total[count] = sumBy(searches, (search) => search[count] ?? 0);
+
+  const all = runs.flatMap((run) => run.findings);
+  const selectBest = (findings: readonly Finding[]): Finding =>
+    findings.find(({ violation }) => violation !== null) ??
+    sortBy(findings, [
+      ({ suspected }) => suspected === true,
+      (finding) => stopped?.findings.includes(finding) === true,
+      ({ isInherited }) => isInherited === true,
+      ({ notes = [] }) => notes.length > 0,
+    ]).at(-1)!;
+  const findings = [...groupToMap(all, ({ property }) => property).values()].map(selectBest);
+
+  const records = runs.flatMap(({ coverage }) => coverage ?? []);
+  const statements = records.reduce((union, record) => union | record.statements, 0n);
+  const coverage = { statements, differs: records.some(({ differs }) => differs) };
+  return { ...runs[0]!, findings, searches: [total], coverage: records[0] ? coverage : null };
+}

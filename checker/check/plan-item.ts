@@ -1,0 +1,64 @@
+/** Defines an item of a check's plan (see plan.ts), and what can become of it. */
+
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type {
+  MethodKind,
+  MethodName,
+  QuestionRole,
+  SkipReason,
+} from "../../traces/format/documents.ts";
+import type { MethodOutcome, Question } from "../methods/method.ts";
+import type { ModuleCoverage } from "../variants/coverage.ts";
+
+/** A question, with its place in a check. A method sees only the `Question`. */
+export interface PlanItem extends Question {
+  /** Identifies the question. A sample is taken in several parts, which share their ID and a result. */
+  readonly id: string;
+  /** The scope's name in reports, such as "any network" or "rejoin, sync, crashes 1". */
+  readonly scopeName: string;
+  readonly role: QuestionRole;
+  /** Round 0 runs whole, unless safety is violated. A later round ends once the check has failed. */
+  readonly round: number;
+  /** The same model for the variant's base, with which the answer is compared. */
+  readonly baseline?: ModelSetup;
+  /** The ID of an earlier question that makes this one unnecessary if it holds. */
+  readonly unlessHolds?: string;
+  /** Why the question is not put at all, if the options already imply that. */
+  readonly skipped?: SkipReason;
+  /** The state limit of each search, unless the user sets one. */
+  readonly maxStates?: number;
+  /** The names of the properties on which the check gives up in a large model. */
+  readonly attempted?: readonly string[];
+  /** The names of the properties whose violation the user expects. */
+  readonly accepted?: readonly string[];
+}
+
+/** The items of one variant's check, in the order of their rounds. */
+export type Plan = readonly PlanItem[];
+
+/** The outcome of running one method on some properties of a question. */
+export interface MethodRun extends MethodOutcome {
+  readonly method: MethodName;
+  readonly kind: MethodKind;
+  /** The names of the properties that the method was given. */
+  readonly examined: readonly string[];
+  /** It is null unless the variant is a module. */
+  readonly coverage: ModuleCoverage | null;
+  /** Why no further method ran, for the properties that are still undecided. */
+  readonly skipsRest?: SkipReason;
+}
+
+/** What has become of an item. */
+export interface Outcome {
+  readonly item: PlanItem;
+  /** It is empty only if the item was skipped. */
+  readonly runs: readonly MethodRun[];
+  /** The runs on the item's `baseline`, if a comparison was needed. */
+  readonly baseRuns?: readonly MethodRun[];
+  /** Why the item did not run or, for a sample that has runs, why the rest of it did not. */
+  readonly skipped?: SkipReason;
+}
+
+/** Tests whether a violation counts only if the base has none, as under an everyday fault. */
+export const isJudgedAgainstBase = ({ role, baseline }: PlanItem): boolean =>
+  role === "added" && baseline !== undefined;

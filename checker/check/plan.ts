@@ -1,0 +1,117 @@
+/** The plan of a check: which questions it asks, and when. README.md explains the table. */
+
+import { range, sortBy } from "es-toolkit";
+
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import type { VariantFile } from "../../traces/format/documents.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
+import { isSampledScope } from "../methods/method.ts";
+import type { Property } from "../properties/properties.ts";
+import type { ExpectedVerdicts } from "./expectations.ts";
+import {
+  parseRequest,
+  rejectOptionsUnusedBySearches,
+  type CheckKind,
+  type CheckRequest,
+} from "./options/request.ts";
+import type { Plan, PlanItem } from "./plan-item.ts";
+import * as ask from "./questions.ts";
+
+interface PlanRow {
+  /** Returns the row's questions, or none if they concern none of the request's properties. */
+  readonly ask: (request: CheckRequest) => ask.PlannedQuestion[];
+  /** The row's round in each kind of check that has it. */
+  readonly rounds: Partial<Record<CheckKind, number>>;
+  /** For a part of a sample, its fraction of the whole. */
+  readonly part?: number;
+  /** The fraction of that part in which the cluster is under load, unless it is the usual one. */
+  readonly loadShare?: number;
+  readonly unlessHolds?: string;
+}
+
+/** From this round on, questions take seconds each, and seldom find a violation. */
+export const firstLongRound = 3;
+/** This round has the longest samples, and those that `--effort` adds. */
+export const lastRound = 5;
+
+/** The rows of one round run in this order. */
+const rows: readonly PlanRow[] = [
+  { ask: ask.proveSafety, rounds: { narrow: 0, release: 0, change: 4 } },
+  { ask: ask.proveLiveness, rounds: { release: 0, change: 4 } },
+  { ask: ask.searchScenarios, rounds: { narrow: 0, release: 0, change: 3 } },
+  { ask: ask.estimateRecoveryTime, rounds: { narrow: 0 } },
+  { ask: ask.sampleRecovery, rounds: { narrow: 0 } },
+  { ask: ask.sampleSafety, part: 0.03, rounds: { release: 1, change: 1 } },
+  { ask: ask.sampleRecovery, part: 1 / 6, rounds: { release: 1, change: 1 } },
+  { ask: ask.searchEverydayFaults, rounds: { change: 1 } },
+  { ask: ask.searchGeneratedStarts, rounds: { change: 2 } },
+  { ask: ask.sampleSafety, part: 0.1, loadShare: 0, rounds: { change: 2 } },
+  { ask: ask.sampleSafety, part: 0.15, loadShare: 1, rounds: { change: 3 } },
+  { ask: ask.sampleRecovery, part: 5 / 6, rounds: { release: 3 }, unlessHolds: ask.anyStateId },
+  { ask: ask.sampleRecovery, part: 5 / 6, rounds: { change: 3 } },
+  { ask: ask.sampleSafety, part: 0.72, loadShare: 0, rounds: { change: lastRound } },
+];
+
+/**
+ * Plans the check of one variant. The options that disable reductions never remove a question.
+ *
+ * @param properties - The properties to check. If it is empty, the default properties are checked.
+ * @throws UsageError if an option is invalid or has no effect, or a property cannot be decided
+ *   under the options.
+ */
+export function resolvePlan(
+  variant: string | VariantFile | RaftVariant,
+  options: ModelOptions,
+  properties: readonly Property[] = [],
+): PlanItem[] {
+  const request = parseRequest(variant, options, properties);
+  const applicable = rows.filter(({ rounds }) => request.kind in rounds);
+  const items = applicable.flatMap((row, i) => {
+    const laterParts = applicable.slice(i + 1).filter((later) => later.ask === row.ask).length;
+    const { rounds, unlessHolds } = row;
+    const place = { round: rounds[request.kind]!, ...(unlessHolds && { unlessHolds }) };
+    return row.ask(request).map((question) => takePart({ ...question, ...place }, row, laterParts));
+  });
+  const ids = items.map(({ id }) => id);
+  const plan = items
+    .filter(({ unlessHolds }) => unlessHolds === undefined || ids.includes(unlessHolds))
+    .flatMap((item) => applyEffort(item, options.effort));
+  rejectOptionsUnusedBySearches(options, plan);
+  return sortBy(plan, ["round"]);
+}
+
+/** These separate the seeds of parts and of repetitions, so that checks with nearby seeds share none. */
+const [partStride, repetitionStride] = [100_003, 1_000_003];
+
+const shiftSeed = (seed: number, offset: number): number => (seed + offset) % 2 ** 31;
+
+/** Cuts a sample down to the part that a row asks for. The last part keeps the user's seed. */
+function takePart(item: PlanItem, { part, loadShare }: PlanRow, laterParts: number): PlanItem {
+  const { scope } = item;
+  if (part === undefined || scope.kind !== "sample") return item;
+  const seed = shiftSeed(scope.seed, laterParts * partStride);
+  const load = loadShare !== undefined && { loadShare };
+  return { ...item, scope: { ...scope, seed, effort: part * scope.effort, ...load } };
+}
+
+/**
+ * Implements `--effort`. A sample is repeated with other seeds, each time as an item of its own, so
+ * that the repetitions can run on any number of threads. That of a proof or a simulation is enlarged.
+ */
+function applyEffort(item: PlanItem, effort = 1): PlanItem[] {
+  const { scope } = item;
+  if (!("effort" in scope)) return [item];
+  if (!isSampledScope(scope))
+    return [{ ...item, scope: { ...scope, effort: effort * scope.effort } }];
+  return range(effort).map((i) => ({
+    ...item,
+    scope: { ...scope, seed: shiftSeed(scope.seed, i * repetitionStride) },
+    round: i === 0 ? item.round : lastRound,
+  }));
+}
+
+/** Returns a plan that goes on after the violations that the user expects. */
+export function acceptExpectedViolations(plan: Plan, expectations: ExpectedVerdicts): Plan {
+  const accepted = [...expectations.keys()].filter((name) => expectations.get(name) === "violated");
+  return plan.map((item) => ({ ...item, accepted }));
+}

@@ -1,0 +1,125 @@
+/**
+ * Turns the outcomes of a plan into the verdict of the check. The exit code and every format get it
+ * from {@link judge}, so they cannot disagree. README.md has the rules as a table.
+ */
+
+import { sortBy, uniq } from "es-toolkit";
+
+import type {
+  CheckReport,
+  PropertyResult,
+  SkipReason,
+  Verdict,
+} from "../../traces/format/documents.ts";
+import { isSampledScope } from "../methods/method.ts";
+import {
+  findInvariant,
+  rankByHarm,
+  safetyProperties,
+  visibleHarms,
+} from "../properties/properties.ts";
+import { isJudgedAgainstBase, type MethodRun, type PlanItem } from "./plan-item.ts";
+
+export const exitCodes = { pass: 0, fail: 1, unknown: 3 } as const;
+
+/** Returns the verdict, and the result that best explains why it is not "pass". */
+export function judge<T extends PropertyResult>(
+  results: readonly T[],
+): { verdict: CheckReport["verdict"]; culprit: T | undefined } {
+  const [culprit] = sortByImportance(listUnexpectedResults(results));
+  if (culprit === undefined) return { verdict: "pass", culprit };
+  return { verdict: isInconclusiveVerdict(culprit.verdict) ? "unknown" : "fail", culprit };
+}
+
+/** For each reason to skip a question: its wording, and whether the check can pass all the same. */
+export const skipRules: Readonly<
+  Record<SkipReason, (item: PlanItem) => { reason: string; mayPass: boolean }>
+> = {
+  stopped: () => ({ reason: "the check stopped at an earlier violation", mayPass: false }),
+  violatedElsewhere: () => ({ reason: "the expected violation was already found", mayPass: true }),
+  proved: () => ({ reason: "a proof has made it unnecessary", mayPass: true }),
+  tooLarge: () => ({ reason: "with a delay, it needs --property", mayPass: true }),
+  cannotHost: ({ setup, role }) => ({
+    reason: `${setup.scenario.name} cannot host this module`,
+    mayPass: role !== "asked",
+  }),
+};
+
+/**
+ * Tests whether a check can pass although `run` has left a property undecided. That holds only for
+ * what the check added by itself. A sample must still be taken in full, and a proof must not have been
+ * interrupted. The search of an everyday fault may end only at its limit on states.
+ */
+export const mayStayUndecided = (item: PlanItem, property: string, run: MethodRun): boolean =>
+  (item.role === "added" || item.attempted?.includes(property) === true) &&
+  run.searches.every(({ stopReason }) => {
+    if (stopReason === null) return true;
+    if (isJudgedAgainstBase(item)) return stopReason === "states";
+    return !isSampledScope(item.scope) && stopReason !== "interrupted";
+  });
+
+/**
+ * Returns whether a verdict is the expected one. A property without an explicit expectation is
+ * expected to hold, or to be estimated. A safety invariant may also be vacuous in a scenario,
+ * because few scenarios exercise every invariant.
+ */
+export function hasExpectedVerdict(result: PropertyResult): boolean {
+  const { verdict, expected } = result;
+  if (expected !== undefined) return verdict === expected;
+  if (verdict === "estimated" || result.optional) return true;
+  return verdict === "holds" || (verdict === "vacuous" && mayBeVacuous(result));
+}
+
+const mayBeVacuous = (result: PropertyResult): boolean =>
+  isSafetyResult(result) && !isVacuousOnAnyNetwork(result);
+
+/** Tests whether no execution at all exercises a property, as when no entry is ever committed. */
+const isVacuousOnAnyNetwork = ({ verdict, method }: Pick<PropertyResult, "verdict" | "method">) =>
+  verdict === "vacuous" && method === "term-by-term";
+
+/** Returns whether a result is about one of the built-in safety invariants. */
+export const isSafetyResult = ({ property }: PropertyResult): boolean =>
+  findInvariant(property)?.kind === "safety";
+
+/** Returns whether a verdict neither verifies nor refutes its property. */
+export const isInconclusiveVerdict = (verdict: Verdict): boolean =>
+  verdict === "unknown" || verdict === "vacuous";
+
+/**
+ * Returns the results that make a check fail: those without their expected verdict, and all results
+ * of a variant for which every property is vacuous and none has an explicit expectation. A violation
+ * stands for the questions that it has stopped.
+ */
+export function listUnexpectedResults<T extends PropertyResult>(results: readonly T[]): T[] {
+  const hasChecked = (variant: string): boolean =>
+    results.some(
+      (result) =>
+        result.variant === variant &&
+        !result.optional &&
+        (result.verdict !== "vacuous" || result.expected !== undefined),
+    );
+  const unexpected = results.filter(
+    (result) => !hasExpectedVerdict(result) || !(result.optional ?? hasChecked(result.variant)),
+  );
+  const hasFailed = (variant: string): boolean =>
+    unexpected.some((result) => result.variant === variant && result.verdict === "violated");
+  return unexpected.filter(
+    ({ variant, notChecked }) => notChecked !== "stopped" || !hasFailed(variant),
+  );
+}
+
+/** Harm that a client can see comes before a broken internal rule, and a cause before its effects. */
+const propertiesByImportance = uniq([
+  ...sortBy([...visibleHarms, ...safetyProperties], [rankByHarm]).map(({ name }) => name),
+  ...["EventuallyRecovers", "EventuallyStableLeader"],
+]).reverse();
+
+export const sortByImportance = <T extends PropertyResult>(results: readonly T[]): T[] =>
+  sortBy(results, [
+    ({ verdict }) => isInconclusiveVerdict(verdict),
+    ({ verdict }) => verdict !== "violated",
+    ({ base }) => base?.verdict === "violated",
+    ({ suspected }) => !suspected,
+    ({ basis }) => !basis?.states,
+    ({ property }) => -propertiesByImportance.indexOf(property),
+  ]);

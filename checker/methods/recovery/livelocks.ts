@@ -1,0 +1,161 @@
+/** The two ways to find a livelock of a change outside the scenario. Both end in start-search.ts. */
+
+import { maxBy, range } from "es-toolkit";
+
+import { membershipOf } from "../../../model/raft/membership.ts";
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import type { Budget } from "../../explore/budget.ts";
+import {
+  eventuallyStableLeader,
+  type ProgressProperty,
+} from "../../properties/progress-properties.ts";
+import { isCaughtUp, mustRecover } from "../../properties/recovery.ts";
+import type { ConcreteTimeoutStepFunction, VariantSteps } from "../../variants/step-call.ts";
+import { Dice } from "../dice.ts";
+import { selectProperties, type Finding, type Method } from "../method.ts";
+import { describeSampleGap } from "../sampling/method.ts";
+import { ScheduleRunner } from "../sampling/runner.ts";
+import { listMembers, RecoveryAttempt } from "./attempt.ts";
+import type { SmallStart } from "./small-starts.ts";
+
+/** With a shorter election timeout, etcd itself can lose its leader on a healthy network. */
+export const minStableElectionTick = 3;
+
+/** Most commands never need fast-check, so it is loaded on demand. */
+const loadStartSearch = async () => (await import("./start-search.ts")).StartSearch;
+
+export const generatedStartSearch: Method<ProgressProperty, "starts"> = {
+  name: "generated-starts",
+  kind: "sample",
+  scopes: ["starts"],
+  plan: (question) => [selectProperties(question, "progress")],
+
+  async run({ setup, scope: { seed, effort }, properties }, budget) {
+    const search = new (await loadStartSearch())(setup, properties, budget);
+    const found = await search.searchGenerated(seed, effort);
+    const stopReason = found === null ? budget.findStopReason(search.states) : null;
+    const undecided = search.count("undecided");
+    const open = {
+      violation: null,
+      gaps: [describeSampleGap(stopReason, found !== null)],
+      vacuity: null,
+      notes:
+        undecided > 0
+          ? [`${formatCountWithNoun(undecided, "further start")} had too many states`]
+          : [],
+      ...(search.count("inherited") > 0 && ({ isInherited: true } as const)),
+    };
+    const starts = search.count("holds", "inherited");
+    return {
+      findings: properties.map((property) =>
+        property === found?.property ? found : { ...open, property },
+      ),
+      searches: [{ states: search.states, starts, seed, stopReason }],
+    };
+  },
+};
+
+/**
+ * The periods for which a recovered cluster is watched, in election timeouts. A correct change may
+ * lose a leader now and then, as in a hand-over, so it is suspected only if it does so in each one.
+ */
+const calmPeriods = [4, ...range(4).map(() => 12)];
+
+/** The number of suspicions that are searched. The later ones seldom differ. */
+const maxSearchedSuspicions = 4;
+
+/** Watches whether the leader of a recovered cluster lasts, when no fault or request disturbs it. */
+export class LeaderWatch {
+  /** A livelock or, until there is one, the first suspicion. */
+  finding: Finding | null = null;
+  #watched = 0;
+  readonly #searched = new Set<string>();
+
+  /** @param electionTicks - The election timeouts that a counterexample may have. */
+  constructor(
+    readonly steps: VariantSteps,
+    readonly electionTicks: readonly number[],
+    readonly budget: Budget,
+  ) {}
+
+  /** Runs on from the end of an attempt, without changing the attempt or using its dice. */
+  async watch({ runner, execution, down }: RecoveryAttempt): Promise<void> {
+    const members = listMembers(execution, down);
+    const isDone =
+      this.finding?.trace !== undefined || this.#searched.size === maxSearchedSuspicions;
+    if (isDone || runner.rules.electionTick < minStableElectionTick) return;
+    if (!isCaughtUp(members) || !mustRecover(members)) return;
+    this.#watched += 1;
+    const resume = (step: ConcreteTimeoutStepFunction) =>
+      new RecoveryAttempt(
+        new ScheduleRunner(runner.start, step, []),
+        new Dice(this.#watched),
+        execution,
+        down,
+      );
+    const own = resume(this.steps.lean);
+    if (!calmPeriods.every((timeouts) => own.countLostLeaders(timeouts) > 0)) return;
+    const base = resume(this.steps.base!);
+    if (calmPeriods.some((timeouts) => base.countLostLeaders(timeouts) > 0)) return;
+
+    const start = toSmallStart(base);
+    const key = JSON.stringify([start, runner.rules.electionTick]);
+    if (this.#searched.has(key)) return;
+    this.#searched.add(key);
+    const { variant, scenario } = runner.start.setup;
+    this.finding ??= describeSuspicion(base);
+    // A search with the shortest timeout is far smaller, and so is its lasso.
+    const shortest = Math.min(
+      ...this.electionTicks.filter((ticks) => ticks >= minStableElectionTick),
+    );
+    const StartSearch = await loadStartSearch();
+    for (const electionTick of new Set([shortest, scenario.electionTick])) {
+      if (this.finding.trace !== undefined) return;
+      const setup = { variant, scenario: { ...scenario, electionTick } };
+      const search = new StartSearch(setup, [eventuallyStableLeader], this.budget);
+      this.finding = (await search.searchAround(start)) ?? this.finding;
+    }
+  }
+}
+
+/** Keeps the membership of a settled cluster, and who is down. A module's own state is lost. */
+function toSmallStart(attempt: RecoveryAttempt): SmallStart {
+  const { runner, execution, down } = attempt;
+  const leader = maxBy(
+    attempt.listRunning().filter(({ role }) => role === "leader"),
+    ({ term }) => term,
+  )!;
+  const { voters, learners } = membershipOf(leader, runner.rules);
+  const ids = runner.rules.members.filter((id) => voters.includes(id) || learners.includes(id));
+  // A scenario has at least two members, so a sole voter gets a learner that is down.
+  const kept =
+    ids.length > 1
+      ? ids
+      : [...ids, ...runner.rules.members.filter((id) => id !== leader.id).slice(0, 1)];
+  return {
+    members: kept.map((id) => ({
+      isLearner: !voters.includes(id),
+      condition: down.includes(id) || !ids.includes(id) ? "down" : "up",
+      log: execution.nodes[id - 1]!.commit < leader.commit ? "old" : "whole",
+      isAhead: false,
+    })),
+    winner: voters.filter((id) => id < leader.id && !down.includes(id)).length,
+    hasLeader: true,
+    change: null,
+    isPending: false,
+    isCompacted: leader.log.base.last > 0,
+    oneEntryPerAppend: runner.rules.oneEntryPerAppend,
+    event: null,
+  };
+}
+
+const describeSuspicion = ({ runner, down }: RecoveryAttempt): Finding => ({
+  property: eventuallyStableLeader,
+  violation: null,
+  gaps: [
+    `after random faults, a cluster of ${runner.rules.members.length} with ${down.length} down kept losing ` +
+      "its leader where the base did not, but no small start repeats that",
+  ],
+  vacuity: null,
+  suspected: true,
+});

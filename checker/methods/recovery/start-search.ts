@@ -1,0 +1,234 @@
+/**
+ * Searches all executions from small starts (small-starts.ts) for a livelock. One counts only if a
+ * complete search from the same start shows that the base has none.
+ */
+
+import { attempt, sortBy, sumBy, uniqBy } from "es-toolkit";
+
+import { defaultSearchConfig, overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { groupToMap } from "../../../traces/util/group.ts";
+import type { Budget } from "../../explore/budget.ts";
+import { silentProgressReporter } from "../../explore/progress-reporter.ts";
+import { deriveVerdict } from "../../properties/evidence.ts";
+import {
+  eventuallyStableLeader,
+  type ProgressProperty,
+} from "../../properties/progress-properties.ts";
+import { withPremises } from "../../properties/properties.ts";
+import { isCaughtUp, mustRecover } from "../../properties/recovery.ts";
+import { listDifferences } from "../../variants/differences.ts";
+import { loadVariantSteps } from "../../variants/load.ts";
+import {
+  searchWithFastSteps,
+  UnhostableModuleError,
+  type ConcreteTimeoutStepFunction,
+  type VariantSteps,
+} from "../../variants/step-call.ts";
+import { Dice } from "../dice.ts";
+import { faultFreeLassoSearch } from "../exhaustive/lasso-search.ts";
+import { progressSearch } from "../exhaustive/progress-search.ts";
+import type { Finding, Method } from "../method.ts";
+import { ScheduleRunner } from "../sampling/runner.ts";
+import { listMembers, RecoveryAttempt } from "./attempt.ts";
+import {
+  countRunning,
+  generateStarts,
+  isReachable,
+  laterEvents,
+  shrinkStart,
+  summarizeStart,
+  toScenario,
+  type SmallStart,
+} from "./small-starts.ts";
+
+/** With the usual effort, the number of starts that get a random run, and the cost of the searches. */
+const [usualStarts, usualCost] = [300, 36];
+
+/** A third running member multiplies the states, so such a start takes the place of several. */
+const estimateCost = (start: SmallStart): number => (countRunning(start) > 2 ? 4 : 1);
+
+/** The state limit of a search, per square of the election timeout. Two running members need half. */
+const maxStatesPerTickSquared = 160;
+
+/** The base is searched seldom, and must be searched to the end. */
+const maxBaseStates = 150_000;
+
+/** The length of a random run, in election timeouts. */
+const timeoutsPerRun = 6;
+
+const searchConfig = overrideSearchConfig(defaultSearchConfig, { delay: "sync" });
+
+/** What the searches from one start show. A finding is a violation that the base does not have. */
+type Comparison = Finding | "holds" | "undecided" | "inherited";
+
+export class StartSearch {
+  /** The number of states in all searches so far. */
+  states = 0;
+  readonly #known = new Map<string, Comparison>();
+
+  /** @param setup - Supplies the variant, which must have a base, and the timing. */
+  constructor(
+    readonly setup: Pick<ModelSetup, "variant" | "scenario">,
+    public properties: readonly ProgressProperty[],
+    readonly budget: Budget,
+  ) {}
+
+  /** Returns the number of starts so far with one of these outcomes. */
+  count(...outcomes: readonly Comparison[]): number {
+    return [...this.#known.values()].filter((each) => outcomes.includes(each)).length;
+  }
+
+  /** Returns the violation from the simplest start that is like a generated one, if one fails. */
+  async searchGenerated(seed: number, effort: number): Promise<Finding | null> {
+    const generated = uniqBy(generateStarts(seed, Math.ceil(effort * usualStarts)), this.#toKey);
+    const ranked = await searchWithFastSteps(loadVariantSteps(this.setup.variant), (steps) =>
+      this.#rank(generated, steps, new Dice(seed)),
+    );
+    let credit = effort * usualCost;
+    for (const start of ranked) {
+      if (credit <= 0) break;
+      credit -= estimateCost(start);
+      if (await this.#fails(start)) return this.#shrink(start);
+    }
+    return null;
+  }
+
+  /** Likewise for one start, alone and with each event that may have led to it. */
+  async searchAround(plain: SmallStart): Promise<Finding | null> {
+    const starts = [
+      plain,
+      { ...plain, hasLeader: false },
+      ...laterEvents.map((event) => ({ ...plain, event })),
+    ];
+    for (const start of starts.filter(isReachable))
+      if (await this.#fails(start)) return this.#shrink(start);
+    return null;
+  }
+
+  /**
+   * Orders starts by a random run from each, which costs a hundredth of a search. Those in which the
+   * variant differs from its base in the same ways form a group, and the groups take turns.
+   */
+  async #rank(starts: SmallStart[], steps: VariantSteps, dice: Dice): Promise<SmallStart[]> {
+    const runs = [];
+    for (const start of starts) {
+      if ((await this.budget.poll()) !== null) break;
+      const run = runOnce(this.#toSetup(start), steps, dice);
+      const cost = estimateCost(start);
+      if (run !== null && (cost === 1 || run.differences !== ""))
+        runs.push({ ...run, start, cost });
+    }
+    const bySize = sortBy(runs, [({ start }) => Math.max(2, countRunning(start))]);
+    const groups = groupToMap(bySize, (run) => `${run.isTroubled} ${run.differences}`);
+    const turns = [...groups.values()].flatMap((group) =>
+      group.map((run, turn) => ({ ...run, turn })),
+    );
+    return sortBy(turns, [
+      ({ turn, cost, isTroubled }) => (isTroubled ? turn : (turn + 1) * cost),
+    ]).map(({ start }) => start);
+  }
+
+  async #shrink(failing: SmallStart): Promise<Finding> {
+    const getFinding = (start: SmallStart) => this.#known.get(this.#toKey(start)) as Finding;
+    this.properties = this.#selectProperties(getFinding(failing));
+    const simplest = await shrinkStart(failing, (start) => this.#fails(start));
+    const found = getFinding(simplest);
+    // A breadth-first search has the shorter lasso, if it finds one.
+    const again = await this.#search(progressSearch, this.#toSetup(simplest), this.properties);
+    const shortest = again.find(({ property, trace }) => property === found.property && trace);
+    return { ...(shortest ?? found), start: summarizeStart(simplest) };
+  }
+
+  /** Returns the property of a finding, and its premise. */
+  #selectProperties({ property }: Finding): ProgressProperty[] {
+    return this.properties.filter((each) => withPremises([property]).includes(each));
+  }
+
+  async #fails(start: SmallStart): Promise<boolean> {
+    const key = this.#toKey(start);
+    if (!this.#known.has(key) && !this.budget.isSpent())
+      this.#known.set(key, await this.#compare(start));
+    return typeof this.#known.get(key) === "object";
+  }
+
+  async #compare(start: SmallStart): Promise<Comparison> {
+    const setup = this.#toSetup(start);
+    const isViolated = ({ violation }: Finding): boolean => violation !== null;
+    const holds = (finding: Finding): boolean => deriveVerdict(finding) === "holds";
+    // The graph of a larger start may not reach a cycle within the limit, but a single execution does.
+    const lassos =
+      countRunning(start) > 2
+        ? await this.#search(faultFreeLassoSearch, setup, [eventuallyStableLeader])
+        : [];
+    const own =
+      lassos.length > 0 ? lassos : await this.#search(progressSearch, setup, this.properties);
+    const found = own.find(isViolated);
+    if (found === undefined) return own.every(holds) ? "holds" : "undecided";
+    const base = { ...setup, variant: setup.variant.base! };
+    const theirs = await this.#search(progressSearch, base, this.#selectProperties(found));
+    if (theirs.every(holds)) return found;
+    return theirs.some(isViolated) ? "inherited" : "undecided";
+  }
+
+  async #search(
+    method: Method<ProgressProperty>,
+    setup: ModelSetup,
+    properties: readonly ProgressProperty[],
+  ) {
+    const maxStates = maxStatesPerTickSquared * setup.scenario.electionTick ** 2;
+    const limit = setup.variant === this.setup.variant ? maxStates : maxBaseStates;
+    const budget = this.budget.with({
+      maxStates: Math.min(limit, this.budget.limits.maxStates),
+      progress: silentProgressReporter,
+    });
+    const { findings, searches } = await method.run(
+      { scope: { kind: "scenario" }, setup, properties },
+      budget,
+    );
+    this.states += sumBy(searches, ({ states }) => states);
+    return findings;
+  }
+
+  #toSetup(start: SmallStart): ModelSetup {
+    const { variant, scenario } = this.setup;
+    return { variant, scenario: toScenario(start, scenario), searchConfig };
+  }
+
+  readonly #toKey = (start: SmallStart): string => JSON.stringify(this.#toSetup(start).scenario);
+}
+
+/**
+ * Says in which kinds of step a random run differed from the base, and whether only the base settles.
+ *
+ * @returns null if the start cannot host the variant, or no protocol need recover from it.
+ */
+function runOnce(setup: ModelSetup, { lean, base }: VariantSteps, dice: Dice) {
+  const kinds = new Set<string>();
+  const step: ConcreteTimeoutStepFunction = (node, input, rules) => {
+    const result = lean(node, input, rules);
+    const fields = listDifferences(result, base!(node, input, rules)).join();
+    const cause = input.kind === "deliver" ? input.message.type : input.kind;
+    if (fields !== "") kinds.add(`${node.role} ${cause} ${fields}`);
+    return result;
+  };
+  const [error, runner] = attempt(
+    () => new ScheduleRunner({ setup, draw: dice.roll(2 ** 30) }, step, []),
+  );
+  if (error instanceof UnhostableModuleError) return null;
+  if (runner === null) throw error;
+  const down = runner.rules.members.filter(
+    (id) => setup.scenario.cluster![id - 1]!.condition === "down",
+  );
+  if (!mustRecover(listMembers(runner.initial, down))) return null;
+  const settles = (each: ScheduleRunner): boolean => {
+    const run = new RecoveryAttempt(each, dice, runner.initial, down);
+    return (
+      run.countLostLeaders(timeoutsPerRun) <= 1 && isCaughtUp(listMembers(run.execution, down))
+    );
+  };
+  // One slow run can be bad luck.
+  const isTroubled =
+    !settles(runner) && !settles(runner) && settles(new ScheduleRunner(runner.start, base!, []));
+  return { differences: [...kinds].sort().join("; "), isTroubled };
+}

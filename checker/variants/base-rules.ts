@@ -1,0 +1,39 @@
+/** Relates the rules of a change to those of its base. */
+
+import { omit, pick, union } from "es-toolkit";
+
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import type { VersionRules } from "../../model/raft/rules.ts";
+
+type RuleName = keyof VersionRules;
+
+/** Lists the rules that a JSON variant sets to other values than its base has. */
+export function listChangedRules({ rules, base }: RaftVariant): RuleName[] {
+  if (base === undefined) return [];
+  const names = union(Object.keys(rules), Object.keys(base.rules)) as RuleName[];
+  return names.filter((name) => name !== "module" && rules[name] !== base.rules[name]);
+}
+
+/** Returns `rules`, which derive from the variant's, with the values of its base. */
+export function undoChangedRules<Rules extends VersionRules>(
+  rules: Rules,
+  variant: RaftVariant,
+): Rules {
+  const changed = listChangedRules(variant);
+  return { ...omit(rules, changed), ...pick(variant.base!.rules, changed) } as Rules;
+}
+
+/** The values with which built-in rules can serve a stale read. The default of each rule is safe. */
+const staleReadRules: Partial<VersionRules> = {
+  readOnly: "leaseBased",
+  earlyRead: "answered",
+  repeatedRead: "sameId",
+};
+
+/** Returns the rules of a change, without the stale reads that it has inherited from its base. */
+export function mendInheritedRules({ rules, base }: RaftVariant): VersionRules {
+  const inherited = (Object.keys(staleReadRules) as RuleName[]).filter(
+    (name) => rules[name] === staleReadRules[name] && base?.rules[name] === rules[name],
+  );
+  return omit(rules, inherited) as VersionRules;
+}

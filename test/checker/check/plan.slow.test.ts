@@ -1,0 +1,163 @@
+/** Runs the checks from which a question once dropped out. */
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+
+import fc from "fast-check";
+import { expect, test } from "vitest";
+
+import { parseTrace, replay, type VariantModule } from "../../../checker/api.ts";
+import { check } from "../../../checker/check/check.ts";
+import { resolveVariant } from "../../../checker/check/options/setup.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
+import { summarizeCheck } from "../../../checker/check/summary.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
+import type { VersionRules } from "../../../model/raft/rules.ts";
+import { scaleSamples } from "../../support/api.ts";
+import { repositoryRoot } from "../../support/repository.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+import { runQuorate } from "../cli/in-process.ts";
+import { runCheckAndParseReport } from "../variants/support.ts";
+
+const findCase = (path: string) => join(repositoryRoot, "test/checker/variants/cases", path);
+
+test.for([
+  ["plan/ack-old-heartbeat.mjs", "LinearizableReads"],
+  ["plan/early-read.json", "LinearizableReads"],
+  ["stuck/redislabs-2.variant.mjs", "EventuallyRecovers"],
+  ["mutant:pre-vote-changes-term", "StepDowns:0"],
+] as const)(
+  "a default check of %s ends at a violation of %s",
+  async ([name, property], context) => {
+    const { seed } = createSeededFastCheckOptions(context, 1);
+    const variant = name.includes("/") ? findCase(name) : name;
+    const { report } = await runCheckAndParseReport(variant, `--seed ${seed}`);
+    expect(summarizeCheck(report).culprit).toMatchObject({ property, verdict: "violated" });
+    expect(report.results.some(({ notChecked }) => notChecked === "stopped")).toBe(true);
+  },
+);
+
+test("the read that a scenario allows is checked", async () => {
+  const { result } = await runCheckAndParseReport(
+    "etcd-3.1.1",
+    "--scenario",
+    findCase("plan/read-after-crash.json"),
+  );
+  expect(result("LinearizableReads").verdict).toBe("violated");
+});
+
+test.for(["kafka-15235", "learner-in-quorum", "conflict-resets-timer"])(
+  "%s gets a lasso that replays, and a scenario file in which only it fails",
+  async (name, context) => {
+    const { seed } = createSeededFastCheckOptions(context, 1);
+    const [variant, out] = [findCase(`livelock/${name}.variant.mjs`), createTempDirectory(context)];
+    const { report } = await runCheckAndParseReport(variant, `--seed ${seed} --out`, out);
+    const culprit = summarizeCheck(report).culprit!;
+    const trace = parseTrace(readFileSync(join(out, culprit.trace!), "utf8"));
+    expect([trace.claim.kind, replay(trace).ok]).toEqual(["lasso", true]);
+    const args = ["--scenario", join(out, culprit.scenarioFile!), "--property", culprit.property];
+    const again = await runQuorate("check", variant, "etcd-3.6", ...args);
+    expect(again.out).toContain(`FAIL  ${name} can livelock. etcd-3.6 passes.`);
+  },
+);
+
+test("an expected violation cancels no other question", async () => {
+  const plan = resolvePlan(findCase("plan/stale-and-livelock.mjs"), { electionTick: 3 })
+    .filter(({ id, round }) => id === "scenario-1" || (id === "random-search" && round === 1))
+    .map((item) => ({ ...item, accepted: ["LinearizableReads"] }));
+  const { results } = await check(plan, new Budget());
+  const find = (name: string) => results.find(({ property }) => property === name)!;
+  expect(find("LinearizableReads").verdict).toBe("violated");
+  expect(find("ElectionSafety").basis!.states).toBeGreaterThan(30_000);
+  expect(find("EventuallyStableLeader").verdict).toBe("violated");
+});
+
+test("a scenario that cannot host a module costs only its rows, unless the user chose it", async () => {
+  const variant = findCase("safe/restate-2657.variant.mjs");
+  const plan = resolvePlan(variant, {}).filter(({ id }) =>
+    ["scenario-1", "generated-starts"].includes(id),
+  );
+  const { verdict, results } = await check(scaleSamples(plan, 0.2), new Budget());
+  expect([verdict, results.at(-1)!.notChecked]).toEqual(["pass", "cannotHost"]);
+  const chosen = await runQuorate("check", variant, "--scenario", "rejoin", "--delay", "1");
+  expect(chosen.out).toMatch(/^UNKNOWN [^]*cannot host[^]*--scenario partition/);
+});
+
+/** Returns a module that passes other rules to the built-in step. */
+const overrideRules = (base: string, changed: Partial<VersionRules>) =>
+  loadVariantModuleObject(
+    {
+      extends: base,
+      step: (node, input, rules, step) => step(node, input, { ...rules, ...changed }),
+    } satisfies VariantModule,
+    resolveVariant,
+  );
+
+test.for(["etcd-3.1.1", "etcd-3.6.8+lease-reads"])(
+  "a harmless change is not blamed for the stale reads of %s",
+  async (base, context) => {
+    const { seed } = createSeededFastCheckOptions(context, 1);
+    const variant = overrideRules(base, { preVote: !resolveVariant(base).rules.preVote });
+    const plan = resolvePlan(variant, { seed }).filter(
+      ({ id, round }) => id === "random-search" && round <= 2,
+    );
+    const { verdict, results } = await check(plan, new Budget());
+    expect([verdict, results.at(-1)!.base?.verdict]).toEqual(["pass", "violated"]);
+  },
+);
+
+test("a module that does what a JSON variant does gets the same verdict", async (context) => {
+  const changes: Partial<VersionRules>[] = [
+    {},
+    { readOnly: "leaseBased" },
+    { preVote: false },
+    { higherTermLead: "sender" },
+    { lowerTermPreVote: "ignored" },
+    { appendsAfterAccept: "once" },
+  ];
+  const anyOptions = fc.record({
+    base: fc.constantFrom("etcd-3.4+prevote", "etcd-3.5.9", "etcd-3.6", "etcd-3.7"),
+    seed: fc.nat(1000),
+    electionTick: fc.constantFrom(3, 4),
+  });
+  const drawn = fc.sample(anyOptions, createSeededFastCheckOptions(context, changes.length));
+  const verdicts = new Set<string>();
+  for (const [i, { base, ...options }] of drawn.entries()) {
+    const rules = changes[i]!;
+    const judge = async (variant: Parameters<typeof resolvePlan>[0]) => {
+      const firstRound = resolvePlan(variant, options).filter(({ round }) => round === 1);
+      return (await check(firstRound, new Budget())).verdict;
+    };
+    const verdict = await judge({
+      format: "quorate-variant",
+      version: 2,
+      name: "json",
+      extends: base,
+      rules,
+    });
+    expect(await judge(overrideRules(base, rules)), JSON.stringify([base, rules])).toBe(verdict);
+    verdicts.add(verdict);
+  }
+  expect(verdicts).toEqual(new Set(["pass", "fail", "unknown"]));
+});
+
+test.for(["text", "csv"])(
+  "a sweep keeps a worst case with its conditions in %s",
+  async (format, context) => {
+    const store = createTempDirectory(context);
+    const plan = findCase("plan/collisions-plan.json");
+    const { out } = await runQuorate(
+      "sweep",
+      plan,
+      "--store",
+      store,
+      "--format",
+      format,
+      "--jobs",
+      "1",
+    );
+    expect(out).toMatch(/3 with 1 collision"?(,\d+)?\n.*5 with 2 collisions/);
+  },
+);

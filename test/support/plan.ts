@@ -1,0 +1,22 @@
+/** Selects parts of a plan, for tests of a single method. */
+
+import { sumBy } from "es-toolkit";
+
+import type { PlanItem } from "../../checker/check/plan-item.ts";
+import { resolvePlan } from "../../checker/check/plan.ts";
+import type { Question } from "../../checker/methods/method.ts";
+import type { Property } from "../../checker/properties/properties.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
+
+export type SampleItem = Omit<PlanItem, "scope"> & Question<Property, "sample">;
+
+/** Returns a sample of a default check as one item, with the size of all its parts and the given seed. */
+export function resolveWholeSample(
+  variant: string,
+  options: ModelOptions = {},
+  id: "random-search" | "recovery" = "random-search",
+): SampleItem {
+  const parts = resolvePlan(variant, options).filter((item) => item.id === id) as SampleItem[];
+  const effort = sumBy(parts, ({ scope }) => scope.effort);
+  return { ...parts[0]!, scope: { ...parts[0]!.scope, seed: options.seed ?? 1, effort } };
+}

@@ -1,0 +1,43 @@
+import {
+  initialStatesByScenario,
+  listScenarioMembers,
+  startsWithNewMember,
+  type Scenario,
+} from "../../model/cluster/scenarios.ts";
+import type { ScenarioFile } from "./documents.ts";
+import { nameMembers } from "./member-names.ts";
+import { pickDefined } from "./options.ts";
+
+/** Returns a file that spells out a built-in scenario or a generated start. */
+export function toScenarioFile(scenario: Scenario): ScenarioFile {
+  const identities = listScenarioMembers(scenario);
+  const names = identities.map(({ name }) => name);
+  const members = identities.map(({ node }) => node);
+  const cluster = identities.map(({ name, node }) => {
+    const spec =
+      scenario.cluster?.[node - 1] ??
+      initialStatesByScenario[scenario.start].member(node, scenario.term, { members });
+    const { progress, ...fields } = nameMembers(spec, identities);
+    const peers = progress?.map(({ member, ...peer }) => [member, peer] as const);
+    const lead = spec.condition === "up" ? fields.lead : null;
+    return { name, ...fields, lead, ...(peers && { progress: Object.fromEntries(peers) }) };
+  });
+  return {
+    format: "quorate-scenario",
+    version: 2,
+    ...(scenario.cluster && pickDefined(scenario, ["name", "description"])),
+    extends: scenario.start,
+    ...pickDefined(scenario, [
+      "properties",
+      "electionTick",
+      "tickMs",
+      "oneEntryPerAppend",
+      "budgets",
+    ]),
+    targets: names.filter((_, i) => scenario.targets.includes(i + 1)),
+    ...(startsWithNewMember(scenario) && { voters: names.slice(0, -1), learners: [] }),
+    ...(scenario.voters && { voters: scenario.voters.map((id) => names[id - 1]!) }),
+    ...(scenario.steps && { changes: nameMembers(scenario.steps, identities) }),
+    cluster,
+  };
+}
