@@ -331,7 +331,9 @@ export const beginsMidElection = (first: EpisodeLine | undefined): boolean =>
   first?.line.order === 0 &&
   first.restart === undefined &&
   (campaignLineKinds.test(first.kind) ||
-    /^(?:becameFollower|castVote|lostLeader)$/.test(first.kind));
+    /^(?:becameFollower|lostLeader)$/.test(first.kind) ||
+    // A vote follows a change of term, but a pre-vote is the only line of its step.
+    (first.kind === "castVote" && first.fields["type"] === "MsgVote"));
 
 /** The smallest cluster that a trace can describe. */
 export const minTraceMembers = 2;
