@@ -16,6 +16,7 @@ import { fileURLToPath } from "node:url";
 
 import { isFromUserCode } from "../user-code.ts";
 import { describeSystemError, escapeUntrustedText, toPlainLine } from "../../traces/util/format.ts";
+import type { SourceLocation } from "../../traces/logs/history/history.ts";
 import { tuneCompiler } from "../check/threads/tune-compiler.ts";
 import { graceMs, startWorker, watchForOverrun } from "../check/threads/worker-entry.ts";
 import { createStatusLine } from "./output/status-line.ts";
@@ -48,6 +49,7 @@ function superviseCommand(argv: string[]): void {
     );
   }
   let partial: PartialReport = { text: "", exitCode: 3 };
+  let reading: SourceLocation | null = null;
   let [deadlineMs, interruptedMs] = [Infinity, Infinity];
 
   function interrupt(): void {
@@ -63,7 +65,8 @@ function superviseCommand(argv: string[]): void {
     void worker.terminate().then(() => clearTimeout(timer));
     if (process.exitCode !== undefined) return;
     const cause = interruptedMs < deadlineMs ? "on the interrupt" : "at --max-seconds";
-    statusLine.print(`quorate: the command did not stop ${cause}, so it was ended.`);
+    const overrun = `the command did not stop ${cause}, so it was ended.`;
+    statusLine.print(`quorate: ${reading === null ? overrun : describeSlowReading(reading)}`);
     if (partial.text !== "") printLine(partial.text);
     process.exitCode = partial.exitCode;
   }
@@ -84,6 +87,9 @@ function superviseCommand(argv: string[]): void {
         break;
       case "limit":
         deadlineMs = performance.now() + message.remainingMs;
+        break;
+      case "reading":
+        reading = message.reached;
         break;
       case "partial":
         partial = message.report;
@@ -111,6 +117,12 @@ function superviseCommand(argv: string[]): void {
     if (worker.stdin !== null) process.stdin.destroy();
     if (process.exitCode === undefined) exitWithInternalError("the command ended without a result");
   });
+}
+
+function describeSlowReading({ file, line }: SourceLocation): string {
+  const name = file === "-" ? "standard input" : toPlainLine(file);
+  const place = line === 0 ? "near its start" : `after line ${line.toLocaleString("en")}`;
+  return `the time ran out while reading ${name}, ${place}.\nNothing was analyzed. Raise or omit --max-seconds, or give a shorter period.`;
 }
 
 /**

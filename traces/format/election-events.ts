@@ -165,14 +165,16 @@ export function inferStateBeforeLine(
     case "lowerTerm":
     case "leaseNotExpired":
     case "startingElection":
-    case "startedElectionForTransfer":
       return { term: fields.term };
+    case "startedElectionForTransfer":
+      return { term: fields.term, role: "follower", lead: fields.from };
     case "quorumNotActive":
       return { role: "leader", lead: member };
     case "rejectedAppend":
     case "changedLeader":
       return { role: fields.from === member ? "leader" : "follower", lead: fields.from };
     case "lostLeader":
+    case "notForwarding":
     case "forgotLeader":
       return { role: fields.lead === member ? "leader" : "follower", lead: fields.lead };
     default:

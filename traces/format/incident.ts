@@ -55,8 +55,11 @@ export type OutageCause = InferReadonly<typeof cause>;
 const outageEvent = strictObject({ ...statementFields, time: textOrNull });
 export type OutageEvent = InferReadonly<typeof outageEvent>;
 
-/** `count` warnings or errors with one message. It is `routine` if any lost peer or shutdown causes it. */
-const warning = strictObject({ ...statementFields, count, routine: flag });
+/**
+ * `count` warnings or errors with one message. It is `routine` if any lost peer or shutdown causes it,
+ * and `serious` if it needs attention even without an outage.
+ */
+const warning = strictObject({ ...statementFields, count, routine: flag, serious: flag });
 export type LoggedWarning = InferReadonly<typeof warning>;
 
 /** A period without a stable leader. Its length has an error of up to two election timeouts. */
@@ -97,7 +100,18 @@ const downtime = strictObject({
 });
 export type LoggedDowntime = InferReadonly<typeof downtime>;
 
+/** The last known state of a member. Its `message` can follow the member's name. */
+const memberState = strictObject({
+  ...statementFields,
+  member: text,
+  /** A "silent" member has logged nothing about the latest election. An "unknown" one may be healthy. */
+  state: stringEnum("healthy", "down", "unreachable", "leaderless", "behind", "silent", "unknown"),
+});
+export type LastMemberState = InferReadonly<typeof memberState>;
+
 const findingsFields = {
+  /** Which of Raft's lines were hidden or unreadable, and what to do about it, or null. */
+  unread: textOrNull,
   /** The name of the leader at the end of the logs. It is null unless `end.state` is "leads". */
   leader: textOrNull,
   end: strictObject({
@@ -109,12 +123,18 @@ const findingsFields = {
   files: Type.Array(text),
   /** The members that have a log. */
   members: Type.Array(strictObject({ name: text, id: text, version: textOrNull })),
-  /** The outages in chronological order. The bootstrap of a new cluster is not one. */
+  /** The members at the end of the logs, with or without a log. */
+  states: Type.Array(memberState),
+  /** How to get a quorum back, if the logs end without one. */
+  remedy: textOrNull,
+  /** The periods in which one member had no leader, other than the outages. */
+  lapses: Type.Array(strictObject(statementFields)),
+  /** The outages in chronological order. A bootstrap or a normal start is not one. */
   outages: Type.Array(strictObject(outageFields)),
   downtimes: Type.Array(downtime),
   /** The violations of Raft's invariants that the logs prove. */
   violations: Type.Array(strictObject({ ...statementFields, invariant: text })),
-  /** The warnings from around the analyzed outage or, if there is none, from all of the logs. */
+  /** All serious warnings, and the others from around the analyzed outage, if there is one. */
   warnings: Type.Array(warning),
   /** What limits the analysis, such as a missing log, an unparsed line or a clock offset. */
   notes: Type.Array(text),
@@ -155,6 +175,8 @@ export const incidentReportSchema = createDocumentSchema(
     reproduction: textOrNull,
     /** It is absent if no trace confirms the state at the start of the outage. */
     improvement: Type.Optional(improvement),
+    /** Without a trace, whether PreVote addresses this kind of cause. The model has not checked it. */
+    uncheckedAdvice: Type.Optional(text),
     /** The path of that state as a scenario file, or null if none was written. */
     scenario: textOrNull,
     /** The path of the HTML report, or null if none was written. */

@@ -1,6 +1,7 @@
 /** Tells client histories from other files by their content, and reads them. */
 
 import { createReadStream, statSync } from "node:fs";
+import { basename, dirname } from "node:path";
 import { Readable } from "node:stream";
 
 import { err, type Result } from "../util/result.ts";
@@ -19,6 +20,8 @@ export interface ClassifiedFile extends StreamedLogFile {
   readonly isHistory: boolean;
   /** False if the file was found in a directory. */
   readonly isNamed: boolean;
+  /** True if Jepsen saved this history under a more exact notation in the same directory. */
+  readonly isCopy?: boolean;
   /** What the file seems to be, if etcd's tests wrote it in a format that is not supported. */
   readonly otherFormat: string | undefined;
 }
@@ -52,7 +55,18 @@ export async function classifyFiles(
       return err(`${path}: cannot be read (${reason}). Check the path and its permissions.`);
     }
   }
-  return { ok: true, value: files };
+  return { ok: true, value: files.map((file) => ({ ...file, isCopy: isCopy(file, files) })) };
+}
+
+/** The files in which Jepsen saves the one history of a run, the most exact first. */
+const historyNames = ["history.edn", "history.json", "history.txt", "jepsen.log"];
+
+function isCopy(file: ClassifiedFile, all: readonly ClassifiedFile[]): boolean {
+  const rank = ({ name, isHistory }: ClassifiedFile) =>
+    isHistory ? historyNames.indexOf(basename(name, ".gz")) : -1;
+  if (file.isNamed || rank(file) <= 0) return false;
+  const siblings = all.filter(({ name }) => dirname(name) === dirname(file.name));
+  return siblings.some((other) => rank(other) >= 0 && rank(other) < rank(file));
 }
 
 /** Yields each file of a source, with one stream for its beginning and one for all of it. */
@@ -111,9 +125,9 @@ async function collectBytes(
   return true;
 }
 
-/** Tests whether a file merely lies in the same directory as the histories. */
-export const isSkippedFile = ({ isHistory, isNamed }: ClassifiedFile): boolean =>
-  !isHistory && !isNamed;
+/** Tests whether a file merely lies in the same directory as the histories, or repeats one. */
+export const isSkippedFile = ({ isHistory, isNamed, isCopy }: ClassifiedFile): boolean =>
+  isCopy === true || (!isHistory && !isNamed);
 
 /** Reads and parses a plain or gzip-compressed history. */
 export async function readClientHistory(

@@ -39,7 +39,7 @@ import {
   formatModelResults,
   listSettledLines,
 } from "../output/incident-screen.ts";
-import { setPartialReport, startCommandClock } from "../output/supervisor.ts";
+import { reportReading, setPartialReport, startCommandClock } from "../output/supervisor.ts";
 import type { IncidentReport } from "../../../traces/format/incident.ts";
 
 export interface IncidentCommandOptions extends IncidentOptions {
@@ -58,7 +58,11 @@ export function addIncidentCommand(program: Command, { out, setExitCode }: Comma
       "[log...]",
       'log files or directories, or "-" for standard input (default: etcd#9464)',
     )
-    .option("--outage <n>", "the outage to analyze (default: the longest)", createIntegerParser(1))
+    .option(
+      "--outage <n>",
+      "the outage to analyze (default: an ongoing one, or the longest)",
+      createIntegerParser(1),
+    )
     .option(
       "--heartbeat-interval <time>",
       "the heartbeat interval, such as 100ms, if the logs do not state it",
@@ -89,8 +93,8 @@ function readDefaultLog(): LogSource {
 /**
  * Prints the analysis of an incident, and writes its HTML report, traces and scenario.
  *
- * @returns The exit code: 1 if the logs violate an invariant, 3 if the analyzed outage has no trace
- *   or the effect of PreVote is unknown, and otherwise 0.
+ * @returns The exit code: 1 if the logs violate an invariant, 3 if Raft's lines were not read, the
+ *   analyzed outage has no trace or the effect of PreVote is unknown, and otherwise 0.
  * @throws UsageError if the logs are unreadable, or a file cannot be written.
  */
 export async function runIncidentCommand(
@@ -106,7 +110,9 @@ export async function runIncidentCommand(
     await import("../../histories/incident/incident.ts");
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const sources = paths.length > 0 ? paths : [readDefaultLog()];
-  const history = unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
+  const history = unwrapOrThrowUsageError(
+    await readHistoryFromFiles(sources, { members, onProgress: reportReading }),
+  );
 
   const described = describeIncident(history, options);
   let printedLines = 0;
@@ -142,6 +148,7 @@ export async function runIncidentCommand(
   }
   const { findings, analyzed, model } = analysis;
   if (findings.violations.length > 0) return 1;
+  if (findings.unread !== null) return 3;
   return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
 }
 

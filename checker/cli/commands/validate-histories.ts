@@ -30,6 +30,7 @@ import {
   maxShownViolations,
 } from "../../../traces/render/linearizability.ts";
 import { formatCountWithNoun, formatList, wrapText } from "../../../traces/util/format.ts";
+import { groupToMap } from "../../../traces/util/group.ts";
 import type { Result } from "../../../traces/util/result.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
 import { checkLinearizability } from "../../histories/linearizability/linearizability.ts";
@@ -111,11 +112,15 @@ export async function validateClientHistories(
   return count("unknown") > 0 || (logs && logs.verdict !== "conforming") ? 3 : 0;
 }
 
-/** Returns a note that names the files that were not checked, if there are any. */
+/** Returns notes that name the files that were not checked. */
 export function listSkipNotes(files: readonly ClassifiedFile[]): string[] {
-  const names = formatList(files.map(({ name }) => abbreviate(basename(name))));
-  const note = `skipped ${formatCountWithNoun(files.length, "file")} without Raft lines or a Jepsen history: ${names}`;
-  return files.length === 0 ? [] : [note];
+  const byReason = groupToMap(files, ({ isCopy }) =>
+    isCopy ? "in which Jepsen repeats a history" : "without Raft lines or a Jepsen history",
+  );
+  return [...byReason].map(([reason, group]) => {
+    const names = formatList(group.map(({ name }) => abbreviate(basename(name))));
+    return `skipped ${formatCountWithNoun(group.length, "file")} ${reason}: ${names}`;
+  });
 }
 
 /** Saves the HTML timeline under a name that is unique to the history, and returns its path. */

@@ -15,7 +15,7 @@ import {
   type CommandContext,
 } from "./options.ts";
 import { formatValidationReport } from "../output/validation-report.ts";
-import { setPartialReport, startCommandClock } from "../output/supervisor.ts";
+import { reportReading, setPartialReport, startCommandClock } from "../output/supervisor.ts";
 
 export interface ValidateLogsCommandOptions {
   readonly variant: string;
@@ -87,7 +87,7 @@ export async function runValidateLogsCommand(
   const files = unwrapOrThrowUsageError(await classifyFiles(paths));
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const others = files.filter(({ isHistory }) => !isHistory);
-  const read = await readHistoryFromFiles(others, { members });
+  const read = await readHistoryFromFiles(others, { members, onProgress: reportReading });
   const logs = read.ok && hasLinesToValidate(read.value) ? read.value.sources : [];
   const rest = files.filter(({ name }) => !logs.some(({ file }) => file === name));
   const [hasLogs, hasHistories] = [logs.length > 0, others.length < files.length];

@@ -1,14 +1,16 @@
 /** Formats the report of `quorate incident` as one screen of text. */
 
-import { maxBy, sortBy, takeWhile } from "es-toolkit";
+import { escapeRegExp, maxBy, partition, sortBy, sumBy, takeWhile, uniq } from "es-toolkit";
 
 import type {
   ComparisonCell,
   IncidentImprovement,
   IncidentReport,
+  LastMemberState,
+  LoggedOutage,
   LogStatement,
 } from "../../../traces/format/incident.ts";
-import { formatCitations, shortenPaths } from "../../../traces/render/citations.ts";
+import { formatCitations, shortenNames, shortenPaths } from "../../../traces/render/citations.ts";
 import { formatCountWithNoun, wrapText, toUnicodeEscape } from "../../../traces/util/format.ts";
 import { terminalColors } from "./terminal.ts";
 
@@ -16,7 +18,8 @@ const screenWidth = 79;
 
 /**
  * The lines that the findings and the notes may take of a screen of 50. The rest is for the
- * reproduction, the conclusion and the files. The HTML and JSON reports omit nothing.
+ * reproduction, the conclusion and the files. Long names and vital items may add to that. The HTML and
+ * JSON reports omit nothing.
  */
 const maxLines = { beforeTable: 21, withoutTable: 35, notes: 5 };
 
@@ -24,79 +27,170 @@ const maxLines = { beforeTable: 21, withoutTable: 35, notes: 5 };
 const wrap = (text: string, prefix = "", indent = "  "): readonly string[] =>
   wrapText(text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, toUnicodeEscape), prefix, indent, screenWidth);
 
-/** A list that can be shortened. Items of a higher `rank` are omitted first. */
-interface Section {
-  readonly head?: readonly string[];
-  readonly noun: string;
-  readonly items: readonly { readonly lines: readonly string[]; readonly rank: number }[];
+interface Paragraph {
+  readonly lines: readonly string[];
+  /** The number of lines that it would take with short names, so that long ones displace nothing. */
+  readonly height: number;
 }
 
-/** Omits items from whichever section is longest, until all fit. Each keeps one for as long as possible. */
+type Writer = (content: string | LogStatement, prefix?: string, indent?: string) => Paragraph;
+
+/** Returns a function that replaces the members' names in text by short ones. */
+function createRenamer({ members, states }: IncidentReport, maxLength = Infinity) {
+  const names = uniq([...members.map(({ name }) => name), ...states.map(({ member }) => member)]);
+  const short = shortenNames(names);
+  // A name in quotes or in a URL is part of an error, in which every letter may matter.
+  const longestFirst = names.toSorted((a, b) => b.length - a.length).map(escapeRegExp);
+  const pattern = new RegExp(`(?<!//)(?:${longestFirst.join("|")})(?!")`, "g");
+  return (text: string) =>
+    text.replaceAll(pattern, (name) => short[names.indexOf(name)]?.slice(0, maxLength) ?? name);
+}
+
+function createWriter(report: IncidentReport): Writer {
+  const [rename, minimize] = [createRenamer(report), createRenamer(report, "mn-0".length)];
+  return (content, prefix = "", indent = "  ") => {
+    const { message, evidence } =
+      typeof content === "string" ? { message: content, evidence: [] } : content;
+    const cite = (lines: typeof evidence) =>
+      lines[0] ? `${message} [${formatCitations(lines, report)}]` : message;
+    const nominal = evidence.map((line) => ({
+      ...line,
+      file: `mn-${report.files.indexOf(line.file)}.log`,
+    }));
+    const lines = wrap(rename(cite(evidence)), prefix, indent);
+    return {
+      lines,
+      height: Math.min(lines.length, wrap(minimize(cite(nominal)), prefix, indent).length),
+    };
+  };
+}
+
+/** A list that can be shortened to `minItems`, or else to one. A higher `rank` is omitted first. */
+interface Section {
+  readonly head?: readonly Paragraph[];
+  readonly noun: string;
+  readonly items: readonly (Paragraph & { readonly rank?: number })[];
+  readonly minItems?: number;
+}
+
+/** This many outages, members and serious warnings are listed even if the screen overflows. */
+const minVitalItems = 12;
+
+/** Omits items from whichever section is longest, until all fit or none can be omitted. */
 function fitSections(sections: readonly Section[], limit: number): string[] {
   const parts = sections.map((section) => ({
     ...section,
-    kept: sortBy(section.items, ["rank"]).slice(0, limit),
+    kept: sortBy(section.items, [({ rank = 0 }) => rank]).slice(0, limit),
   }));
-  const format = ({ head = [], noun, items, kept }: (typeof parts)[number]): string[] => {
+  const list = ({ head = [], noun, items, kept }: (typeof parts)[number]): Paragraph[] => {
     const more = `  (${formatCountWithNoun(items.length - kept.length, `more ${noun}`)} in the report)`;
-    const lines = items.flatMap((item) => (kept.includes(item) ? item.lines : []));
-    return [...head, ...lines, ...(kept.length < items.length ? [more] : [])];
+    const tail = kept.length < items.length ? [{ lines: [more], height: 1 }] : [];
+    return [...head, ...items.filter((item) => kept.includes(item)), ...tail];
   };
-  while (parts.flatMap(format).length > limit) {
-    const long = parts.filter(({ kept }) => kept.length > 1);
-    const part = maxBy(long, (any) => format(any).length) ?? parts.findLast(({ kept }) => kept[0]);
-    if (part?.kept.pop() === undefined) break;
+  const measure = (part: (typeof parts)[number]) => sumBy(list(part), ({ height }) => height);
+  while (sumBy(parts, measure) > limit) {
+    const long = parts.filter(({ kept, minItems = 1 }) => kept.length > minItems);
+    if (maxBy(long, measure)?.kept.pop() === undefined) break;
   }
-  return parts.flatMap(format);
+  return parts.flatMap(list).flatMap(({ lines }) => lines);
 }
 
 /** Formats what happened and why. It needs only the logs, and is printed before any search. */
 export function formatLogFindings(report: IncidentReport, mayHaveTable = true): string {
-  const { title, end, outages, analyzed, violations } = report;
+  const { unread, title, end, outages, analyzed, violations, lapses } = report;
   const outage = analyzed === null ? null : outages[analyzed]!;
-  const cite = ({ message, evidence }: LogStatement, prefix = "", indent = "  ") =>
-    wrap(
-      evidence[0] ? `${message} [${formatCitations(evidence, report)}]` : message,
-      prefix,
-      indent,
+  const write = createWriter(report);
+  const preferLast = (item: LogStatement, i: number) => ({ ...write(item), rank: -i });
+  const head: Paragraph[] = (unread === null ? [title] : [shortenPaths(unread, report), title]).map(
+    (text) => {
+      const { lines, height } = write(text);
+      return { lines: lines.map((line) => terminalColors.bold(line)), height };
+    },
+  );
+  if (outages.length === 1 && outage?.time != null && !hasShownTime(outage, title))
+    head.push(
+      write(`It began ${outage.maxDurationMs === outage.durationMs ? "at" : "by"} ${outage.time}.`),
     );
-  const preferLast = (item: LogStatement, i: number) => ({ lines: cite(item), rank: -i });
   // An error that ended a process is quoted even if it belongs to no outage, or to another one.
   const quoted = new Set(outage?.events.flatMap(({ evidence }) => evidence[0]?.message ?? []));
-  const exits = report.downtimes.filter(
-    ({ exit, evidence }) =>
-      outage === null ||
-      ((exit === "crashed" || exit === "reportedByHost") && !quoted.has(evidence[0]!.message)),
+  const exits = report.downtimes.filter(({ exit, evidence, ongoing }) =>
+    exit === "crashed" || exit === "reportedByHost"
+      ? !quoted.has(evidence[0]!.message)
+      : outage === null && (!ongoing || exit === "removed"),
   );
-  const events = (outage?.events ?? []).map((event, i, { length }) => {
-    const prefix = event.time === null ? "  " : `  ${event.time}  `;
-    return { lines: cite(event, prefix, " ".repeat(prefix.length)), rank: Math.min(i, length - i) };
-  });
-  // Without a cause, even a routine warning may be the best hint.
-  const warnings = report.warnings
-    .filter(({ routine }) => !routine || outage === null || outage.cause.kind === "unknown")
-    .map((warning, rank) => ({ lines: cite(warning, "  ", "    "), rank }));
-  const heading = `etcd's warnings and errors${outage === null ? "" : " around the outage"}:`;
   const sections = [
-    {
-      head: wrap(title).map((line) => terminalColors.bold(line)),
-      noun: "violation",
-      items: violations.map(preferLast),
-    },
-    listOutages(report),
-    { head: cite(end), noun: "exit", items: exits.map(preferLast) },
-    { head: outage ? ["", ...cite(outage.cause, "Cause: ")] : [], noun: "event", items: events },
-    { head: warnings[0] ? ["", heading] : [], noun: "message", items: warnings },
+    { head, noun: "violation", items: violations.map(preferLast) },
+    { head: [write(end)], noun: "exit", items: exits.map(preferLast) },
+    { noun: "such period", items: lapses.map(preferLast) },
+    ...listStates(report, write),
+    listOutages(report, write),
+    ...(outage === null ? [] : [listEvents(outage, write)]),
+    ...listWarnings(report, outage, write),
   ];
   const limit = outage && mayHaveTable ? maxLines.beforeTable : maxLines.withoutTable;
   return fitSections(sections, limit - formatNotes(report).length).join("\n");
 }
 
-function formatNotes(report: IncidentReport): string[] {
-  const items = report.notes.map((note, rank) => ({
-    lines: wrap(`Note: ${shortenPaths(note, report)}`),
-    rank,
+const hasShownTime = ({ time, events }: LoggedOutage, title: string): boolean =>
+  title.includes(time!) || events.some((event) => event.time === time);
+
+const isUnhealthy = ({ state }: LastMemberState) => state !== "healthy" && state !== "unknown";
+
+/** Lists the last known state of every member and the remedy, unless no member is in trouble. */
+function listStates(report: IncidentReport, write: Writer): Section[] {
+  const { states, remedy } = report;
+  if (!states.some(isUnhealthy)) return [];
+  const names = states.map(({ member }) => member).map(createRenamer(report));
+  const width = Math.max(...names.map(({ length }) => length));
+  const items = states.map((state, i) => ({
+    ...write({ ...state, message: `${names[i]!.padEnd(width)}  ${state.message}` }, "  ", "    "),
+    // The states add to the screen, and take no line from the account of the outage.
+    height: 0,
+    rank: isUnhealthy(state) ? 0 : 1,
   }));
+  return [
+    {
+      head: [{ lines: ["", "Last known states:"], height: 0 }],
+      noun: "member",
+      items,
+      minItems: minVitalItems,
+    },
+    { noun: "remedy", items: remedy === null ? [] : [write(remedy)] },
+  ];
+}
+
+function listEvents({ cause, events, time }: LoggedOutage, write: Writer): Section {
+  const first = events.find((event) => event.time === time);
+  const items = events.map((event, i) => {
+    const prefix = event.time === null ? "  " : `  ${event.time}  `;
+    const rank = event === first ? -1 : Math.min(i, events.length - i);
+    return { ...write(event, prefix, " ".repeat(prefix.length)), rank };
+  });
+  return { head: [write(""), write(cause, "Cause: ")], noun: "event", items, minItems: 2 };
+}
+
+function listWarnings({ warnings }: IncidentReport, outage: LoggedOutage | null, write: Writer) {
+  const list = (heading: string, shown: typeof warnings, minItems: number): Section => ({
+    head: shown.length > 0 ? [write(""), write(heading)] : [],
+    noun: "message",
+    items: shown.map((warning) => write(warning, "  ", "    ")),
+    minItems,
+  });
+  // Without a cause, even a routine warning may be the best hint.
+  const showsRoutine = outage === null || outage.cause.kind === "unknown";
+  const [serious, others] = partition(
+    warnings.filter(({ routine }) => showsRoutine || !routine),
+    ({ serious }) => serious,
+  );
+  return [
+    list("Serious warnings:", serious, minVitalItems),
+    list(`etcd's warnings and errors${outage === null ? "" : " around the outage"}:`, others, 1),
+  ];
+}
+
+function formatNotes(report: IncidentReport): string[] {
+  const write = createWriter(report);
+  const items = report.notes.map((note) => write(`Note: ${shortenPaths(note, report)}`));
   return fitSections([{ noun: "note", items }], maxLines.notes);
 }
 
@@ -110,8 +204,8 @@ export function listSettledLines(report: IncidentReport): string[] {
   return [...formatReproduction(report), ...table];
 }
 
-const formatReproduction = ({ reproduction }: IncidentReport): readonly string[] =>
-  reproduction === null ? [] : wrap(reproduction);
+const formatReproduction = (report: IncidentReport): readonly string[] =>
+  report.reproduction === null ? [] : createWriter(report)(report.reproduction).lines;
 
 /** Formats the rest of the screen: the reproduction, the checks, the notes and the files. */
 export function formatModelResults(report: IncidentReport): string {
@@ -124,6 +218,7 @@ export function formatModelResults(report: IncidentReport): string {
       ...wrap(`Could it be improved? ${improvement.conclusion}`),
       ...(improvement.command === undefined ? [] : [`  ${improvement.command}`]),
     ]);
+  if (report.uncheckedAdvice !== undefined) blocks.push(wrap(report.uncheckedAdvice));
   blocks.push(formatNotes(report), listFiles(report));
   return [
     ...formatReproduction(report),
@@ -132,19 +227,22 @@ export function formatModelResults(report: IncidentReport): string {
 }
 
 /** Lists the outages, preferably the longest. A single outage is described by the title. */
-function listOutages({ outages, analyzed }: IncidentReport): Section {
+function listOutages({ outages, analyzed, states }: IncidentReport, write: Writer): Section {
   if (outages.length < 2) return { noun: "outage", items: [] };
   const items = outages.map(({ time, length, cause, nextLeader, clusterWide, message }, i) => {
     const parts = [length ?? "unknown length"];
     if (cause.clause !== null) parts.push(`after ${cause.clause}`);
     const text = clusterWide ? parts.join(" ") : message.replace(/\.$/, "");
     const prefix = `${i === analyzed ? "*" : " "} ${i + 1}. ${time === null ? "" : `${time}  `}`;
-    const next = nextLeader === null ? "" : `; then ${nextLeader} led`;
-    const rank = i === analyzed ? -Infinity : -outages[i]!.durationMs;
-    return { lines: wrap(text + next, prefix, " ".repeat(prefix.length)), rank };
+    const { ongoing } = outages[i]!;
+    let next = nextLeader === null ? "" : `; then ${nextLeader} led`;
+    if (ongoing) next = "; no end is logged";
+    const rank = i === analyzed || ongoing ? -Infinity : -outages[i]!.durationMs;
+    return { ...write(text + next, prefix, "     "), rank };
   });
-  const head = [`${outages.length} outages (* is analyzed below; select another with --outage N):`];
-  return { head, noun: "outage", items };
+  const heading = `${outages.length} outages (* is analyzed below; select another with --outage N):`;
+  const head = (states.some(isUnhealthy) ? ["", heading] : [heading]).map((text) => write(text));
+  return { head, noun: "outage", items, minItems: minVitalItems };
 }
 
 /** The widths are fixed, because the first rows are printed before the others are known. */

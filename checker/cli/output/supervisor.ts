@@ -6,6 +6,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
+import type { SourceLocation } from "../../../traces/logs/history/history.ts";
 import { startBudget } from "../../check/limits.ts";
 import type { Budget } from "../../explore/budget.ts";
 import { silentProgressReporter, type ProgressReporter } from "../../explore/progress-reporter.ts";
@@ -26,6 +27,7 @@ export type CommandMessage =
   | { readonly kind: "out" | "err"; readonly text: string }
   | { readonly kind: "progress"; readonly method: keyof ProgressReporter; readonly text: string }
   | { readonly kind: "limit"; readonly remainingMs: number }
+  | { readonly kind: "reading"; readonly reached: SourceLocation | null }
   | { readonly kind: "partial"; readonly report: PartialReport }
   | { readonly kind: "finished"; readonly exitCode: number };
 
@@ -33,6 +35,10 @@ const { interruptFlag } = (workerData ?? {}) as Partial<SupervisorData>;
 const port = interruptFlag === undefined ? null : parentPort;
 
 export const tellSupervisor = (message: CommandMessage): void => port?.postMessage(message);
+
+/** Records how far the logs have been read, in case the time runs out. It is null once they are. */
+export const reportReading = (reached: SourceLocation | null): void =>
+  tellSupervisor({ kind: "reading", reached });
 
 /** Sets what is reported if the command has to be ended. Any later output discards its text. */
 export function setPartialReport(buildReport: () => PartialReport): void {

@@ -80,6 +80,7 @@ export function formatLogTimeOfDay(
   const { timestamp } = anchor.line;
   if (timestamp === null || !Number.isFinite(timeMs)) return null;
   const shifted = { ...timestamp, ms: timestamp.ms + Math.round(timeMs - anchor.timeMs) };
-  const date = observations.lastMs > maxSpanWithoutDatesMs ? formatLocalDate(shifted) : null;
+  const spanMs = Math.max(observations.lastMs, Math.abs(timeMs));
+  const date = spanMs > maxSpanWithoutDatesMs ? formatLocalDate(shifted) : null;
   return date === null ? formatTimeOfDay(shifted) : `${date} ${formatTimeOfDay(shifted)}`;
 }

@@ -20,7 +20,14 @@ import {
 } from "../../../traces/logs/history/intervals.ts";
 import { findCutOffMembers, leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { findClosedConnection, findStall, listMembers, type MemberDowntime } from "./lifecycle.ts";
+import {
+  findClosedConnection,
+  findDisconnectedMembers,
+  findRemoval,
+  findStall,
+  listMembers,
+  type MemberDowntime,
+} from "./lifecycle.ts";
 import type { LoggedElectionEvent } from "../../../traces/logs/history/member-summary.ts";
 import {
   filterElectionEventsByKind,
@@ -116,11 +123,13 @@ function findCause(context: OutageContext): Cause {
     findQuorumDown(context) ??
     findQuorumUnreachable(context) ??
     findWitnessDown(context) ??
+    findQuorumDisconnected(context) ??
     (leader === undefined
       ? null
       : (findTransfer(leader, context) ??
         findLeaderStalled(leader, context) ??
         findHigherTerm(leader, context) ??
+        findLeaderRemoved(leader, context) ??
         findLeaderDown(leader, context) ??
         findLeaderOutOfContact(leader, context) ??
         findLeaderDisconnected(leader, context)));
@@ -206,6 +215,33 @@ function findQuorumDown({ outage, downtimes, analysis }: OutageContext): Cause |
     clause: "the quorum was lost",
     message: `${facts.join(", and ")}, which left no quorum.`,
     lines: [...down.map((downtime) => listDowntimeLines(downtime)[0]!), ...additions.values()],
+  };
+}
+
+/** Tests whether too many voters are gone, counting those without a log whose connections closed. */
+function findQuorumDisconnected({ outage, downtimes, analysis }: OutageContext): Cause | null {
+  const { formatNames, electionMs, failoverMs } = analysis;
+  const onsetMs = outage.startMs + (outage.next === null ? failoverMs : electionMs);
+  const voters = analysis.listVoters(onsetMs) ?? [];
+  const closed = [...findDisconnectedMembers(onsetMs, analysis)].filter(([id]) =>
+    voters.includes(id),
+  );
+  const down = downtimes.filter((own) => containsTime(own, onsetMs) && voters.includes(own.member));
+  const members = [...closed.map(([id]) => id), ...listMembers(down, onsetMs)];
+  const isLeaderAlone = members.every((id) => id === outage.previous?.leader);
+  if (
+    closed.length === 0 ||
+    isLeaderAlone ||
+    outage.endMs < onsetMs ||
+    !leavesNoQuorum(members, analysis, onsetMs)
+  )
+    return null;
+  return {
+    kind: "quorumDown",
+    members,
+    clause: "the quorum was lost",
+    message: `${members.length} of ${voters.length} members became unreachable, which left no quorum: ${formatNames(members)}.`,
+    lines: [...closed.map(([, line]) => line), ...down.map((own) => listDowntimeLines(own)[0]!)],
   };
 }
 
@@ -372,6 +408,17 @@ function findHigherTerm(leader: string, context: OutageContext): Cause | null {
       : `${name} sent the leader a message with ${terms}.`,
     lines: linesOf([ownCampaign, deposed, staleRejection].filter((event) => event !== undefined)),
   };
+}
+
+function findLeaderRemoved(
+  leader: string,
+  { outage, analysis, nameOf }: OutageContext,
+): Cause | null {
+  const line = findRemoval(leader, analysis);
+  if (line === undefined || line.timeMs > outage.startMs + analysis.roundTripMs) return null;
+  const clause = `${nameOf(leader)} ${exitPhrases.removed}`;
+  const message = `The leader, ${nameOf(leader)}, ${exitPhrases.removed}.`;
+  return { kind: "leaderDown", members: [leader], clause, message, lines: [line] };
 }
 
 function findLeaderDown(leader: string, context: OutageContext): Cause | null {

@@ -32,9 +32,9 @@ export const exitPhrases: Readonly<Record<ProcessExitKind, string>> = {
 };
 
 /** Formats a time as " at 10:00:00", or as "" if the logs have no timestamps. */
-function formatAtTime(timeMs: number, analysis: LogAnalysis): string {
+export function formatAtTime(timeMs: number, analysis: LogAnalysis, preposition = "at"): string {
   const time = formatLogTimeOfDay(analysis, timeMs);
-  return time === null ? "" : ` at ${time}`;
+  return time === null ? "" : ` ${preposition} ${time}`;
 }
 
 /**

@@ -4,26 +4,39 @@ import { maxBy } from "es-toolkit";
 
 import type { LogFindings, LoggedOutage } from "../../../traces/format/incident.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "../../../traces/util/format.ts";
+import { describeUnreadInput } from "../../../traces/logs/ingest/unread.ts";
+import { adviseOnQuorum } from "./advice.ts";
 import { describeOutageCourse } from "./causes.ts";
 import { citeLine, describeDowntime, listDowntimeLines, replaceIdsWithNames } from "./citations.ts";
 import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
-import { isIntervalOngoing } from "../../../traces/logs/history/intervals.ts";
+import { containsTime, isIntervalOngoing } from "../../../traces/logs/history/intervals.ts";
 import {
   findInvariantViolationsInLogs,
   serverLogInvariantDescriptions,
 } from "../conformance/log-invariants.ts";
 import type { LeaderOutage } from "./leadership.ts";
+import { describeLapses, findLastStates } from "./member-states.ts";
 import { quoteWarnings } from "./warnings.ts";
 
 /** States the results of an analysis. Its `outages` correspond to {@link listReportedOutages}. */
 export function collectLogFindings(analysis: LogAnalysis): LogFindings {
   const { history, leader, formatNames } = analysis;
+  const outages = listReportedOutages(analysis);
+  const described = outages.map((outage) => describeOutage(outage, analysis));
+  const states = findLastStates(analysis);
   return {
+    unread: describeUnreadInput(history),
     leader: leader.member === null ? null : formatNames([leader.member]),
     end: describeEnd(analysis),
     files: history.sources.map(({ file }) => file),
     members: history.members.map(({ name, id, version }) => ({ name, id, version })),
-    outages: listReportedOutages(analysis).map((outage) => describeOutage(outage, analysis)),
+    states: [...states.values()],
+    remedy: adviseOnQuorum(states, analysis),
+    lapses: describeLapses(
+      outages.map((outage, i) => ({ ...outage, cause: described[i]!.cause })),
+      analysis,
+    ),
+    outages: described,
     downtimes: analysis.downtimes.map((downtime) => ({
       message: describeDowntime(downtime, true, analysis),
       evidence: listDowntimeLines(downtime).map((line) => citeLine(line, analysis)),
@@ -52,17 +65,67 @@ export const listReportedOutages = (analysis: LogAnalysis): LeaderOutage[] =>
   analysis.outages.filter(
     (outage) =>
       !(outage.isBootstrap && outage.next !== null) &&
+      !isNormalStart(outage, analysis) &&
       (outage.isClusterWide || listWitnesses(outage, analysis).length > 0),
   );
+
+/** Tests whether members had no leader only because they, or their logs, had just begun. */
+function isNormalStart(outage: LeaderOutage, analysis: LogAnalysis): boolean {
+  const { previous, next, startMs } = outage;
+  const { leaderless, downtimes, lastMs, failoverMs, staleLogMs } = analysis;
+  const losses = leaderless.filter((loss) => containsTime(outage, loss.startMs));
+  const exits = downtimes.filter(
+    (down) => down.earliestStartMs > -Infinity && containsTime(outage, down.startMs),
+  );
+  const endMs = Math.min(outage.endMs, lastMs);
+  if (losses.length === 0) return false;
+  if (losses.every(({ isStart }) => isStart)) {
+    // The members of a cluster do not start at the same instant, so the first campaigns may fail.
+    const waitedMs =
+      endMs - Math.min(...losses.map(({ campaigns }) => campaigns[0]?.timeMs ?? endMs));
+    if (previous === null)
+      return (
+        exits.length === 0 &&
+        (next === null ? waitedMs < analysis.electionMs : waitedMs < staleLogMs)
+      );
+    const hasKeptLeader = !outage.isClusterWide && next?.term === previous.term;
+    return hasKeptLeader && waitedMs < failoverMs && exits.every(({ exit }) => exit === "stopped");
+  }
+  if (
+    previous !== null ||
+    next === null ||
+    exits.length > 0 ||
+    losses.some(({ lostLeader }) => lostLeader !== null)
+  )
+    return false;
+  // An excerpt that was cut from the middle of one election can only be about that election.
+  const { line } = losses[0]!.first;
+  const { sources, members, absent } = analysis.history;
+  const isExcerpt =
+    line.source === "raft" &&
+    line.parsed.kind !== "startingElection" &&
+    members.length + absent.length > 1 &&
+    sources.every(({ raft, noise }) => noise < raft) &&
+    lastMs < endMs + failoverMs;
+  return endMs - startMs < failoverMs && !isExcerpt;
+}
 
 /** Some log formats have timestamps in whole seconds, so smaller differences mean nothing. */
 const coarsestResolutionMs = 1000;
 
 /**
- * Returns the longest outage. Those of the whole cluster are preferred, unless the longest of them is
- * a leadership transfer, which is routine.
+ * Returns the outage that lasts to the end of the logs, or else the longest. Those of the whole
+ * cluster are preferred. A leadership transfer is routine, and the log of a stopped leader ends in one.
  */
-export function findLongestOutage({ outages }: LogFindings): LoggedOutage | undefined {
+export function findDefaultOutage({ outages }: LogFindings): LoggedOutage | undefined {
+  const present = outages.findLast(({ ongoing }) => ongoing);
+  if (
+    present &&
+    (present.cause.kind !== "transfer" ||
+      present.clusterWide ||
+      present.durationMs > coarsestResolutionMs)
+  )
+    return present;
   const findLongest = (candidates: readonly LoggedOutage[]) =>
     maxBy(candidates, ({ durationMs }) => durationMs);
   const ofCluster = findLongest(outages.filter(({ clusterWide }) => clusterWide));
@@ -161,6 +224,15 @@ export function describeSubject(outage: LeaderOutage, analysis: LogAnalysis): st
   const isDirect = outage.next !== null && measureOutage(outage, analysis).durationMs === 0;
   const members = analysis.formatNames(listWitnesses(outage, analysis));
   return `${members} ${isDirect ? "saw the leader change" : "had no stable leader"}`;
+}
+
+/** Says who still has no leader at the end of the logs. */
+export function describePresentSubject(outage: LeaderOutage, analysis: LogAnalysis): string {
+  const hadLeader = analysis.tenures.some(({ startMs }) => startMs > outage.startMs);
+  const subject = hadLeader ? "no stable leader" : "no leader";
+  if (outage.isClusterWide) return subject;
+  const members = listWitnesses(outage, analysis);
+  return `${analysis.formatNames(members)} ${members.length === 1 ? "has" : "have"} had ${subject}`;
 }
 
 const hasUnknownStart = (

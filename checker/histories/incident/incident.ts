@@ -8,8 +8,9 @@ import type { LogFindings } from "../../../traces/format/incident.ts";
 import { listOutageEvents } from "./causes.ts";
 import {
   collectLogFindings,
+  describePresentSubject,
   describeSubject,
-  findLongestOutage,
+  findDefaultOutage,
   listReportedOutages,
 } from "./findings.ts";
 import { analyzeLogHistory, type LogAnalysis } from "./analysis.ts";
@@ -28,7 +29,7 @@ import { inferPreVote } from "../conformance/validate.ts";
 import { resolveTimers } from "../reproduction/timers.ts";
 
 export interface IncidentOptions {
-  /** The one-based number of the outage to analyze. The default is the longest. */
+  /** The one-based number of the outage to analyze. The default is an ongoing one, or the longest. */
   readonly outage?: number;
   readonly heartbeatInterval?: number;
   readonly electionTick?: number;
@@ -61,21 +62,33 @@ export function describeIncident(history: LogHistory, options: IncidentOptions):
   const logs = analyzeLogHistory(history);
   let findings = collectLogFindings(logs);
   const analyzed = selectOutage(findings, options.outage);
-  let title = `${findLoggedRelease(findings) ?? "etcd"}: `;
-  if (analyzed === null) {
-    title +=
-      logs.claims.length + logs.electionEvents.length > 0
-        ? "the logs show no outage"
-        : "the logs show no election";
-  } else {
-    const period = listReportedOutages(logs)[analyzed]!;
-    const { length, cause } = findings.outages[analyzed]!;
-    title += describeSubject(period, logs);
-    if (length !== null) title += ` for ${length}`;
-    if (cause.clause !== null) title += ` after ${cause.clause}`;
-    findings = { ...findings, warnings: quoteWarnings(period, logs) };
-  }
+  const title = `${findLoggedRelease(findings) ?? "etcd"}: ${summarize(findings, analyzed, logs)}`;
+  if (analyzed !== null)
+    findings = { ...findings, warnings: quoteWarnings(listReportedOutages(logs)[analyzed]!, logs) };
   return { title, logs, findings, analyzed, reproductions: new Map(), model: null };
+}
+
+function summarize(findings: LogFindings, analyzed: number | null, logs: LogAnalysis): string {
+  const { unread, outages, end, states, warnings } = findings;
+  if (analyzed === null) {
+    if (unread !== null) return "it is unknown whether there was an outage";
+    const missing = logs.claims.length + logs.electionEvents.length > 0 ? "outage" : "election";
+    return `the logs show no ${missing}${warnings.some(({ serious }) => serious) ? ", but serious warnings" : ""}`;
+  }
+  const { length, cause, ongoing, time, previousLeader } = outages[analyzed]!;
+  const period = listReportedOutages(logs)[analyzed]!;
+  const duration = length === null ? "" : ` for ${length}`;
+  if (!ongoing || (end.state !== "none" && !states.some(({ state }) => state === "leaderless")))
+    return (
+      describeSubject(period, logs) +
+      duration +
+      (cause.clause === null ? "" : ` after ${cause.clause}`)
+    );
+  const since =
+    time === null
+      ? ""
+      : ` since ${time}${previousLeader === null ? " or earlier" : ""}${duration && ","}`;
+  return `${describePresentSubject(period, logs)}${since}${duration}. The outage goes on.`;
 }
 
 /**
@@ -177,8 +190,8 @@ function countRounds(outage: LeaderOutage, logs: LogAnalysis): number | null {
 function selectOutage(findings: LogFindings, number: number | undefined): number | null {
   const { outages } = findings;
   if (number === undefined) {
-    const longest = findLongestOutage(findings);
-    return longest === undefined ? null : outages.indexOf(longest);
+    const outage = findDefaultOutage(findings);
+    return outage === undefined ? null : outages.indexOf(outage);
   }
   if (number <= outages.length) return number - 1;
   throw new UsageError(

@@ -7,7 +7,13 @@ import {
   causalOrderTimeIncrementMs,
   type HistoryEvent,
 } from "../../../traces/logs/history/causal-order.ts";
-import { findClosedConnection, findStall, listMembers, type LogEvidence } from "./lifecycle.ts";
+import {
+  findClosedConnection,
+  findRemoval,
+  findStall,
+  listMembers,
+  type LogEvidence,
+} from "./lifecycle.ts";
 import {
   compareByStartTime,
   containsTime,
@@ -77,7 +83,7 @@ const firstLeaderTerm = 2;
 /** Returns the leader tenures in chronological order. They do not overlap. */
 export function findLeaderTenures(logs: LogEvidence): LeaderTenure[] {
   const starts: LeaderTenure[] = [];
-  for (const claim of logs.claims) {
+  for (const claim of putEarliestLeaderFirst(logs)) {
     if (!beginsTenure(claim, starts, logs)) continue;
     const { leader, term, event, kind } = claim;
     let startMs = event.timeMs;
@@ -91,6 +97,18 @@ export function findLeaderTenures(logs: LogEvidence): LeaderTenure[] {
     const startMs = findServiceStart({ ...tenure, endMs }, logs);
     return { ...tenure, startMs, endMs: Math.max(tenure.startMs, endMs) };
   });
+}
+
+/** A log that begins after the first election may still name the leader that it replaced. */
+function putEarliestLeaderFirst({ claims, summaries }: LogEvidence): readonly LoggedLeaderClaim[] {
+  const [first] = claims;
+  if (first?.kind !== "elected") return claims;
+  for (const summary of summaries.values()) {
+    const [own, next] = summary.claims;
+    if (own?.kind === "initial" && own.leader !== first.leader && next?.term === first.term)
+      return [own, ...claims.filter((claim) => claim !== own)];
+  }
+  return claims;
 }
 
 /** Returns when a leader began to serve, which is once its followers had accepted it. */
@@ -147,7 +165,9 @@ function findTenureEnd(tenure: LeaderTenure, logs: LogEvidence): number {
   // transfer leadership.
   const exitMs =
     logs.downtimes.find(({ member, startMs }) => member === leader && startMs >= tenure.startMs)
-      ?.exitMs ?? Infinity;
+      ?.exitMs ??
+    findRemoval(leader, logs)?.timeMs ??
+    Infinity;
   const noticed = { ...tenure, endMs: stepDown?.startMs ?? tenure.endMs };
   const silenceMs = findSilence(noticed, losses, logs) ?? Infinity;
   endMs = Math.min(endMs, silenceMs < exitMs - reactionMs ? silenceMs : exitMs);
@@ -467,6 +487,13 @@ function describeOutage(
     next !== null &&
     next.first.member.id === next.leader &&
     (logs.hasAllLogs(gap.endMs) || next.term === gap.previous?.term);
+  // The logs may end after the exit of the leader, before any follower has timed out.
+  const hasJustExited =
+    next === null &&
+    gap.previous !== null &&
+    logs.hasAllLogs(startMs) &&
+    logs.lastMs < startMs + logs.maxTimeoutMs &&
+    hasLeaderExited(gap.previous, logs);
   // Count only members that had no leader near the start of the outage. If members had no leader at
   // different times, a quorum may still have existed throughout.
   const onsetMs = Math.min(gap.endMs, startMs + staleLogMs);
@@ -478,7 +505,7 @@ function describeOutage(
     ...gap,
     earliestStartMs: findEarliestStart(gap, logs),
     witnesses: [...new Set(listMembers(losses, startMs, gap.endMs))],
-    isClusterWide: hasNoOtherLeader || leavesNoQuorum(unavailable, logs, onsetMs),
+    isClusterWide: hasNoOtherLeader || hasJustExited || leavesNoQuorum(unavailable, logs, onsetMs),
   };
 }
 

@@ -130,6 +130,10 @@ function showsExistingData({ line }: HistoryEvent): boolean {
   return line.event.kind === "started" && line.event.mode === "restart";
 }
 
+/** Returns the first line of any log that reports the removal of a member from the cluster. */
+export const findRemoval = (member: string, { serverEvents }: TimedObservations) =>
+  serverEvents("removed").find((line) => findRemovedMember(line) === member);
+
 /** Returns the longest stall that a member reports for the election timeout from `startMs`. */
 export function findStall(
   member: string,
@@ -169,6 +173,29 @@ export function findClosedConnection(
     if (report.line.event.kind === "peerUnhealthy" && sinceContactMs < maxProbeAgeMs) return false;
     return (findFirstAfterTime(contacts, report.timeMs)?.timeMs ?? Infinity) >= silence.endMs;
   });
+}
+
+/** Returns the time of the last line up to `endMs` in which any member heard from this one. */
+export function findLastContactMs(member: string, endMs: number, logs: TimedObservations): number {
+  const lines = [...logs.summaries.values()].map(({ contacts }) =>
+    findLastUpToTime(contacts.get(member) ?? [], endMs),
+  );
+  return Math.max(...lines.map((line) => line?.timeMs ?? -Infinity));
+}
+
+/**
+ * Returns the members without a log whose connections had closed by `timeMs`, each with the line that
+ * shows it. No log has a sign of them from then until two election timeouts after `timeMs`.
+ */
+export function findDisconnectedMembers(timeMs: number, logs: TimedObservations) {
+  const endMs = timeMs + logs.maxTimeoutMs;
+  const lines = new Map<string, HistoryEvent>();
+  for (const { id } of logs.history.absent) {
+    const startMs = findLastContactMs(id, endMs, logs);
+    const closed = findClosedConnection(id, { startMs, endMs }, logs);
+    if (closed !== undefined && closed.timeMs <= timeMs) lines.set(id, closed);
+  }
+  return lines;
 }
 
 const isClosedConnection = (

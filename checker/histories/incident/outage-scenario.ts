@@ -13,10 +13,10 @@ import type { LoggedOutage } from "../../../traces/format/incident.ts";
 import type { TraceMemberState } from "../../../traces/format/model-schema.ts";
 import { readScenario } from "../../../traces/format/record.ts";
 import type { LogAnalysis } from "./analysis.ts";
-import { findLastUpToTime, sliceByTime } from "../../../traces/logs/history/intervals.ts";
+import { sliceByTime } from "../../../traces/logs/history/intervals.ts";
 import { findMinority, leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { findClosedConnection } from "./lifecycle.ts";
+import { findDisconnectedMembers } from "./lifecycle.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 
 /** @param period - The outage on the time axis of `analysis`. */
@@ -114,7 +114,7 @@ function listMembersDown(
     ...downtimes
       .filter(({ exitMs, endMs }) => [startMs, onsetMs].some((ms) => exitMs <= ms && ms < endMs))
       .map(({ member }) => member),
-    ...history.absent.map(({ id }) => id).filter((id) => isDisconnected(id, onsetMs, analysis)),
+    ...findDisconnectedMembers(onsetMs, analysis).keys(),
   ];
   const down = new Set(ids.map((id) => formatNames([id])));
   // If the logs explain why there was no quorum, the trace's partitions and pauses are not needed.
@@ -132,21 +132,6 @@ function listMembersDown(
     else if (cause.kind !== "leaderLostQuorum" || !isExplained) down.add(name);
   }
   return down;
-}
-
-/**
- * Tests whether a member's connection has closed by the given time, and no log shows a sign of the
- * member from then until two election timeouts after that time.
- */
-function isDisconnected(member: string, timeMs: number, analysis: LogAnalysis): boolean {
-  const endMs = timeMs + analysis.maxTimeoutMs;
-  const lastContactMs = Math.max(
-    ...[...analysis.summaries.values()].map(
-      ({ contacts }) => findLastUpToTime(contacts.get(member) ?? [], endMs)?.timeMs ?? -Infinity,
-    ),
-  );
-  const closed = findClosedConnection(member, { startMs: lastContactMs, endMs }, analysis);
-  return closed !== undefined && closed.timeMs <= timeMs;
 }
 
 /** Extends or truncates a log so that its last entry has the given term and index. */

@@ -4,6 +4,7 @@ import { join } from "node:path";
 
 import type { IncidentReport } from "../../../traces/format/incident.ts";
 import type { IncidentReportTrace } from "../../../traces/render/html/incident-report.tsx";
+import { adviseOnPreVote } from "./advice.ts";
 import type { IncidentAnalysis } from "./incident.ts";
 
 export const scenarioFileName = "outage.scenario.json";
@@ -25,6 +26,7 @@ export function buildIncidentReport(
   const { title, findings, analyzed, reproductions, model } = analysis;
   const locate = (name: string, exists: boolean): string | null =>
     exists && directory !== null ? join(directory, name) : null;
+  const isUnchecked = analyzed !== null && reproductions.has(analyzed) && model === null;
   return {
     format: "quorate-incident",
     version: 2,
@@ -37,6 +39,9 @@ export function buildIncidentReport(
     analyzed,
     reproduction: analyzed === null ? null : (reproductions.get(analyzed)?.message ?? null),
     ...(model && { improvement: model.improvement }),
+    ...(isUnchecked && {
+      uncheckedAdvice: adviseOnPreVote(findings.outages[analyzed]!.cause, analysis.logs),
+    }),
     scenario: locate(scenarioFileName, model !== null),
     html: locate("index.html", true),
   };

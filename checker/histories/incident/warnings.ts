@@ -2,7 +2,7 @@
 
 import { basename } from "node:path";
 
-import { sortBy, sumBy, uniqBy } from "es-toolkit";
+import { partition, sortBy, sumBy, uniqBy } from "es-toolkit";
 
 import type { LoggedWarning } from "../../../traces/format/incident.ts";
 import type { ServerWarning } from "../../../traces/logs/history/history.ts";
@@ -10,7 +10,7 @@ import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
 import { formatCountWithNoun, formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import { sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
-import { replaceIdsWithNames } from "./citations.ts";
+import { formatAtTime, replaceIdsWithNames } from "./citations.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { listMembers, type MemberInterval } from "./lifecycle.ts";
 
@@ -55,7 +55,8 @@ function placeWarnings({ history, order }: LogAnalysis): PlacedWarning[] {
  * Groups the warnings from around a period by message, the most frequent first. An outage makes every
  * member complain, so what only the previous leader logged precedes the rest. Warnings about the
  * connection to a peer, and those of a member that stops, are routine and come last. What members
- * logged only once or twice per start, before they had a leader, is left out.
+ * logged only once or twice per start, before they had a leader, is left out. Serious warnings
+ * come before all others, whenever they were logged.
  */
 export function quoteWarnings(
   period: TimeInterval & Pick<LeaderOutage, "previous">,
@@ -83,18 +84,23 @@ export function quoteWarnings(
   const isHarmless = (group: readonly PlacedWarning[]): boolean =>
     countLines(group) <= 2 * startups.length && group.every(isDuring(startups));
   const isRoutine = (warning: PlacedWarning) => warning.isAboutPeer || isDuring(downtimes)(warning);
+  const isSerious = (warning: PlacedWarning): boolean =>
+    warning.severity === "serious" || (warning.severity === "error" && !isRoutine(warning));
   const rank = (group: readonly PlacedWarning[]): number => {
+    if (isSerious(group[0]!)) return group[0]!.severity === "serious" ? -2 : -1;
     if (group.every(isRoutine)) return 2;
     return group.every(({ member }) => member === leader) ? 0 : 1;
   };
-  const around = placeWarnings(analysis).filter(
+  const [serious, others] = partition(placeWarnings(analysis), isSerious);
+  const around = others.filter(
     ({ timeMs }) =>
       timeMs === null || (period.startMs - marginMs <= timeMs && timeMs <= period.endMs + marginMs),
   );
+  const groupByMessage = (all: PlacedWarning[]) => [
+    ...groupToMap(all, ({ message }) => message).values(),
+  ];
   const groups = sortBy(
-    [...groupToMap(around, ({ message }) => message).values()].filter(
-      (group) => !isHarmless(group),
-    ),
+    [...groupByMessage(serious), ...groupByMessage(around).filter((group) => !isHarmless(group))],
     [rank, (group) => -countLines(group)],
   );
   return groups.map((group) => {
@@ -106,12 +112,16 @@ export function quoteWarnings(
     const count = countLines(group);
     const members = formatList(evidence.map(({ member }) => sanitizeToSingleLine(member)));
     const quote = `"${evidence[0]!.message}"`;
-    const lines = `${formatCountWithNoun(count, "line")} of ${members}`;
+    const last = group.at(-1)!;
+    let lines = `${formatCountWithNoun(count, "line")} of ${members}`;
+    if (isSerious(last) && last.timeMs !== null)
+      lines += formatAtTime(last.timeMs, analysis, count === 1 ? "at" : "until");
     return {
       message: count === 1 ? `${quote} (${lines})` : `${quote} (first of ${lines})`,
       evidence,
       count,
-      routine: group.every(isRoutine),
+      routine: !isSerious(last) && group.every(isRoutine),
+      serious: isSerious(last),
     };
   });
 }

@@ -1,9 +1,9 @@
 /** Provides sample log lines, and helpers that parse log text into a `LogHistory`. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import {
@@ -46,6 +46,7 @@ export async function tryReadHistoryFromTexts(
   const directory = mkdtempSync(join(tmpdir(), "quorate-logs-"));
   try {
     const paths = Object.entries(files).map(([name, text]) => {
+      mkdirSync(dirname(join(directory, name)), { recursive: true });
       writeFileSync(join(directory, name), text);
       return join(directory, name);
     });

@@ -150,6 +150,8 @@ export type ServerLogEvent =
       readonly peer: string;
       readonly isClosedByPeer: boolean;
     }
+  /** A peer is too far behind for the leader's log. `isSent` is true once it has the snapshot. */
+  | { readonly kind: "snapshot"; readonly peer: string; readonly isSent: boolean }
   /** Maps IDs to names, IDs to peer URLs, or peer URLs to names. */
   | { readonly kind: "memberMap"; readonly names: readonly MemberAlias[] }
   /** A member was removed from the cluster. `member` is null for the member that logged the line. */
@@ -182,6 +184,8 @@ export interface FileParseReport {
   /** The first few Raft lines that match no template. `unknownCount` is their total number. */
   readonly unknown: readonly UnparsedLine[];
   readonly unknownCount: number;
+  /** Whether a running server logged at the level "info", as Raft does. */
+  readonly hasInfoLines: boolean;
   /** Warnings about gaps in the log, and about overlong, binary or unordered lines. */
   readonly warnings: readonly string[];
   /** The lines that etcd logged as warnings or errors, in the order of the file. */
@@ -197,6 +201,8 @@ export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "t
   /** The pod, container or host that the line or its file names, or null. */
   readonly origin: string | null;
   readonly isAboutPeer: boolean;
+  /** "serious" is a known threat to the data or the service. "error" is any other of zap's errors. */
+  readonly severity: "serious" | "error" | "warning";
   readonly count: number;
 }
 

@@ -271,9 +271,14 @@ function inferInitialState(lines: readonly ParsedRaftLine[], id: string): Partia
     ({ source, kind }) => source === "node" || roleChanges.has(kind),
   );
   const unchanged = firstChange === -1 ? [...lines] : lines.slice(0, firstChange);
+  const namesPredecessor = (line?: ParsedRaftLine) =>
+    line?.kind === "changedLeader" && line.fields.lead === id;
   // The first "lost leader" or "changed leader" line names the initial leader.
   const leaderChange = lines.find(
-    ({ source, kind }) => source === "node" || kind === "newRaft" || kind === "becameLeader",
+    ({ source, kind }, i) =>
+      source === "node" ||
+      kind === "newRaft" ||
+      (kind === "becameLeader" && !namesPredecessor(lines[i + 1])),
   );
   if (leaderChange !== undefined) unchanged.push(leaderChange);
   return unchanged.reduceRight<PartialMemberState>(

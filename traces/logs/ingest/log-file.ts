@@ -43,7 +43,10 @@ interface ParserState {
   /** The member named by the latest section heading (such as `==> etcd-1.log <==`), or null. */
   heading: string | null;
   isEtcdLog: boolean;
+  hasInfoLines: boolean;
 }
+
+const linesBetweenReports = 5000;
 
 /**
  * Parses files, of which at most `maxRecords` records are kept in all. `readErrors` gives the reason
@@ -52,6 +55,7 @@ interface ParserState {
 export async function parseLogFiles(
   files: readonly { readonly name: string; readonly chunks: FileChunks }[],
   maxRecords: number,
+  onProgress?: (reached: SourceLocation) => void,
 ): Promise<{ logs: ParsedLogFile[]; readErrors: Map<string, string> }> {
   const budget: LogRecordBudget = { remaining: maxRecords, files: [] };
   const readErrors = new Map<string, string>();
@@ -64,18 +68,25 @@ export async function parseLogFiles(
       serverWarnings: new ServerWarningCounter(),
       heading: null,
       isEtcdLog: false,
+      hasInfoLines: false,
       count: { lines: 0, raft: 0, server: 0, noise: 0, unknownCount: 0, dropped: 0 },
     };
     budget.files.push(state);
-    await readLines(chunks, (line) => processLine(state, budget, line), state.warnings).catch(
-      (error: unknown) => readErrors.set(file, describeSystemError(error)),
+    onProgress?.({ file, line: 0 });
+    const onLine = (text: string): void => {
+      processLine(state, budget, text);
+      const line = state.count.lines;
+      if (line % linesBetweenReports === 0) onProgress?.({ file, line });
+    };
+    await readLines(chunks, onLine, state.warnings).catch((error: unknown) =>
+      readErrors.set(file, describeSystemError(error)),
     );
   }
   return { logs: budget.files.map(finishFile), readErrors };
 }
 
 function finishFile(state: ParserState): ParsedLogFile {
-  const { file, records, unknown, warnings, isEtcdLog } = state;
+  const { file, records, unknown, warnings, isEtcdLog, hasInfoLines } = state;
   const { dropped, ...counts } = state.count;
   const lost = dropped + state.serverWarnings.dropped;
   if (lost > 0)
@@ -83,7 +94,8 @@ function finishFile(state: ParserState): ParsedLogFile {
       `dropped ${formatCountWithNoun(lost, "line")} to stay within the memory limit, so counts may be too low`,
     );
   const serverWarnings = [...state.serverWarnings.entries.values()];
-  return { records, report: { file, ...counts, unknown, warnings, serverWarnings }, isEtcdLog };
+  const report = { file, ...counts, unknown, hasInfoLines, warnings, serverWarnings };
+  return { records, report, isEtcdLog };
 }
 
 /** Events that are logged only at startup, and are therefore kept when old records are dropped. */
@@ -154,6 +166,7 @@ function processLine(state: ParserState, budget: LogRecordBudget, text: string):
   }
   const { count, unknown } = state;
   state.isEtcdLog ||= warnings.length > 0 || messages.some(isEtcdMessage) || etcdSource.test(text);
+  state.hasInfoLines ||= infoLevel.test(text) && !/etcdmain|flags[/:]/.test(text);
   if (messages.length === 0) {
     count.noise += 1;
     state.heading = parseHeading(text) ?? state.heading;
@@ -191,6 +204,9 @@ const genericEventKinds: ReadonlySet<string> = new Set([
 /** Matches a package of etcd's server where zap or capnslog names the source of a line, but not Raft. */
 const etcdSource =
   /(?:caller\W{1,6}|\t|[IN] \\?\| )(?:etcdserver|etcdmain|embed|mvcc|wal|rafthttp|v3rpc|(?:v3)?compactor|traceutil|(?:pkg\/)?fileutil)(?:: |\/(?!zap_raft)\w+\.go:)/;
+
+/** Matches the level "info". The packages etcdmain and flags use it before `--log-level` applies. */
+const infoLevel = /level\\*"\W{1,6}info|\bI \\?\| |\t(?:info|INFO)\t/;
 
 /** Tests whether a message can only come from etcd. */
 const isEtcdMessage = ({ parsed, events }: ExtractedLogMessage): boolean =>

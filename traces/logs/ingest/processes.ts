@@ -13,6 +13,7 @@ import type {
 } from "../history/history.ts";
 import type { LogRecord } from "./record.ts";
 import type { MemberLogRecords } from "./members.ts";
+import { closingMessage } from "./server-lines.ts";
 
 interface MergedMemberLog {
   readonly raft: readonly RaftLogLine[];
@@ -205,22 +206,32 @@ function compareStartTimes(a: MemberLogRecords, b: MemberLogRecords): number {
 }
 
 function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "warnings"> {
-  const processes: (ProcessLifetime & { end: ProcessLifetime["end"] })[] = [];
+  const processes: (ProcessLifetime & { end: ProcessLifetime["end"]; pid: number | null })[] = [];
   const raft: RaftLogLine[] = [];
   const server: ServerLogLine[] = [];
   const starts = findProcessStarts(records);
+  const lastByPid = new Map(records.map(({ pid }, order) => [pid, order]));
+  let hasRun = false;
   for (const [order, record] of records.entries()) {
     const { location, timestamp, text, parsed, event, pid, followsGap } = record;
     const current = processes.at(-1);
     const begins = starts.has(order);
+    // A container or an embedded server restarts under the same ID, and a wrapper may log under
+    // another. So an ID shows a restart only if no start-up is under way, and the old ID never returns.
     const hasOtherPid = pid !== null && current?.pid != null && pid !== current.pid;
-    const isNew =
+    const isStarting =
+      current?.begins && !current.end && raft.at(-1)?.process !== processes.length - 1;
+    const isNew: boolean =
       current === undefined ||
       current.end === "reboot" ||
-      hasOtherPid ||
-      (begins && (pid === null || current.pid === null));
+      (begins && (hasRun || pid === null || pid !== current.pid)) ||
+      (hasOtherPid && !isStarting && lastByPid.get(current.pid)! < order);
+    hasRun = (hasRun && !isNew) || !isBeforeStages(record);
     if (isNew) processes.push({ pid, first: location, begins, end: null });
     const process = processes.length - 1;
+    if (hasOtherPid && isStarting) processes[process]!.pid = pid;
+    // A server that fails to start closes itself before it reports the error.
+    if (text === closingMessage && records[order + 1]?.event?.kind === "panic") continue;
     if (event?.kind === "panic") processes[process]!.end = "panic";
     if (event?.kind === "stopping") processes[process]!.end = "signal";
     if (event?.kind === "rebooted") processes[process]!.end = "reboot";

@@ -11,6 +11,7 @@ import type {
   MemberAlias,
   MemberHistory,
   MemberWithoutLog,
+  SourceLocation,
 } from "../history/history.ts";
 import { listLoggedVoters } from "../history/membership.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
@@ -24,6 +25,7 @@ import {
 } from "./members.ts";
 import { mergeMemberLogFiles } from "./processes.ts";
 import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
+import { describeUnreadFile, isMostlyUnread } from "./unread.ts";
 import { detectEtcdSettings, detectEtcdVersion } from "./versions.ts";
 
 /** A named stream that contains a plain or gzip-compressed log. */
@@ -38,6 +40,8 @@ export interface LogReadOptions {
   readonly members?: readonly MemberAlias[];
   /** The maximum number of records to keep from all files. The others are counted and dropped. */
   readonly maxRecords?: number;
+  /** Is told from time to time how many lines of a file have been read, and null at the end. */
+  readonly onProgress?: (reached: SourceLocation | null) => void;
 }
 
 /**
@@ -54,8 +58,18 @@ export async function readHistoryFromStreams(
   files: readonly StreamedLogFile[],
   options: LogReadOptions = {},
 ): Promise<Result<LogHistory>> {
-  const { logs, readErrors } = await parseLogFiles(files, options.maxRecords ?? defaultMaxRecords);
-  const etcdLogs = logs.filter(({ report, isEtcdLog }) => isEtcdLog || report.server > 0);
+  const { maxRecords = defaultMaxRecords, onProgress } = options;
+  const { logs, readErrors } = await parseLogFiles(files, maxRecords, onProgress);
+  onProgress?.(null);
+  const unread = logs.find(({ report }) => isMostlyUnread(report));
+  if (
+    unread !== undefined &&
+    logs.every(({ report }) => report.raft === 0 || isMostlyUnread(report))
+  )
+    return err(describeUnreadFile(unread.report));
+  const etcdLogs = logs.filter(
+    ({ report, isEtcdLog }) => isEtcdLog || report.server > 0 || isMostlyUnread(report),
+  );
   const history = buildHistory(selectRaftGroup(rollOverNewYear(etcdLogs)), readErrors, options);
   if (etcdLogs.some(({ isEtcdLog }) => isEtcdLog) || history.members.length > 0)
     return { ok: true, value: history };

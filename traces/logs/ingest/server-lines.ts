@@ -68,6 +68,14 @@ const memberUrlsEvent: EventFactory = ({ peer, urls = "" }) => ({
           .map((name) => ({ id: peer, name })),
 });
 
+const snapshotEvent =
+  (isSent: boolean): EventFactory =>
+  ({ peer }) =>
+    peer === undefined ? null : { kind: "snapshot", peer, isSent };
+
+/** The first line of a shutdown if etcd is embedded in a program, which handles the signals. */
+export const closingMessage = "closing etcd server";
+
 const peerIdGroup = "(?<peer>[0-9a-f]{1,16})";
 
 /**
@@ -124,6 +132,17 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     "skipped removing already removed member",
     pattern`^removed member ${peerIdGroup} from cluster`,
   ],
+  [
+    snapshotEvent(false),
+    "sending database snapshot",
+    "failed to send database snapshot",
+    pattern`^start to send database snapshot \[index: \d+, to ${peerIdGroup}`,
+  ],
+  [
+    snapshotEvent(true),
+    "sent database snapshot",
+    pattern`^database snapshot \[index: \d+, to: ${peerIdGroup}\] sent out`,
+  ],
   [() => ({ kind: "removed", member: null }), /^the member has been permanently removed/],
   [
     ({ version = "" }) => ({ kind: "version", version }),
@@ -169,6 +188,7 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     () => ({ kind: "stopping" }),
     "received signal; shutting down",
     "Got signal to exit",
+    closingMessage,
     /^received \w+ signal, shutting down|^aborting publish because server is stopped/,
   ],
   [
@@ -199,7 +219,7 @@ for (const [event, ...matchers] of eventTable) {
  */
 const serverLinePrefilter = new RegExp(
   "became|TCP streaming|health check|is unhealthy|failed to |[vV]ersion|removed|added member|initial cluster|" +
-    "heartbeat = |election|name = |published|starting |forcing restart|ETCD_NAME|fast-forwarding|" +
+    "heartbeat = |election|name = |published|starting |forcing restart|ETCD_NAME|fast-forwarding|database snapshot|" +
     "^-- (?:Re)?[Bb]oot|signal|is stopped|sync duration|panic|fatal|process exited|oom-kill|OOM killer|Kill|" +
     String.raw`^[A-Za-z][\w.-]*: [0-9a-f]{12,16}$`,
 );

@@ -1,4 +1,6 @@
-/** Recognizes etcd's warnings and errors by their level alone, and counts their repetitions. */
+/** Recognizes etcd's warnings and errors by their level, and counts their repetitions. */
+
+import { difference, uniqBy } from "es-toolkit";
 
 import type { ServerWarning } from "../history/history.ts";
 import { appendError } from "./server-lines.ts";
@@ -12,7 +14,9 @@ const textPrefix =
   /^.{0,300}?(?:(?<![^\s])[WE] \\?\| [\w./-]+: |\t(?:warn|error|WARN|ERROR)\t(?:\S+\t)*?\S+\.go:\d+\t)/;
 
 /** The text of a warning, and the prefix that its logger added. */
-export type ParsedWarning = Pick<ServerWarning, "message" | "text"> & { readonly prefix: string };
+export type ParsedWarning = Pick<ServerWarning, "message" | "text" | "severity"> & {
+  readonly prefix: string;
+};
 
 /**
  * Parses a warning or error of an etcd server. Returns null for any other line, including those of
@@ -29,16 +33,36 @@ export function parseServerWarning(
     return null;
   const body = line.slice(prefix.length, prefix.length + maxLength).trim();
   const message = body.replaceAll(embeddedValue, "#");
-  const durations = Object.entries(fields ?? {})
-    .filter(([, value]) => typeof value === "string" && goDuration.test(value))
+  const details = Object.entries(fields ?? {})
+    .filter(
+      ([name, value]) => typeof value === "string" && (name === "alarm" || goDuration.test(value)),
+    )
     .map(([name, value]) => `, ${name}: ${String(value)}`);
+  const text = appendError(body, fields) + details.join("");
+  // Every new cluster of etcd 3.6 logs an error about its storage version.
+  const isError =
+    (level === "error" || /\terror\t/i.test(prefix)) && !text.includes("cannot detect storage");
+  let severity: ServerWarning["severity"] = isError ? "error" : "warning";
+  // The keys of a request are quoted, and may contain any word.
+  if (seriousProblem.test(text.replaceAll(/(?:key|range_end):\S+/g, ""))) severity = "serious";
   // The path of zap's caller would be taken for the name of a host.
   return {
     prefix: prefix.replace(/\S+\t$/, ""),
     message,
-    text: (appendError(body, fields) + durations.join("")).slice(0, maxLength),
+    text: text.slice(0, maxLength),
+    severity,
   };
 }
+
+const seriousProblem = new RegExp(
+  [
+    "no space|space exceeded|exceeded backend quota|alarm (?:\\w+ )?raised|too many open files|cannot allocate memory",
+    "corrupt(?!ion check)|(?:hash|crc|checksum) mismatch|different hash|data inconsistency",
+    "input/output error|read-only file system|slow fdatasync|sync duration of",
+    "cluster ID mismatch|x509: |clock drift|clock difference",
+  ].join("|"),
+  "i",
+);
 
 const maxLength = 300;
 
@@ -57,13 +81,16 @@ export class ServerWarningCounter {
   dropped = 0;
 
   add(warning: Omit<ServerWarning, "count">): void {
-    const { message, origin, timestamp, location } = warning;
+    const { message, origin, timestamp, location, severity } = warning;
     const second = timestamp === null ? `:${location.line}` : Math.floor(timestamp.ms / 1000);
-    const key = `${second} ${origin} ${message}`;
+    const key = `${second} ${origin} ${severity} ${message}`;
     const first = this.entries.get(key) ?? { ...warning, count: 0 };
     this.entries.set(key, { ...first, count: first.count + 1 });
     if (this.entries.size <= maxEntries) return;
-    for (const [oldKey, { count }] of [...this.entries].slice(maxEntries / 4, -maxEntries / 4)) {
+    const middle = [...this.entries].slice(maxEntries / 4, -maxEntries / 4);
+    const severe = middle.filter(([, entry]) => entry.severity !== "warning");
+    const spared = uniqBy(severe, ([, entry]) => entry.message).slice(0, maxEntries / 4);
+    for (const [oldKey, { count }] of difference(middle, spared)) {
       this.entries.delete(oldKey);
       this.dropped += count;
     }

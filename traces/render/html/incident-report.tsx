@@ -44,6 +44,12 @@ interface ReportProps {
 export function IncidentReportView({ report, logs, traces }: ReportProps) {
   const { end, outages, downtimes, violations, warnings, improvement, notes } = report;
   const { outage } = logs;
+  const troubles = report.states
+    .filter(({ evidence }) => evidence.length > 0)
+    .map(({ member, message, evidence }) => ({ message: `${member}: ${message}.`, evidence }));
+  const advice = [report.remedy, report.uncheckedAdvice].flatMap((message) =>
+    message ? { message, evidence: [] } : [],
+  );
   const linked = traces.filter(({ isDrawn }) => !isDrawn);
   const cite = (statement: LogStatement) => <Cited {...{ statement, report, logs }} />;
   return (
@@ -51,6 +57,11 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
       <h1>
         <Prose text={report.title} />
       </h1>
+      {report.unread !== null && (
+        <p class="cause-summary">
+          <Prose text={report.unread} />
+        </p>
+      )}
       <div class="columns">
         <section>
           {outage !== null && (
@@ -67,8 +78,8 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
             </>
           )}
           <p>{cite(end)}</p>
-          {violations.map((violation, i) => (
-            <p key={i}>{cite(violation)}</p>
+          {[...violations, ...troubles, ...advice].map((statement, i) => (
+            <p key={i}>{cite(statement)}</p>
           ))}
         </section>
         {improvement !== undefined && (
@@ -117,6 +128,10 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
           </ol>
         </>
       )}
+      {report.lapses.length > 0 && <h2>Members that lost the leader</h2>}
+      {report.lapses.map((lapse, i) => (
+        <p key={i}>{cite(lapse)}</p>
+      ))}
       {downtimes.length > 0 && <h2>Stops and starts</h2>}
       {downtimes.map((downtime, i) => (
         <p key={i}>{cite(downtime)}</p>

@@ -1,8 +1,6 @@
 /** Shared by causes.test.ts and causes.slow.test.ts. */
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { brotliDecompressSync } from "node:zlib";
 
 import { answerQuestion } from "../../../../checker/check/answer.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
@@ -12,17 +10,17 @@ import {
 } from "../../../../checker/histories/incident/incident.ts";
 import type { LogReadOptions } from "../../../../traces/logs/ingest/read-files.ts";
 import { readHistoryFromTexts } from "../../../traces/logs/fixtures.ts";
+import { readSamples } from "./samples.ts";
 
 export type LogFiles = Record<string, string>;
 
-export const recordings = JSON.parse(
-  brotliDecompressSync(readFileSync(new URL("samples/causes.json.br", import.meta.url))).toString(),
-) as Record<string, LogFiles>;
+export const recordings = readSamples<Record<string, LogFiles>>("causes");
 
 export async function explain(files: LogFiles, options?: LogReadOptions) {
   const described = describeIncident(await readHistoryFromTexts(files, options), {});
   const outage = described.findings.outages[described.analyzed!]!;
-  return { ...described, outage, course: outage.events.map(({ message }) => message).join(" ") };
+  const events = described.analyzed === null ? [] : outage.events;
+  return { ...described, outage, course: events.map(({ message }) => message).join(" ") };
 }
 
 /** Also searches for the trace, which must exist, and compares the cluster with PreVote. */

@@ -101,10 +101,11 @@ test("quotes the warnings from around an outage, with counts and citations", asy
   const slow = (await describeLogs(samples["leader-slow-disk-3.5.30"]!)).findings.warnings;
   const message = "slow fdatasync, took: 2.545433629s, expected-duration: 1s";
   assert.deepEqual(slow[0], {
-    message: `"${message}" (first of 2 lines of kv2)`,
+    message: `"${message}" (first of 3 lines of kv2 until 09:08:17)`,
     evidence: [{ message, member: "kv2", file: "kv2.log", line: 107 }],
-    count: 2,
+    count: 3,
     routine: false,
+    serious: true,
   });
   const [first] = (await describeLogs(samples["cluster-id-mismatch-3.5.16"]!)).findings.warnings;
   assert.equal(first?.message, '"request cluster ID mismatch" (first of 276 lines of kv3)');
@@ -149,7 +150,7 @@ test("answers logs that hold only warnings, and leaves out those of other progra
     'Jan 05 10:00:10 host proxy[7]: {"level":"warn","caller":"a/b.go:1","msg":"no upstream"}',
   ];
   const { title, findings } = await describeLogs([{ name: "m0.log", text: lines.join("\n") }]);
-  assert.equal(title, "etcd: the logs show no election");
+  assert.equal(title, "etcd: it is unknown whether there was an outage");
   assert.deepEqual(
     findings.warnings.map(({ message }) => message),
     [

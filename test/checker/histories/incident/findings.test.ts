@@ -13,7 +13,7 @@ import { test } from "vitest";
 import type { LogFindings } from "../../../../traces/format/incident.ts";
 import {
   collectLogFindings,
-  findLongestOutage,
+  findDefaultOutage,
 } from "../../../../checker/histories/incident/findings.ts";
 import { analyzeLogHistory } from "../../../../checker/histories/incident/analysis.ts";
 import { filterElectionEventsByKind } from "../../../../traces/logs/history/observations.ts";
@@ -171,5 +171,5 @@ test("prefers a member's long outage to a leadership transfer", async () => {
     ]),
   });
   assert.equal(findings.outages[0]!.cause.kind, "transfer");
-  assert.equal(findLongestOutage(findings)!.cause.kind, "leaderLostQuorum");
+  assert.equal(findDefaultOutage(findings)!.cause.kind, "leaderLostQuorum");
 });

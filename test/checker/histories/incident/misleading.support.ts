@@ -1,8 +1,6 @@
 /** Logs that invite a wrong answer. Those in JSON are shortened recordings of etcd 3.7.4. */
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { brotliDecompressSync } from "node:zlib";
 
 import { mapValues } from "es-toolkit";
 
@@ -13,12 +11,9 @@ import { createOutageScenario } from "../../../../checker/histories/incident/out
 import { OutageTraceFinder } from "../../../../checker/histories/incident/outage-trace.ts";
 import { resolveTimers } from "../../../../checker/histories/reproduction/timers.ts";
 import { explain, type LogFiles } from "./causes.support.ts";
+import { readSamples } from "./samples.ts";
 
-export const samples = JSON.parse(
-  brotliDecompressSync(
-    readFileSync(new URL("samples/misleading.json.br", import.meta.url)),
-  ).toString(),
-) as Record<string, LogFiles>;
+export const samples = readSamples<Record<string, LogFiles>>("misleading");
 
 export const filterLines = (files: LogFiles, keeps: (line: string) => boolean): LogFiles =>
   mapValues(files, (text) => text.split("\n").filter(keeps).join("\n"));

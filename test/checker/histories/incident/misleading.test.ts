@@ -81,7 +81,8 @@ test("the screen omits routine warnings, and shortens every long list", async ()
     outages: repeat(report.outages).map((outage) => ({ ...outage, events: repeat(outage.events) })),
     warnings: repeat(report.warnings).map((warning) => ({ ...warning, routine: false })),
   });
-  expect(screen.split("\n").length).toBeLessThanOrEqual(21);
+  expect(screen.match(/^[ *] \d+\. /gm)).toHaveLength(12);
+  expect(screen.split("\n").length).toBeLessThanOrEqual(35);
   expect(screen).toMatch(/\* 2\. .*more outages.*Cause: .*more events.*more messages/s);
 });
 
@@ -122,4 +123,19 @@ test.for([
   expect(err).toContain(format);
   const { out } = await validate(context, { ...samples[name], ...samples["begins-mid-step.log"] });
   expect(out).toMatch(new RegExp(`skipped 1 file.*${name}`, "s"));
+});
+
+test("validate checks the history of a Jepsen folder once", async (context) => {
+  const events = ["invoke", "ok"];
+  const text = (prefix: string) =>
+    events.map((type) => `${prefix}0\t:${type}\t:write\t1\n`).join("");
+  const { out } = await validate(context, {
+    "history.edn": events
+      .map((type) => `{:process 0, :type :${type}, :f :write, :value 1}\n`)
+      .join(""),
+    "history.txt": text(""),
+    "jepsen.log": text("INFO  jepsen.util - "),
+  });
+  expect(out.match(/[\w.]+ is linearizable/g)).toEqual(["history.edn is linearizable"]);
+  expect(out).toMatch("skipped 2 files in which Jepsen repeats a history");
 });

@@ -1,0 +1,45 @@
+/** Recognizes input in which Raft's lines are hidden or unreadable, so that silence proves nothing. */
+
+import { formatCountWithNoun, formatList } from "../../util/format.ts";
+import type { FileParseReport, LogHistory } from "../history/history.ts";
+
+/** An excerpt may cut its first and its last line. */
+const maxCutLines = 2;
+
+export const isMostlyUnread = ({ raft, unknownCount }: FileParseReport): boolean =>
+  unknownCount > Math.max(raft, maxCutLines);
+
+export function describeUnreadFile({ file, unknown, unknownCount }: FileParseReport): string {
+  const lines = formatCountWithNoun(unknownCount, "Raft line");
+  return `${lines} could not be read: give one whole entry per line, as "journalctl -o json" does. The first is ${file}:${unknown[0]!.line}.`;
+}
+
+/** The lines that Raft logs as warnings. */
+const warningKinds = ["quorumNotActive", "tickMissed", "changeNotApplied", "notPromotable"];
+
+/** Says which of Raft's lines were not read and what to do about it, or returns null. */
+export function describeUnreadInput(history: LogHistory): string | null {
+  const { sources, members, absent, unreadable = [] } = history;
+  const verbose = members.filter(({ raft }) =>
+    raft.some(({ parsed }) => !warningKinds.includes(parsed.kind)),
+  );
+  const unread = sources.find(
+    (source) => isMostlyUnread(source) || (verbose.length === 0 && source.unknownCount > 0),
+  );
+  if (unread !== undefined) return describeUnreadFile(unread);
+  // Any other file adds nothing if Raft's lines were read for every member.
+  if (verbose.length > 0 && verbose.length === members.length + absent.length) return null;
+  if (unreadable[0] !== undefined)
+    return `A file could not be read: make ${unreadable[0].file} readable, or leave it out.`;
+  const verboseFiles = new Set(
+    verbose.flatMap(({ raft, server }) =>
+      [...raft, ...server].map(({ location }) => location.file),
+    ),
+  );
+  const hidden = sources.filter(
+    ({ file, hasInfoLines, serverWarnings }) =>
+      !hasInfoLines && serverWarnings.length > 0 && !verboseFiles.has(file),
+  );
+  if (hidden.length === 0) return null;
+  return `Info lines are missing: run etcd with --log-level=info, and do not filter logs. No election can be seen in ${formatList(hidden.map(({ file }) => file))}.`;
+}
