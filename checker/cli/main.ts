@@ -74,12 +74,12 @@ function superviseCommand(argv: string[]): void {
   function handleMessage(message: CommandMessage): void {
     switch (message.kind) {
       case "out":
-        statusLine.done();
+        statusLine.makeRoom();
         printLine(message.text);
         partial = { ...partial, text: "" };
         break;
       case "err":
-        statusLine.done();
+        statusLine.makeRoom();
         process.stderr.write(message.text);
         break;
       case "progress":

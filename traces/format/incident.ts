@@ -157,6 +157,8 @@ const improvement = strictObject({
   columns: Type.Array(strictObject({ title: text, variant: text })),
   rows: Type.Array(strictObject({ label: text, cells: Type.Array(cell) })),
   bounds: text,
+  /** Why cells are unknown. It is absent if none is. */
+  undecided: Type.Optional(text),
 });
 export type IncidentImprovement = InferReadonly<typeof improvement>;
 

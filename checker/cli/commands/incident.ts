@@ -6,14 +6,18 @@
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { isatty } from "node:tty";
 
 import type { Command } from "commander";
+import { pick } from "es-toolkit";
 
+import { toCliArguments } from "../../../traces/format/options.ts";
 import { replaceReportFiles, serializeQuorateDocument } from "../../../traces/format/write.ts";
 import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
+import { quoteForShell } from "../../../traces/util/format.ts";
 import { answerQuestion } from "../../check/answer.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
-import { isRunningFromSource } from "../../command-hint.ts";
+import { formatCommandHint, isRunningFromSource } from "../../command-hint.ts";
 import type { Budget } from "../../explore/budget.ts";
 import type { QuestionRunner } from "../../check/check.ts";
 import type { IncidentAnalysis, IncidentOptions } from "../../histories/incident/incident.ts";
@@ -70,7 +74,7 @@ export function addIncidentCommand(program: Command, { out, setExitCode }: Comma
     )
     .option(
       "--max-seconds <time>",
-      `time limit (default: ${defaultMaxSeconds} for the searches)`,
+      `time limit (default: ${defaultMaxSeconds} for the searches; none for etcd#9464)`,
       parseDurationSeconds,
     )
     .option("--out <dir>", "directory for the report and traces", join("traces-out", "incident"))
@@ -79,6 +83,22 @@ export function addIncidentCommand(program: Command, { out, setExitCode }: Comma
     .action(async (paths: string[], options: IncidentCommandOptions) => {
       setExitCode(await runIncidentCommand(paths, options, out));
     });
+}
+
+/** Only states bound the searches for the default log, so that its table never depends on speed. */
+const maxStatesForDefaultLog = 5_000_000;
+
+function formatRetryCommand(paths: readonly string[], options: IncidentCommandOptions): string {
+  const maxSeconds = 10 * Math.max(options.maxSeconds ?? 0, defaultMaxSeconds);
+  const args = [
+    ...paths,
+    ...options.member.flatMap((alias) => ["--member", alias]),
+    ...toCliArguments({
+      ...pick(options, ["outage", "heartbeatInterval", "electionTick"]),
+      maxSeconds,
+    }),
+  ];
+  return formatCommandHint(`incident ${args.map(quoteForShell).join(" ")}`);
 }
 
 /**
@@ -116,22 +136,33 @@ export async function runIncidentCommand(
 
   const described = describeIncident(history, options);
   let printedLines = 0;
+  let isInTable = false;
   function formatRemainder(report: IncidentReport): string {
     if (options.format === "json") return serializeQuorateDocument(report).trimEnd();
-    return formatModelResults(report).split("\n").slice(printedLines).join("\n");
+    const retry = formatRetryCommand(paths, options);
+    return formatModelResults(report, retry).split("\n").slice(printedLines).join("\n");
   }
   function showProgress(known: IncidentAnalysis): void {
     const report = buildIncidentReport(known, null);
     const lines = options.format === "text" ? listSettledLines(report).slice(printedLines) : [];
     if (lines.length > 0) out(lines.join("\n"));
     printedLines += lines.length;
+    isInTable ||= lines.length > 0 && report.improvement !== undefined;
     const exitCode = report.violations.length > 0 ? 1 : 3;
     setPartialReport(() => ({ text: formatRemainder(report), exitCode }));
   }
   showProgress(described);
   if (options.format === "text")
     out(formatLogFindings(buildIncidentReport(described, null), mayHaveTable(described)));
-  const budget = startSearches(defaultMaxSeconds);
+  const limits =
+    paths.length > 0
+      ? startSearches(defaultMaxSeconds)
+      : startSearches(Infinity).with({ maxStates: maxStatesForDefaultLog });
+  // Rows are printed as they become known, and only a terminal can erase a line between them.
+  const note = (text: string): void => {
+    if (isatty(2) || !isInTable) limits.progress.note(text);
+  };
+  const budget = limits.with({ progress: { ...limits.progress, note } });
   const analysis = await runOnTwoThreads(budget, (runners, quietBudget) =>
     checkIncident(described, options, runners, quietBudget, showProgress),
   );

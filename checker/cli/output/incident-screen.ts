@@ -207,12 +207,18 @@ export function listSettledLines(report: IncidentReport): string[] {
 const formatReproduction = (report: IncidentReport): readonly string[] =>
   report.reproduction === null ? [] : createWriter(report)(report.reproduction).lines;
 
-/** Formats the rest of the screen: the reproduction, the checks, the notes and the files. */
-export function formatModelResults(report: IncidentReport): string {
+/**
+ * Formats the rest of the screen: the reproduction, the checks, the notes and the files.
+ *
+ * @param retry - The command that repeats the analysis with more time.
+ */
+export function formatModelResults(report: IncidentReport, retry: string): string {
   const { improvement } = report;
   const blocks: (readonly string[])[] = [];
   if (improvement !== undefined && improvement.rows.length > 0)
     blocks.push([...formatTable(improvement), ...wrap(`Bounds: ${improvement.bounds}`)]);
+  if (improvement?.undecided !== undefined)
+    blocks.push([...wrap(`${improvement.undecided} To search for longer:`), `  ${retry}`]);
   if (improvement !== undefined)
     blocks.push([
       ...wrap(`Could it be improved? ${improvement.conclusion}`),
@@ -266,8 +272,8 @@ function formatTable({ columns, rows }: IncidentImprovement): readonly string[] 
 function listFiles({ html, outages, analyzed, scenario }: IncidentReport): string[] {
   const trace = analyzed === null ? null : outages[analyzed]!.trace;
   const lines: string[] = [];
-  if (html !== null) lines.push(`Report    ${html}`);
   if (trace !== null) lines.push(`Trace     ${trace}`);
   if (scenario !== null) lines.push(`Scenario  ${scenario} (for check --scenario)`);
+  if (html !== null) lines.push(`Open ${html} in a browser for the full report.`);
   return lines;
 }

@@ -2,9 +2,11 @@
 
 import type { ProgressReporter } from "../../explore/progress-reporter.ts";
 
-const plainLineIntervalMs = 5000;
+/** In a pipe, progress is only a sign of life after this long without any output. */
+const maxSilenceMs = 30_000;
 
-export function createStatusLine(): ProgressReporter {
+/** `makeRoom` must be called before any other output. */
+export function createStatusLine(): ProgressReporter & { readonly makeRoom: () => void } {
   const stream = process.stderr;
   let lastMs = performance.now();
   let isShown = false;
@@ -12,7 +14,7 @@ export function createStatusLine(): ProgressReporter {
     if (stream.isTTY) {
       stream.write(`\r\u001b[2K${text.slice(0, Math.max(20, (stream.columns || 100) - 1))}`);
       isShown = true;
-    } else if (performance.now() - lastMs >= plainLineIntervalMs) {
+    } else if (performance.now() - lastMs >= maxSilenceMs) {
       stream.write(`${text}\n`);
       lastMs = performance.now();
     }
@@ -21,10 +23,15 @@ export function createStatusLine(): ProgressReporter {
     if (isShown) stream.write("\r\u001b[2K");
     isShown = false;
   };
+  const makeRoom = (): void => {
+    done();
+    lastMs = performance.now();
+  };
   return {
     note,
+    makeRoom,
     print: (text) => {
-      done();
+      makeRoom();
       stream.write(`${text}\n`);
     },
     done,

@@ -4,7 +4,7 @@
  * given only if the logs leave the question open, show that state, and agree with the results.
  */
 
-import { compact, difference, sortBy } from "es-toolkit";
+import { compact, difference, sortBy, uniq } from "es-toolkit";
 
 import { quorumSize } from "../../../model/raft/quorum.ts";
 import type {
@@ -327,12 +327,14 @@ function buildTable(comparison: Comparison, request: ImprovementRequest): Improv
     fillEstimate("  99th percentile", ({ p99Ms }) => formatEstimatedTime(p99Ms, 2)),
     fillEstimate("  99.9th percentile", ({ p999Ms }) => formatEstimatedTime(p999Ms, 2)),
   ];
+  const hasUnknown = rows.some(({ cells }) => cells.includes(unknown));
   const [before, after] = [asItWas.progress.result.traces, withPreVote.progress.result.traces];
   return {
     improvement: {
       ...drawConclusion(comparison),
       columns: columns.map(({ title, variant }) => ({ title, variant })),
       rows,
+      ...(hasUnknown && { undecided: explainUnknownCells(comparison) }),
       bounds: describeBounds(scenario, harderRows.length > 0 ? selectDelay(scenario) : 0),
     },
     livelock: before[before["StepDowns"]?.claim.kind === "lasso" ? "StepDowns" : liveness],
@@ -341,6 +343,23 @@ function buildTable(comparison: Comparison, request: ImprovementRequest): Improv
 }
 
 const unknown: ComparisonCell = { text: "unknown", status: "unknown" };
+
+function explainUnknownCells(comparison: Comparison): string {
+  const checks = [
+    ...listColumns(comparison).flatMap(({ safety, progress, recovery }) => [
+      safety,
+      progress,
+      recovery,
+    ]),
+    ...comparison.harderRows.flatMap((row) => row.checks),
+  ];
+  const reasons = checks.map(({ result: { results, explorations } }) => {
+    const open = results.find(({ verdict }) => verdict === "unknown");
+    const stop = explorations.at(-1)?.stopReason;
+    return open && (stop == null ? open.reason : `a search ${stopDescriptions[stop]}`);
+  });
+  return `Some cells are unknown: ${uniq(compact(reasons)).join("; ") || "the checks leave them open"}.`;
+}
 
 function findResult({ result: { results } }: PlannedCheck, property: string): PropertyResult {
   const result = results.find((candidate) => candidate.property === property);

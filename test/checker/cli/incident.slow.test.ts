@@ -19,6 +19,7 @@ test("quorate incident prints the results shown in the README and regenerates th
   const { code, out } = await runQuorate("incident", "--out", directory, "--quiet");
   assert.equal(code, 0);
   const lines = out.trimEnd().split("\n");
+  assert.ok(lines.at(-1)!.startsWith(`Open ${join(directory, "index.html")} `));
   assert.ok(lines.length <= 43, `${lines.length} lines`);
   assert.deepEqual(
     lines.filter(

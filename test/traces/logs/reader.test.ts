@@ -223,3 +223,10 @@ test("shares the record limit between files when the first file alone would reac
     [50, 30],
   );
 });
+
+test("reports how far it has read, for a command whose time runs out", async () => {
+  const lines: (number | undefined)[] = [];
+  const files = { "a.log": `${"\n".repeat(6000)}a became leader at term 2\n` };
+  await readHistoryFromTexts(files, { onProgress: (reached) => lines.push(reached?.line) });
+  assert.deepEqual(lines, [0, 5000, undefined]);
+});

@@ -92,7 +92,7 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
               <>
                 <ComparisonTable {...improvement} />
                 <p class="bounds">
-                  <b>Bounds:</b> {improvement.bounds}
+                  <b>Bounds:</b> {improvement.bounds} {improvement.undecided}
                 </p>
               </>
             )}

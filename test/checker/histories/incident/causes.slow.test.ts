@@ -4,11 +4,22 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { replay } from "../../../../checker/api.ts";
 import { answerQuestion } from "../../../../checker/check/answer.ts";
+import { formatModelResults } from "../../../../checker/cli/output/incident-screen.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
+import { checkIncident } from "../../../../checker/histories/incident/incident.ts";
+import { buildIncidentReport } from "../../../../checker/histories/incident/report.ts";
+import { replay } from "../../../../checker/api.ts";
 import { checkImprovement } from "../../../../checker/histories/incident/improvement.ts";
-import { recordings, reproduce, formatLogs, slowDisks } from "./causes.support.ts";
+import {
+  recordings,
+  reproduce,
+  formatLogs,
+  slowDisks,
+  explain,
+  type LogFiles,
+} from "./causes.support.ts";
+import { readSamples } from "./samples.ts";
 
 test("blames a stalled leader, cites its warning, and finds a trace", async () => {
   const { title, outage, trace } = await reproduce(formatLogs(slowDisks));
@@ -45,4 +56,15 @@ test("a cluster of two has a trace and a comparison with PreVote", async () => {
   });
   assert.notEqual(improvement.preVote, "unknown");
   assert.notDeepEqual(improvement.rows, []);
+});
+
+test("an unknown cell comes with its reason and a command", async () => {
+  const explained = await explain(
+    readSamples<Record<string, LogFiles>>("first-screen")["long-names"]!,
+  );
+  const runOutOfTime: typeof answerQuestion = (question, budget, ...rest) =>
+    answerQuestion(question, budget.within(0), ...rest);
+  const analysis = await checkIncident(explained, {}, [runOutOfTime], new Budget());
+  const screen = formatModelResults(buildIncidentReport(analysis, null), "RETRY");
+  assert.match(screen, /Some cells are unknown: .*--max-seconds.*longer:\n {2}RETRY/s);
 });
