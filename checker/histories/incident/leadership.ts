@@ -9,6 +9,7 @@ import {
 } from "../../../traces/logs/history/causal-order.ts";
 import {
   findClosedConnection,
+  findLogEndMs,
   findRemoval,
   findStall,
   listMembers,
@@ -181,6 +182,9 @@ function findTenureEnd(tenure: LeaderTenure, logs: LogEvidence): number {
   const timeout = findTimeoutAfterFailure(tenure, losses, lastSignMs, logs);
   if (timeout !== undefined) {
     if (timeout.startMs > endMs + reactionMs) return endMs;
+    // A leader that logs on for long without stepping down still has its quorum.
+    if (endMs === Infinity && findLogEndMs(leader, logs) > timeout.startMs + logs.failoverMs)
+      return endMs;
     return Math.min(endMs, inferFailureTime(tenure, timeout, logs));
   }
   if (endMs < tenure.endMs || endMs === Infinity) return endMs;

@@ -130,6 +130,19 @@ function showsExistingData({ line }: HistoryEvent): boolean {
   return line.event.kind === "started" && line.event.mode === "restart";
 }
 
+/** Returns the time of a member's last line of any kind, or -Infinity if that is unknown. */
+export function findLogEndMs(member: string, { summaries, history, order }: TimedObservations) {
+  const last = summaries.get(member)?.events.at(-1);
+  if (last?.line.timestamp == null) return -Infinity;
+  const { location, timestamp } = last.line;
+  const isShared = order.all.some(
+    (any) => any.member.id !== member && any.line.location.file === location.file,
+  );
+  const { lastInfoTimes } = history.sources.find(({ file }) => file === location.file)!;
+  const end = lastInfoTimes?.find(({ basis }) => basis === timestamp.basis);
+  return isShared || end === undefined ? -Infinity : last.timeMs + end.ms - timestamp.ms;
+}
+
 /** Returns the first line of any log that reports the removal of a member from the cluster. */
 export const findRemoval = (member: string, { serverEvents }: TimedObservations) =>
   serverEvents("removed").find((line) => findRemovedMember(line) === member);

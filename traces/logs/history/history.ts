@@ -184,8 +184,8 @@ export interface FileParseReport {
   /** The first few Raft lines that match no template. `unknownCount` is their total number. */
   readonly unknown: readonly UnparsedLine[];
   readonly unknownCount: number;
-  /** Whether a running server logged at the level "info", as Raft does. */
-  readonly hasInfoLines: boolean;
+  /** The timestamps in the last line at Raft's level, "info", or null if there is no such line. */
+  readonly lastInfoTimes: readonly LogTimestamp[] | null;
   /** Warnings about gaps in the log, and about overlong, binary or unordered lines. */
   readonly warnings: readonly string[];
   /** The lines that etcd logged as warnings or errors, in the order of the file. */

@@ -9,6 +9,7 @@ import { formatCountWithNoun, describeSystemError } from "../../util/format.ts";
 import { loggingMemberIdOf } from "../../format/raft-lines.ts";
 import { parseLocalMemberId } from "./server-lines.ts";
 import type { SourceLocation, UnparsedLine } from "../history/history.ts";
+import { extractTimestamps } from "../history/timestamps.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
 import { readLines, type FileChunks } from "./lines.ts";
 import {
@@ -43,9 +44,11 @@ interface ParserState {
   /** The member named by the latest section heading (such as `==> etcd-1.log <==`), or null. */
   heading: string | null;
   isEtcdLog: boolean;
-  hasInfoLines: boolean;
+  lastInfoLine: string | null;
 }
 
+/** The level and the time of a line are within this many characters, unless a shipper wraps it. */
+const maxPrefixLength = 200;
 const linesBetweenReports = 5000;
 
 /**
@@ -68,7 +71,7 @@ export async function parseLogFiles(
       serverWarnings: new ServerWarningCounter(),
       heading: null,
       isEtcdLog: false,
-      hasInfoLines: false,
+      lastInfoLine: null,
       count: { lines: 0, raft: 0, server: 0, noise: 0, unknownCount: 0, dropped: 0 },
     };
     budget.files.push(state);
@@ -86,7 +89,7 @@ export async function parseLogFiles(
 }
 
 function finishFile(state: ParserState): ParsedLogFile {
-  const { file, records, unknown, warnings, isEtcdLog, hasInfoLines } = state;
+  const { file, records, unknown, warnings, isEtcdLog, lastInfoLine } = state;
   const { dropped, ...counts } = state.count;
   const lost = dropped + state.serverWarnings.dropped;
   if (lost > 0)
@@ -94,7 +97,11 @@ function finishFile(state: ParserState): ParsedLogFile {
       `dropped ${formatCountWithNoun(lost, "line")} to stay within the memory limit, so counts may be too low`,
     );
   const serverWarnings = [...state.serverWarnings.entries.values()];
-  const report = { file, ...counts, unknown, hasInfoLines, warnings, serverWarnings };
+  const lastInfoTimes =
+    lastInfoLine === null
+      ? null
+      : extractTimestamps(lastInfoLine.slice(0, maxPrefixLength)).timestamps;
+  const report = { file, ...counts, unknown, lastInfoTimes, warnings, serverWarnings };
   return { records, report, isEtcdLog };
 }
 
@@ -166,7 +173,8 @@ function processLine(state: ParserState, budget: LogRecordBudget, text: string):
   }
   const { count, unknown } = state;
   state.isEtcdLog ||= warnings.length > 0 || messages.some(isEtcdMessage) || etcdSource.test(text);
-  state.hasInfoLines ||= infoLevel.test(text) && !/etcdmain|flags[/:]/.test(text);
+  const prefix = text.slice(0, state.lastInfoLine === null ? undefined : maxPrefixLength);
+  if (infoLevel.test(prefix) && !/etcdmain|flags[/:]/.test(prefix)) state.lastInfoLine = text;
   if (messages.length === 0) {
     count.noise += 1;
     state.heading = parseHeading(text) ?? state.heading;

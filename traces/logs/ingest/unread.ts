@@ -37,8 +37,8 @@ export function describeUnreadInput(history: LogHistory): string | null {
     ),
   );
   const hidden = sources.filter(
-    ({ file, hasInfoLines, serverWarnings }) =>
-      !hasInfoLines && serverWarnings.length > 0 && !verboseFiles.has(file),
+    ({ file, lastInfoTimes, serverWarnings }) =>
+      lastInfoTimes === null && serverWarnings.length > 0 && !verboseFiles.has(file),
   );
   if (hidden.length === 0) return null;
   return `Info lines are missing: run etcd with --log-level=info, and do not filter logs. No election can be seen in ${formatList(hidden.map(({ file }) => file))}.`;

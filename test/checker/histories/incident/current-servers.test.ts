@@ -87,7 +87,7 @@ for (const [name, expected] of Object.entries({
   "all-stopped-and-back-3.6.6":
     /kv3 had no stable leader for 14\.8 s.* do not show whether the others/,
   "five-split-leader-in-minority-3.6.6": /kv5 had won term 3 by this time, when kv2 heard of it/,
-  "one-pre-campaign": /had no stable leader.* campaigned once and logged no answer/,
+  "one-pre-campaign": /has had no leader.* campaigned once and logged no answer/,
 })) {
   test(`speaks only of the member whose log was read: ${name}`, async () => {
     const { title, findings, analyzed } = await describeLogs(samples[name]!);
@@ -108,7 +108,10 @@ test("quotes the warnings from around an outage, with counts and citations", asy
     serious: true,
   });
   const [first] = (await describeLogs(samples["cluster-id-mismatch-3.5.16"]!)).findings.warnings;
-  assert.equal(first?.message, '"request cluster ID mismatch" (first of 276 lines of kv3)');
+  assert.equal(
+    first?.message,
+    '"request cluster ID mismatch" (first of 276 lines of kv3 until 09:08:11)',
+  );
 });
 
 test("leaves out the warnings of a startup", async () => {
@@ -154,9 +157,9 @@ test("answers logs that hold only warnings, and leaves out those of other progra
   assert.deepEqual(
     findings.warnings.map(({ message }) => message),
     [
-      '"sync duration of 2.5s, expected less than 1s" (first of 2 lines of m0)',
+      '"sync duration of 2.5s, expected less than 1s" (first of 2 lines of m0 until 10:00:07)',
+      '"unheard of:  [2Jboom" (1 line of m0 at 10:00:07)',
       '"request "key:\\"/a\\"" failed (EOF)" (first of 2 lines of m0)',
-      '"unheard of:  [2Jboom" (1 line of m0)',
     ],
   );
 });

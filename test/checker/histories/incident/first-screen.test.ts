@@ -46,7 +46,7 @@ test("quotes a serious warning from long after the outage", async () => {
 });
 
 test("lists every member if one still cannot hear the leader", async () => {
-  const files = filterLines(samples["cut-off-follower"]!, (line) => !line.includes("03:00:59"));
+  const files = filterLines(samples["cut-off-follower"]!, (line) => !/03:00:59.*a1a1/.test(line));
   expect(await show(files)).toMatch(
     /a has not heard the leader since 03:00:00; asks for pre-votes .* b leads c follows b/,
   );
@@ -130,6 +130,8 @@ test("without a trace, marks the advice on PreVote as unchecked", async (context
     a 20.000 starting an etcd server
     a 21.000 a became leader at term 4`),
     ),
+    // No trace matches these lines, so the result is the same whenever the search stops.
+    "--max-seconds=0.01",
     "--no-out",
   );
   expect(out.replaceAll(/\s+/g, " ")).toMatch(
