@@ -114,7 +114,7 @@ function readDefaultLog(): LogSource {
  * Prints the analysis of an incident, and writes its HTML report, traces and scenario.
  *
  * @returns The exit code: 1 if the logs violate an invariant, 3 if Raft's lines were not read, the
- *   analyzed outage has no trace or the effect of PreVote is unknown, and otherwise 0.
+ *   analyzed outage has no trace, or a result of the model is unknown, and otherwise 0.
  * @throws UsageError if the logs are unreadable, or a file cannot be written.
  */
 export async function runIncidentCommand(
@@ -179,7 +179,7 @@ export async function runIncidentCommand(
   }
   const { findings, analyzed, model } = analysis;
   if (findings.violations.length > 0) return 1;
-  if (findings.unread !== null) return 3;
+  if (findings.unread !== null || model?.improvement.undecided !== undefined) return 3;
   return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
 }
 
