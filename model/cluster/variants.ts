@@ -214,6 +214,8 @@ interface PatchRuleChange {
   readonly rules: Partial<VersionRules>;
 }
 
+const lateTicks = { restartTicks: "electionTickLess2OncePeersConnect" } as const;
+
 /**
  * The rule changes of patch releases, relative to the variant in `baseVariant`. Sources: etcd's
  * changelogs, and `raft.go`, `v3_server.go` and `server.go` at each tag.
@@ -226,21 +228,25 @@ const releases: Readonly<
     changes: [
       { from: 0, rules: { earlyRead: "answered" } },
       { from: 2, rules: {} },
-      { from: 13, rules: { restartTicks: "electionTickLess2OncePeersConnect" } },
+      { from: 13, rules: lateTicks },
     ],
   },
   "3.2": {
     baseVariant: "etcd-3.1.4",
     changes: [
       { from: 0, rules: {} },
-      { from: 18, rules: { restartTicks: "electionTickLess2OncePeersConnect" } },
+      { from: 18, rules: lateTicks },
     ],
   },
   "3.3": {
     baseVariant: "etcd-3.1.4+lead-fix",
     changes: [
-      { from: 0, rules: {} },
-      { from: 3, rules: { restartTicks: "electionTickLess2OncePeersConnect" } },
+      { from: 0, rules: { preVoteGrantTerm: "requests", preCandidateKeeps: "lead" } },
+      { from: 3, rules: { preVoteGrantTerm: "requests", preCandidateKeeps: "lead", ...lateTicks } },
+      {
+        from: 14,
+        rules: { preVoteGrantTerm: "requests", preCandidateKeeps: "neither", ...lateTicks },
+      },
     ],
   },
   "3.4": {

@@ -59,6 +59,7 @@ export const requiredRuleDefinitions = {
   preCandidateKeeps: rule(
     "Whether a new pre-candidate keeps its recorded votes and its known leader.",
     "votesAndLead",
+    "lead",
     "neither",
   ),
   voteNeeds: rule(

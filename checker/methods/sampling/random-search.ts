@@ -112,9 +112,8 @@ export class RandomSearch {
     while (this.steps < this.#maxSteps && this.#undecided.length > 0) {
       stopReason = await this.budget.poll(this.steps);
       if (stopReason !== null) break;
-      this.#addLoadIfDue();
       try {
-        const { runner, execution } = this.#runExecution();
+        const { runner, execution } = this.runExecution();
         this.#collect({ runner, execution, down: [] });
       } catch (error) {
         if (!(error instanceof VariantModuleContractError)) throw error;
@@ -161,7 +160,8 @@ export class RandomSearch {
   }
 
   /** Returns an execution that violates an invariant, or else the one that it has run. */
-  #runExecution(): Nemesis {
+  runExecution(): Nemesis {
+    this.#addLoadIfDue();
     const dice = this.#dice;
     const saved =
       this.#precarious.size > 0 && dice.happens(sometimes) ? this.#precarious : this.#saved;

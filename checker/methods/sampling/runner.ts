@@ -63,6 +63,8 @@ export interface ScheduleStart {
   readonly setup: ModelSetup;
   /** Selects the initial election timeouts, like `ScheduleAction.draw`. */
   readonly draw: number;
+  /** Whether to allow the steps that run into bugs of etcd, for which no variant is to blame. */
+  readonly meetsKnownBugs?: boolean;
 }
 
 /** An action with the messages that it sent, and the actions before it. */
@@ -209,9 +211,10 @@ export class ScheduleRunner {
    */
   apply(execution: Execution, requested: ScheduleAction): Execution | null {
     const { nodes, history: previous } = execution;
+    const { meetsKnownBugs = false } = this.start;
     let action = requested;
     if (action.kind === "deliver") {
-      const message = findDeliverable(action.message, previous);
+      const message = findDeliverable(action.message, previous, meetsKnownBugs);
       if (message === undefined) return null;
       if (message !== action.message) action = { ...action, message };
     }
@@ -224,6 +227,7 @@ export class ScheduleRunner {
       const history = { action, sent: [], previous };
       return node && new Execution(nodes.with(i, node), execution.reads, history, length);
     }
+    if (!meetsKnownBugs && isRead(action) && answersReadsAlone(before, rules)) return null;
     const request = createInput(action, execution, rules);
     if (request === null) return null;
 
@@ -235,7 +239,7 @@ export class ScheduleRunner {
     let violated: ClusterInvariant | undefined;
     do {
       result = this.step(node, input, rules);
-      if (node.isApplyPaused && campaignsUnchecked(result, rules)) return null;
+      if (node.isApplyPaused && !meetsKnownBugs && campaignsUnchecked(result, rules)) return null;
       reads &&= advanceReads(reads, { node, input, rules, result });
       [violated] = listViolatedInvariants(this.properties, node, input, result, nodes);
       if (reads?.clients.stale) violated ??= this.properties.find(({ kind }) => kind === "reads");
@@ -278,10 +282,14 @@ function advanceReads(reads: Reads, { node, input, rules, result }: StepFunction
  * link takes its place. A schedule therefore keeps its meaning when an earlier election is removed
  * from it, although that changes all later terms.
  *
- * MsgReadIndex is never duplicated, because etcd's own rules could then serve a stale read (as in
+ * MsgReadIndex is not duplicated by default, because etcd's own rules could then serve a stale read (as in
  * etcd#20418).
  */
-function findDeliverable(wanted: Message, history: History | null): Message | undefined {
+function findDeliverable(
+  wanted: Message,
+  history: History | null,
+  duplicatesReads = false,
+): Message | undefined {
   const { type, from, to, reject } = wanted;
   const similar: Message[] = [];
   const consumed: Message[] = [];
@@ -293,10 +301,14 @@ function findDeliverable(wanted: Message, history: History | null): Message | un
       if (message === wanted) return message;
       if (message.reject === reject) similar.push(message);
     }
-    if (action.kind === "deliver" && type === "MsgReadIndex") consumed.push(action.message);
+    if (action.kind === "deliver" && type === "MsgReadIndex" && !duplicatesReads)
+      consumed.push(action.message);
   }
   return similar.findLast((message) => isPlainDataEqual(message, wanted)) ?? similar[0];
 }
+
+const isRead = (action: ScheduleAction): boolean =>
+  action.kind === "read" || (action.kind === "deliver" && action.message.type === "MsgReadIndex");
 
 /**
  * Tests whether a leader has left a single other voter behind. etcd's own rules then serve stale
@@ -322,9 +334,6 @@ function createInput(
   const node = nodes[action.member - 1]!;
   // A variant module also gets the requests that the built-in rules would drop or forward.
   const isModule = rules.module !== undefined;
-  const isRead =
-    action.kind === "read" || (action.kind === "deliver" && action.message.type === "MsgReadIndex");
-  if (isRead && answersReadsAlone(node, rules)) return null;
   switch (action.kind) {
     case "deliver":
       // etcd panics if a follower forwards a request for a transfer that was already forwarded.

@@ -166,7 +166,11 @@ function restart(
   scenario: Scenario,
   draw = start.draw,
 ) {
-  return new ScheduleRunner({ setup: { ...start.setup, scenario }, draw }, step, properties);
+  return new ScheduleRunner(
+    { ...start, setup: { ...start.setup, scenario }, draw },
+    step,
+    properties,
+  );
 }
 
 /** Lists changes that each make a candidate strictly simpler. */

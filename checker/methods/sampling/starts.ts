@@ -12,7 +12,7 @@ import { sometimes, type Dice } from "../dice.ts";
 import type { ScheduleStart } from "./runner.ts";
 
 /** The executions to sample, and the seed that selects the sample. */
-export interface SamplingOptions extends Sampling {
+export interface SamplingOptions extends Sampling, Pick<ScheduleStart, "meetsKnownBugs"> {
   /** The bootstrap scenario on an asynchronous network that reorders messages. */
   readonly setup: ModelSetup;
   /**
@@ -49,7 +49,7 @@ export function drawStart(
   dice: Dice,
   isUnderLoad = false,
 ): ScheduleStart {
-  const { setup, electionTicks, sizes } = options;
+  const { setup, electionTicks, sizes, meetsKnownBugs = false } = options;
   // Start just below notable numbers too, so that the execution crosses them.
   const drawNumber = (): number =>
     dice.pick([0, dice.roll(200), dice.pick(listNotableTerms(setup)) - dice.roll(5)]);
@@ -64,7 +64,7 @@ export function drawStart(
     if (isUnderLoad) scenario = { ...scenario, maxInflight: 1 + dice.roll(2), appliesLate: true };
     scenario = drawCluster({ ...scenario, budgets, members: dice.pick(sizes) }, drawNumber(), dice);
   }
-  return { setup: { ...setup, scenario }, draw: dice.roll(2 ** 30) };
+  return { setup: { ...setup, scenario }, draw: dice.roll(2 ** 30), meetsKnownBugs };
 }
 
 /** Gives the members logs that end at index `last`, and sometimes a membership that can change. */

@@ -87,6 +87,11 @@ test("starting a pre-vote keeps the term and the vote, unless a rule changes the
     sent: [{ type: "MsgPreVote", term: 6 }, { context: "" }],
   });
   assert.equal(timeOut({ preCandidateKeeps: "votesAndLead" }).node.lead, 2);
+  const rejectedBefore = { ...expiring, votes: [{ from: 3, granted: false }] };
+  assertFieldsEqual(tickOnce(rejectedBefore, { preVote: true, preCandidateKeeps: "lead" }).node, {
+    lead: 2,
+    votes: [{ from: 1 }],
+  });
   assert.equal(timeOut({}, "candidate").node.role, "preCandidate");
 });
 
