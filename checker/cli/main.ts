@@ -10,7 +10,6 @@
 import { existsSync, readFileSync, writeSync } from "node:fs";
 import { SourceMap, type SourceMapPayload } from "node:module";
 import { Socket } from "node:net";
-import { createInterface } from "node:readline";
 import type { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 
@@ -43,10 +42,11 @@ function superviseCommand(argv: string[]): void {
   if (worker.stdin !== null) process.stdin.pipe(worker.stdin);
   const statusLine = createStatusLine();
   // The command sends its output as messages, so these streams carry only what a user's code prints.
-  for (const input of [worker.stdout, worker.stderr]) {
-    createInterface({ input }).on("line", (line) =>
-      handleMessage({ kind: "err", text: `${escapeUntrustedText(line.replaceAll("\t", "  "))}\n` }),
-    );
+  for (const stream of [worker.stdout, worker.stderr]) {
+    stream.setEncoding("utf8").on("data", (chunk: string) => {
+      const lines = chunk.trimEnd().replaceAll("\t", "  ").split("\n");
+      handleMessage({ kind: "err", text: `${lines.map(escapeUntrustedText).join("\n")}\n` });
+    });
   }
   let partial: PartialReport = { text: "", exitCode: 3 };
   let reading: SourceLocation | null = null;
