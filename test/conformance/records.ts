@@ -27,6 +27,7 @@ import type {
 } from "../../model/raft/node.ts";
 import { createNode } from "../../model/raft/restart.ts";
 import type { ClusterSettings, RaftRules } from "../../model/raft/rules.ts";
+import type { EveryField } from "../../model/raft/update.ts";
 import { expandEntryTerms } from "../support/entry-terms.ts";
 
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | JsonObject;
@@ -260,8 +261,18 @@ const progressNames = {
 } as const;
 const progressStates = Object.keys(progressNames) as readonly PeerProgress["state"][];
 
+type ComparedField =
+  | ("term" | "vote" | "commit" | "applied" | "lead" | "role" | "votes" | "log" | "progress")
+  | ("electionElapsed" | "heartbeatElapsed" | "timeout")
+  | ("id" | "leadTransferee" | "pendingConfIndex" | "reads");
+/** The fields that have no counterpart in the library. */
+type UnrecordedField = "timeoutOpen" | "maxTimeout" | "own" | "isApplyPaused";
+
 /** Converts a node to the recording format of etcd 3.4. */
-export function toRecordedNodeState(node: NodeState, settings: ClusterSettings): JsonObject {
+export function toRecordedNodeState(
+  node: EveryField<NodeState, ComparedField | UnrecordedField>,
+  settings: ClusterSettings,
+): JsonObject {
   const { term, last, membership } = node.log.base;
   const recorded: Record<string, JsonValue> = {
     term: node.term,

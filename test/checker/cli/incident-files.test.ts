@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { chmodSync, cpSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
 
@@ -15,6 +16,8 @@ import { spawnQuorate } from "./sweep/processes.ts";
 
 const twoKilled = join(repositoryRoot, "test/traces/logs/samples/two-killed");
 const withoutSearch = ["--quiet", "--max-seconds", "0.001"];
+const preload = createRequire(import.meta.url).resolve("./await-signal.cjs");
+const awaitsSignal = { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
   test(`${signal} stops the search for a trace, and the report is still written`, async (context) => {
@@ -26,7 +29,10 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     >;
     for (const { name, text } of samples["all-partitioned-3.5.30"]!)
       writeFileSync(join(logs, name), text);
-    const { child, ended, out } = spawnQuorate(["incident", logs, "--out", directory]);
+    const { child, ended, out } = spawnQuorate(
+      ["incident", logs, "--out", directory],
+      awaitsSignal,
+    );
     child.stdout!.once("data", () => child.kill(signal));
     assert.equal(await ended, 3);
     assert.match(out(), /Cause: .*Not reproduced: the search was interrupted/s);

@@ -36,17 +36,36 @@ async function run(args: readonly string[], signal?: NodeJS.Signals) {
   return { code: await ended, out: out(), err: err() };
 }
 
+/** Repeats a command with twice the time, until its limit lets it hang this often. */
+async function runUntilHang(getArgs: (maxSeconds: number) => string[], hangs = 1) {
+  for (let maxSeconds = 1; maxSeconds < 100; maxSeconds *= 2) {
+    const output = await run(getArgs(maxSeconds));
+    if (output.err.split("hanging").length > hangs) return { ...output, maxSeconds };
+  }
+  return assert.fail("the command never reached the hang");
+}
+
 for (const jobs of ["1", "2"]) {
   test(`--max-seconds ends a step that never returns, with --jobs ${jobs}`, async (context) => {
     const path = saveFile(context, "hang.mjs", hangingModule);
-    const { code } = await run(["check", path, "--jobs", jobs, "--max-seconds", "2", "--no-out"]);
+    const { code } = await runUntilHang((limit) => [
+      "check",
+      path,
+      `--jobs=${jobs}`,
+      `--max-seconds=${limit}`,
+      "--no-out",
+    ]);
     assert.equal(code, 3);
   });
 }
 
 test("--max-seconds ends a module that never finishes loading", async (context) => {
   const path = saveFile(context, "hang.mjs", `${hang} hang();`);
-  const { code, out, err } = await run(["check", path, "--max-seconds", "1"]);
+  const { code, out, err } = await runUntilHang((limit) => [
+    "check",
+    path,
+    `--max-seconds=${limit}`,
+  ]);
   assert.deepEqual([code, out], [3, ""]);
   assert.match(err, /did not stop at --max-seconds/);
 });
@@ -82,11 +101,13 @@ test("Ctrl-C keeps a counterexample that the hanging search has already found", 
 test("a sweep goes on after a job that hangs, and does not cache it", async (context) => {
   const variant = [saveFile(context, "hang.mjs", hangingModule)];
   const matrix = { variant, property: ["ElectionRounds", "StepDowns"] };
-  const plan = JSON.stringify(createPlan({ matrix, limits: { maxSeconds: 1 } }));
   const store = createTempDirectory(context);
-  const args = ["sweep", saveFile(context, "plan.json", plan), "--jobs", "1", "--store", store];
-  await run(args);
-  const { code, out } = await run(args);
+  const getArgs = (maxSeconds: number): string[] => {
+    const plan = JSON.stringify(createPlan({ matrix, limits: { maxSeconds } }));
+    return ["sweep", saveFile(context, "plan.json", plan), "--jobs", "1", "--store", store];
+  };
+  const { maxSeconds } = await runUntilHang(getArgs, 2);
+  const { code, out } = await run(getArgs(maxSeconds));
   const report = JSON.parse(out) as SweepReport;
   const verdicts = report.cells.map(({ result }) => result?.results[0]!.verdict);
   assert.deepEqual([code, report.run!["uncachedJobs"], ...verdicts], [3, 2, "unknown", "unknown"]);

@@ -21,6 +21,7 @@ import {
 } from "../../../../checker/api.ts";
 import { reductionSwitchNames } from "../../../../model/reductions/registry.ts";
 import { toCliArguments } from "../../../../traces/format/options.ts";
+import type { BudgetKind } from "../../../../model/cluster/environment.ts";
 import { scenarioNames } from "../../../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../../model/raft/rules.ts";
 import type { CheckReport } from "../../../../traces/format/documents.ts";
@@ -113,6 +114,21 @@ function relation<Input>(
   run: (input: Input) => Promise<number>,
 ): void {
   test(title, (context) => runComparisonOnGeneratedInputs(context, inputs, numRuns, run));
+}
+
+/** Tests a relation once for each value, because a few random draws would miss most of them. */
+function relationForEach<Input, Value extends string>(
+  title: string,
+  inputs: fc.Arbitrary<Input>,
+  values: readonly Value[],
+  run: (input: Input, value: Value) => Promise<number>,
+): void {
+  for (const [i, value] of values.entries()) {
+    // All tests have one seed, so each skips another number of inputs.
+    const own = fc.array(inputs, { minLength: i + 1, maxLength: i + 1 }).map((all) => all[i]!);
+    test(`${title}: ${value}`, (context) =>
+      runComparisonOnGeneratedInputs(context, own, 1, (input) => run(input, value)));
+  }
 }
 
 /** Returns the configuration that the API reports for a check. */
@@ -330,35 +346,50 @@ relation(
   },
 );
 
-relation(
+relationForEach(
   "disabling a reduction changes no verdict",
-  fc.tuple(anyCase, fc.constantFrom(...reductionSwitchNames)),
-  ([given, name]) => compare(given, { ...given.config, noReduction: [name] }),
+  anyCase,
+  reductionSwitchNames,
+  (given, name) => compare(given, { ...given.config, noReduction: [name] }),
 );
 
+/** For each fault, the action that it enables, and its options. A new budget needs a row. */
 const faults = {
-  crash: { crashes: 1 },
-  restart: { crashes: 1, restarts: 1 },
-  isolate: { partitions: 1 },
-  heal: { partitions: 1, heals: 1 },
-  resume: { partitions: 1, pauseTicks: 1 },
-  cut: { flapping: ["1--3"], partitions: 0 },
-  lose: { loss: 1 },
-  duplicate: { dup: 1 },
-  propose: { proposals: 1 },
-  transfer: { transfers: 1 },
-  read: { reads: 1 },
-};
+  crashes: ["crash", { crashes: 1 }],
+  restarts: ["restart", { crashes: 1, restarts: 1 }],
+  partitions: ["isolate", { partitions: 1 }],
+  heals: ["heal", { partitions: 1, heals: 1 }],
+  pauses: ["resume", { partitions: 1, pauseTicks: 1 }],
+  flapping: ["cut", { flapping: ["1--3"], partitions: 0 }],
+  losses: ["lose", { loss: 1 }],
+  dups: ["duplicate", { dup: 1 }],
+  proposals: ["propose", { proposals: 1 }],
+  transfers: ["transfer", { transfers: 1 }],
+  compactions: ["compact", { compactions: 1 }],
+  reconfigurations: ["change", { reconfigurations: 1 }],
+  reads: ["read", { reads: 1 }],
+} as const satisfies Record<Exclude<BudgetKind, Limit> | "pauses" | "flapping", unknown>;
 
-relation(
+/** The budgets that limit what members do by themselves. */
+type Limit = "soloCampaigns" | "readRetries" | "expiries" | "heartbeats";
+
+relationForEach(
   "every fault with a budget occurs in some execution",
   fc.tuple(
     fc.constantFrom("etcd-3.1.4", "etcd-3.5", "raft-basic"),
     fc.constantFrom(...scenarioNames),
-    fc.constantFrom(...Object.entries(faults)),
   ),
-  async ([variant, scenario, [action, options]]) => {
-    const config = { variant, scenario, crashes: 0, ...options };
+  Object.keys(faults) as (keyof typeof faults)[],
+  async ([variant, scenario], fault) => {
+    const [action, options] = faults[fault];
+    // Without a reduction, no proof takes the place of the search that counts the actions.
+    const config = {
+      variant,
+      scenario,
+      crashes: 0,
+      ...options,
+      noReduction: ["partial-order"],
+    } as const;
     const { explorations } = await check(config, { properties: ["NoPanic"], maxStates: 1000 });
     assert.ok(explorations.some(({ actions }) => (actions?.[action] ?? 0) > 0));
     return 1;
