@@ -2,6 +2,7 @@
 
 import { sumBy } from "es-toolkit";
 
+import { testSeed } from "./seeded.ts";
 import type { PlanItem } from "../../checker/check/plan-item.ts";
 import { resolvePlan } from "../../checker/check/plan.ts";
 import type { Question } from "../../checker/methods/method.ts";
@@ -18,5 +19,5 @@ export function resolveWholeSample(
 ): SampleItem {
   const parts = resolvePlan(variant, options).filter((item) => item.id === id) as SampleItem[];
   const effort = sumBy(parts, ({ scope }) => scope.effort);
-  return { ...parts[0]!, scope: { ...parts[0]!.scope, seed: options.seed ?? 1, effort } };
+  return { ...parts[0]!, scope: { ...parts[0]!.scope, seed: options.seed ?? testSeed, effort } };
 }

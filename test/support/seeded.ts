@@ -2,14 +2,13 @@
 
 import type { TestContext } from "vitest";
 
-/**
- * Returns the seed of a test, and prints it. The seed is fixed by default, so that results are
- * reproducible. Set QUORATE_SEED to try other cases.
- */
+/** It is fixed by default, so that results are reproducible. Set QUORATE_SEED to try other cases. */
+export const testSeed = Number(process.env["QUORATE_SEED"] ?? 1);
+
+/** Returns the seed, and prints it if the test fails. */
 export function getTestSeed(context: TestContext): number {
-  const seed = Number(process.env["QUORATE_SEED"] ?? 1);
-  void context.annotate(`seed ${seed}`);
-  return seed;
+  void context.annotate(`seed ${testSeed}`);
+  return testSeed;
 }
 
 /** Returns fast-check's run options, with the seed of {@link getTestSeed}. */

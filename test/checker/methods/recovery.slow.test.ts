@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
+import { testSeed } from "../../support/seeded.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { runCheckAndParseReport } from "../variants/support.ts";
 import { checkRecovery } from "./recovery.support.ts";
@@ -29,7 +30,7 @@ const unreachableGoals = {
 };
 
 for (const [variant, goal] of Object.entries(unreachableGoals)) {
-  test(`${variant} has a trap for the goal "${goal}", which replays`, async () => {
+  test(`${variant} has a trap for the goal "${goal}", which replays with seed ${testSeed}`, async () => {
     const { result, trace } = await checkRecovery(variant);
     assert.deepEqual([result.verdict, trace?.claim.goal], ["violated", goal]);
     assert.ok(verifyTrace(trace!, null).ok);

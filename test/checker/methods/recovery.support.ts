@@ -6,9 +6,10 @@ import { resolvePlan } from "../../../checker/check/plan.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { eventuallyRecovers } from "../../../checker/properties/recovery.ts";
 import { repositoryRoot } from "../../support/repository.ts";
+import { testSeed } from "../../support/seeded.ts";
 
 /**
- * Checks EventuallyRecovers with the default seed, 1.
+ * Checks EventuallyRecovers with the seed of the tests.
  *
  * @param variant - A built-in variant, or a path from the root of the repository.
  * @param effort - The size of the sample, as a fraction of its usual size.
@@ -17,7 +18,7 @@ export async function checkRecovery(variant: string, effort = 1) {
   const name = variant.includes("/") ? join(repositoryRoot, variant) : variant;
   const [question] = resolvePlan(name, {}, [eventuallyRecovers]);
   assert.ok(question?.scope.kind === "sample");
-  const scope = { ...question.scope, effort };
+  const scope = { ...question.scope, effort, seed: testSeed };
   const { results, traces } = await check([{ ...question, scope }], new Budget());
   return { result: results[0]!, trace: traces[eventuallyRecovers.name] };
 }

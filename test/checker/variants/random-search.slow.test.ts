@@ -19,6 +19,7 @@ import type { ClusterInvariant } from "../../../checker/properties/invariants.ts
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { computeCheckExitCode } from "../../support/api.ts";
 import { resolveWholeSample, type SampleItem } from "../../support/plan.ts";
+import { getTestSeed, testSeed } from "../../support/seeded.ts";
 
 const findCase = (path: string): string => fileURLToPath(new URL(`cases/${path}`, import.meta.url));
 
@@ -35,7 +36,7 @@ const unsafe = readdirSync(findCase("default-check")).map((name) => `default-che
 const rare = ["commit-only-in-heartbeats", "ignored-snapshot-acks-log", "read-acks-counted"];
 
 for (const path of [...unsafe, ...rare.map((name) => `rare/${name}.variant.mjs`)]) {
-  test(`${path} has a short counterexample that replays, and marks where it differs`, async () => {
+  test(`${path} has a short counterexample that replays, and marks where it differs (seed ${testSeed})`, async () => {
     const { results, traces } = await check([resolveSample(path)], new Budget());
     assert.equal(computeCheckExitCode(results), 1);
     assert.equal("LinearizableReads" in traces || !path.includes("read"), true);
@@ -54,12 +55,20 @@ test("a message can outlive the restart of its receiver, also in the replay", as
   assert.ok(replay(trace).ok);
 });
 
-test("a search ends with servers that apply late, and a trace shows that", async () => {
-  const question = resolveSample("rare/campaigns-before-applying.variant.mjs", 0.3);
-  const trace = Object.values((await check([question], new Budget())).traces)[0]!;
-  assert.equal(trace.scenarioSettings.appliesLate, true);
-  assert.match(formatCounterexample(trace).join(" "), /stops applying.*applied index was/);
-  assert.ok(replay(trace).ok);
+test("most searches under load find a bug of late application, and the trace shows it", async (context) => {
+  const { scope, ...question } = resolveSample("rare/campaigns-before-applying.variant.mjs", 0.3);
+  const first = 3 * getTestSeed(context);
+  let found = 0;
+  for (let seed = first; seed < first + 3 && found < 2; seed += 1) {
+    const sample = { ...question, scope: { ...scope, seed, loadShare: 1 } };
+    const [trace] = Object.values((await check([sample], new Budget())).traces);
+    if (trace === undefined) continue;
+    found += 1;
+    assert.equal(trace.scenarioSettings.appliesLate, true);
+    assert.match(formatCounterexample(trace).join(" "), /stops applying.*applied index was/);
+    assert.ok(replay(trace).ok);
+  }
+  assert.equal(found, 2, "two of three seeds must find it");
 });
 
 test("shrinking drops late application if it plays no part", async () => {
@@ -75,7 +84,7 @@ function proveSafety(path: string, effort: number) {
     ({ id }) => id === "any-network",
   )!;
   assert.equal(scope.kind, "anyNetwork");
-  return check([{ ...question, scope: { ...scope, effort } }], new Budget());
+  return check([{ ...question, scope: { ...scope, effort, seed: testSeed } }], new Budget());
 }
 
 test.for(["copycat-265", "ack-whole-log-3.6"])(

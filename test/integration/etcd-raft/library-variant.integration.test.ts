@@ -31,6 +31,7 @@ import { runCheckAndParseReport } from "../../checker/variants/support.ts";
 import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
 import { assertGoTestFinds, runGoTestBothWays } from "./go-test.ts";
 import { resolveWholeSample, type SampleItem } from "../../support/plan.ts";
+import { getTestSeed } from "../../support/seeded.ts";
 
 type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
 
@@ -190,13 +191,12 @@ for (const [name, property, edit, options = ""] of bugs) {
   });
 }
 
-/** Commits of etcd-io/raft. To save time, each runs only the search that finds it, with a quick seed. */
+/** Commits of etcd-io/raft. To save time, each runs only the search that finds it. */
 const undoneFixes: readonly {
   name: string;
   property: string;
   reason: RegExp;
   edit: Edit;
-  seed?: number;
   appliesLate?: true;
 }[] = [
   {
@@ -212,7 +212,6 @@ const undoneFixes: readonly {
     name: "2902537, a membership change can commit entries",
     property: "EventuallyRecovers",
     reason: /whole log/,
-    seed: 2,
     edit: [/if r\.maybeCommit\(\) \{\s+\/\/ If the configuration[^}]+\} else /, ""],
   },
   {
@@ -237,29 +236,26 @@ const undoneFixes: readonly {
     name: "5fac53b, a follower acknowledges only the append",
     property: "LeaderCompleteness",
     reason: /without the entry/,
-    seed: 3,
     edit: [/new\(mlastIndex\)/, "new(max(mlastIndex, r.raftLog.lastIndex()))"],
   },
   {
     name: "cd227fb, a member applies membership changes before it campaigns",
     property: "ElectionSafety",
     reason: /both leaders/,
-    seed: 5,
     appliesLate: true,
     edit: [/if r\.hasUnappliedConfChanges\(\) \{[^}]+\}/, ""],
   },
 ];
 
-for (const { name, property, reason, edit, seed = 1, appliesLate } of undoneFixes) {
+for (const { name, property, reason, edit, appliesLate } of undoneFixes) {
   test(`a library without a past fix gets a counterexample that replays: ${name}`, async (context) => {
     const library = patchLibrary(context, edit);
-    const usual = resolveWholeSample(
+    const question = resolveWholeSample(
       library,
-      { seed },
+      { seed: getTestSeed(context) },
       property === "EventuallyRecovers" ? "recovery" : "random-search",
     );
-    const question = appliesLate ? withLateApplication(usual) : usual;
-    const scope = { ...question.scope, effort: 0.1 };
+    const scope = { ...question.scope, ...(appliesLate && { loadShare: 1 }) };
     const trace = (await check([{ ...question, scope }], new Budget())).traces[property]!;
     assert.match(trace.reason, reason);
     assert.equal(trace.scenarioSettings.appliesLate, appliesLate);
