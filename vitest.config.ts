@@ -22,6 +22,7 @@ const longFiles = [
   "test/checker/methods/recovery.slow.test.ts",
   "test/checker/variants/{examples,random-search,safety}.slow.test.ts",
   "test/documents/transcripts.slow.test.ts",
+  "test/model/releases.slow.test.ts",
 ];
 
 /** Real servers miss heartbeats under CPU contention. */

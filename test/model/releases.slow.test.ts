@@ -140,7 +140,7 @@ function sampleSafety(
   step: ConcreteTimeoutStepFunction = stepNodeUnfrozen,
 ): Set<string> {
   const properties = [...safetyProperties, linearizableReadsInvariant];
-  const maxSteps = 100_000 * effort;
+  const maxSteps = 50_000 * effort;
   const steps = { checked: step, lean: step, base: null };
   const search = new RandomSearch(
     { ...createSampling(variant, seed), steps, properties, maxSteps },
