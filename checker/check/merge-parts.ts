@@ -6,6 +6,9 @@ import { groupToMap } from "../../traces/util/group.ts";
 import { isSampledScope, type Finding } from "../methods/method.ts";
 import type { MethodRun, Outcome } from "./plan-item.ts";
 
+/** The figures that give the size of a sample, apart from its states or steps. */
+export const sampleCounts = ["executions", "differingSteps", "starts", "undecidedStarts"] as const;
+
 /** Returns one outcome for each question. A sample then has a single run, unless it was skipped. */
 export const mergeParts = (outcomes: readonly Outcome[]): Outcome[] =>
   [...groupToMap(outcomes, ({ item }) => item.id).values()].map((parts) => {
@@ -21,7 +24,7 @@ function mergeRuns(runs: readonly MethodRun[]): MethodRun {
   const searches = runs.flatMap((run) => run.searches);
   const stopped = runs.find((run) => run.searches.some(({ stopReason }) => stopReason !== null));
   const total = { ...searches[0]!, stopReason: stopped?.searches[0]!.stopReason ?? null };
-  for (const count of ["states", "executions", "differingSteps", "starts"] as const)
+  for (const count of ["states", ...sampleCounts] as const)
     if (count in total) total[count] = sumBy(searches, (search) => search[count] ?? 0);
 
   const all = runs.flatMap((run) => run.findings);

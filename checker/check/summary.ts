@@ -59,6 +59,7 @@ export function summarizeCheck({
   const endedEarly = (result: PropertyResult): boolean =>
     result.role === "added" &&
     result.verdict === "unknown" &&
+    result.optional === true &&
     failures.some(
       (failure) =>
         isSameQuestion(failure, result) ||

@@ -69,8 +69,11 @@ export function describeEvidence(result: ScopedResult, hasSize: boolean): string
       return verdict === "violated"
         ? "in a random execution"
         : `in a sample of ${size}random steps`;
-    case "starts":
-      return `from ${hasSize ? `${basis.starts ?? 0} ` : ""}generated starts`;
+    case "starts": {
+      const { starts = 0, undecidedStarts = 0 } = basis;
+      if (!hasSize || result.suspected) return "from generated starts";
+      return `from ${starts}${undecidedStarts > 0 ? ` of ${starts + undecidedStarts}` : ""} generated starts`;
+    }
     case "latency":
       return "in a simulated sample";
     case "scenario":

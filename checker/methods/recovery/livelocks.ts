@@ -3,7 +3,6 @@
 import { maxBy, range } from "es-toolkit";
 
 import { membershipOf } from "../../../model/raft/membership.ts";
-import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import type { Budget } from "../../explore/budget.ts";
 import {
   eventuallyStableLeader,
@@ -33,16 +32,12 @@ export const generatedStartSearch: Method<ProgressProperty, "starts"> = {
   async run({ setup, scope: { seed, effort }, properties }, budget) {
     const search = new (await loadStartSearch())(setup, properties, budget);
     const found = await search.searchGenerated(seed, effort);
-    const stopReason = found === null ? budget.findStopReason(search.states) : null;
-    const undecided = search.count("undecided");
+    const isRefuted = found?.trace !== undefined;
+    const stopReason = isRefuted ? null : budget.findStopReason();
     const open = {
       violation: null,
-      gaps: [describeSampleGap(stopReason, found !== null)],
+      gaps: [describeSampleGap(stopReason, isRefuted)],
       vacuity: null,
-      notes:
-        undecided > 0
-          ? [`${formatCountWithNoun(undecided, "further start")} had too many states`]
-          : [],
       ...(search.count("inherited") > 0 && ({ isInherited: true } as const)),
     };
     const starts = search.count("holds", "inherited");
@@ -50,7 +45,15 @@ export const generatedStartSearch: Method<ProgressProperty, "starts"> = {
       findings: properties.map((property) =>
         property === found?.property ? found : { ...open, property },
       ),
-      searches: [{ states: search.states, starts, seed, stopReason }],
+      searches: [
+        {
+          states: search.states,
+          starts,
+          undecidedStarts: search.count("undecided"),
+          seed,
+          stopReason,
+        },
+      ],
     };
   },
 };

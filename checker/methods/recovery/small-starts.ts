@@ -67,8 +67,10 @@ export async function shrinkStart(
   failing: SmallStart,
   fails: (start: SmallStart) => Promise<boolean>,
 ): Promise<SmallStart> {
+  // A third running member would make the start look plainer, and its lasso longer.
+  const maxRunning = Math.max(2, countRunning(failing));
   for (const { value } of anyStart.shrink(failing, undefined))
-    if (await fails(value)) return shrinkStart(value, fails);
+    if (countRunning(value) <= maxRunning && (await fails(value))) return shrinkStart(value, fails);
   return failing;
 }
 

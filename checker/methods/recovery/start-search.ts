@@ -54,8 +54,8 @@ const maxStatesPerTickSquared = 160;
 /** The base is searched seldom, and must be searched to the end. */
 const maxBaseStates = 150_000;
 
-/** The length of a random run, in election timeouts. */
-const timeoutsPerRun = 6;
+/** The length of a random run, and of the wait before one that raises a suspicion, in election timeouts. */
+const [timeoutsPerRun, timeoutsBeforeSuspicion] = [6, 50];
 
 const searchConfig = overrideSearchConfig(defaultSearchConfig, { delay: "sync" });
 
@@ -79,22 +79,42 @@ export class StartSearch {
     return [...this.#known.values()].filter((each) => outcomes.includes(each)).length;
   }
 
-  /** Returns the violation from the simplest start that is like a generated one, if one fails. */
+  /** Returns the violation from the simplest form of a generated start, or else a suspicion, if any. */
   async searchGenerated(seed: number, effort: number): Promise<Finding | null> {
     const generated = uniqBy(generateStarts(seed, Math.ceil(effort * usualStarts)), this.#toKey);
     const ranked = await searchWithFastSteps(loadVariantSteps(this.setup.variant), (steps) =>
       this.#rank(generated, steps, new Dice(seed)),
     );
     let credit = effort * usualCost;
+    let suspicion: Finding | null = null;
     for (const start of ranked) {
       if (credit <= 0) break;
       credit -= estimateCost(start);
       if (await this.#fails(start)) return this.#shrink(start);
+      if (this.#known.get(this.#toKey(start)) === "undecided")
+        suspicion ??= this.#suspect(start, seed);
     }
-    return null;
+    return suspicion;
   }
 
-  /** Likewise for one start, alone and with each event that may have led to it. */
+  /** A search decides nothing if it is too large, or if messages circulate without end. */
+  #suspect(start: SmallStart, seed: number): Finding | null {
+    const steps = loadVariantSteps(this.setup.variant);
+    const run = runOnce(this.#toSetup(start), steps, new Dice(seed), timeoutsBeforeSuspicion);
+    if (!run!.isTroubled) return null;
+    const gap =
+      `with ${summarizeStart(start)}, random runs did not settle in ${timeoutsBeforeSuspicion} ` +
+      "election timeouts, unlike the base, and the search was incomplete";
+    return {
+      property: this.properties[0]!,
+      violation: null,
+      gaps: [gap],
+      vacuity: null,
+      suspected: true,
+    };
+  }
+
+  /** Returns the violation from the simplest form of one start, alone and with each event that may have led to it. */
   async searchAround(plain: SmallStart): Promise<Finding | null> {
     const starts = [
       plain,
@@ -203,7 +223,7 @@ export class StartSearch {
  *
  * @returns null if the start cannot host the variant, or no protocol need recover from it.
  */
-function runOnce(setup: ModelSetup, { lean, base }: VariantSteps, dice: Dice) {
+function runOnce(setup: ModelSetup, { lean, base }: VariantSteps, dice: Dice, waitTimeouts = 0) {
   const kinds = new Set<string>();
   const step: ConcreteTimeoutStepFunction = (node, input, rules) => {
     const result = lean(node, input, rules);
@@ -223,6 +243,7 @@ function runOnce(setup: ModelSetup, { lean, base }: VariantSteps, dice: Dice) {
   if (!mustRecover(listMembers(runner.initial, down))) return null;
   const settles = (each: ScheduleRunner): boolean => {
     const run = new RecoveryAttempt(each, dice, runner.initial, down);
+    run.countLostLeaders(waitTimeouts);
     return (
       run.countLostLeaders(timeoutsPerRun) <= 1 && isCaughtUp(listMembers(run.execution, down))
     );
