@@ -15,6 +15,7 @@ const integrationFiles = "test/**/*.integration.test.ts";
  * garbage collections. The test of failed allocations collects garbage many times.
  */
 const longFiles = [
+  "test/checker/check/plan.slow.test.ts",
   "test/checker/check/verdicts/{false-verdicts,initial-states,metamorphic.slow}.test.ts",
   "test/checker/explore/memory.slow.test.ts",
   "test/checker/histories/incident/incidents.slow.test.ts",

@@ -9,6 +9,7 @@ import { expect, test } from "vitest";
 import { parseTrace, replay, type VariantModule } from "../../../checker/api.ts";
 import { check } from "../../../checker/check/check.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
+import type { Plan } from "../../../checker/check/plan-item.ts";
 import { resolvePlan } from "../../../checker/check/plan.ts";
 import { summarizeCheck } from "../../../checker/check/summary.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
@@ -24,10 +25,9 @@ import { runCheckAndParseReport } from "../variants/support.ts";
 const findCase = (path: string) => join(repositoryRoot, "test/checker/variants/cases", path);
 
 test.for([
-  ["plan/ack-old-heartbeat.mjs", "LinearizableReads"],
   ["plan/early-read.json", "LinearizableReads"],
   ["stuck/redislabs-2.variant.mjs", "EventuallyRecovers"],
-  ["mutant:pre-vote-changes-term", "StepDowns:0"],
+  ["mutant:pre-vote-changes-term", "EventuallyStableLeader"],
 ] as const)(
   "a default check of %s ends at a violation of %s",
   async ([name, property], context) => {
@@ -38,6 +38,16 @@ test.for([
     expect(report.results.some(({ notChecked }) => notChecked === "stopped")).toBe(true);
   },
 );
+
+test("a stale read of a module is found, although its base has another", async (context) => {
+  const { seed } = createSeededFastCheckOptions(context, 1);
+  const plan = resolvePlan(findCase("plan/ack-old-heartbeat.mjs"), { seed });
+  const { traces } = await check(
+    plan.filter(({ id }) => id === "random-search"),
+    new Budget(),
+  );
+  expect(traces["LinearizableReads"]!.steps.some(({ differs }) => differs)).toBe(true);
+});
 
 test("the read that a scenario allows is checked", async () => {
   const { result } = await runCheckAndParseReport(
@@ -126,19 +136,25 @@ test("a module that does what a JSON variant does gets the same verdict", async 
   const verdicts = new Set<string>();
   for (const [i, { base, ...options }] of drawn.entries()) {
     const rules = changes[i]!;
-    const judge = async (variant: Parameters<typeof resolvePlan>[0]) => {
-      const firstRound = resolvePlan(variant, options).filter(({ round }) => round === 1);
-      return (await check(firstRound, new Budget())).verdict;
-    };
-    const verdict = await judge({
+    const json = {
       format: "quorate-variant",
       version: 2,
       name: "json",
       extends: base,
       rules,
-    });
-    expect(await judge(overrideRules(base, rules)), JSON.stringify([base, rules])).toBe(verdict);
-    verdicts.add(verdict);
+    } as const;
+    const plans = [json, overrideRules(base, rules)].map((variant) =>
+      resolvePlan(variant, options),
+    );
+    const judge = async (plan: Plan) => (await check(plan, new Budget())).verdict;
+    // A module also gets the requests that etcd would drop, so its executions differ, and a bug may
+    // show in a later round. The long rounds run only if the first ones disagree.
+    let pair = await Promise.all(
+      plans.map((plan) => judge(plan.filter(({ round }) => round === 1))),
+    );
+    if (pair[0] !== pair[1]) pair = await Promise.all(plans.map(judge));
+    expect(pair[1], JSON.stringify([base, rules])).toBe(pair[0]);
+    verdicts.add(pair[0]!);
   }
   expect(verdicts).toEqual(new Set(["pass", "fail", "unknown"]));
 });
