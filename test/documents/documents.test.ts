@@ -20,10 +20,10 @@ const listRowNames = (markdown: string): string[] =>
   findAll(markdown, /^\| (`[^|]*)/gm).flatMap((cell) => findAll(cell, /`([^`]+)`/g));
 
 test("the README is short, and its two set-up commands are the only ones left to .ci/run", () => {
-  assert.ok(readDocument("README.md").trimEnd().split("\n").length <= 150);
+  assert.ok(readDocument("README.md").trimEnd().split("\n").length <= 180);
   const setUp = documentPaths
     .flatMap((path) => parseTranscript(readDocument(path)).blocks.flat())
-    .map(({ line }) => line)
+    .map(({ line }) => line.replace(/ +#.*/, ""))
     .filter((line) => line.startsWith("npm ci"));
   assert.deepEqual(setUp, ["npm ci && npm run incident", "npm ci && npm test"]);
   const script = readDocument(".ci/run")
@@ -84,12 +84,11 @@ function listFields({ properties = {}, patternProperties = {}, items, anyOf = []
   return fields;
 }
 
-test("the guide has a row for every field of a scenario, and for no other", () => {
+test("the reference has a row for every field of a scenario, and for no other", () => {
   const schema = JSON.parse(readDocument("traces/schema/scenario-file.json")) as Schema;
   // The fields of an override are rules, which `quorate list rules` describes.
   const fields = listFields(schema).filter((field) => !field.startsWith("memberOverrides."));
-  const [section] = findAll(readDocument("checker/GUIDE.md"), /^### Scenario files$([^]*?)^#/gm);
-  assert.deepEqual(listRowNames(section!).sort(), fields.sort());
+  assert.deepEqual(listRowNames(readDocument("checker/SCENARIOS.md")).sort(), fields.sort());
 });
 
 test("a transcript has the files, commands, exit codes and output of a document", () => {

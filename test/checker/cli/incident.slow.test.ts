@@ -43,8 +43,12 @@ test("quorate incident prints the results shown in the README and regenerates th
       ),
     );
   assert.equal(rows.length, 9);
-  for (const row of rows)
-    assert.ok(readme.includes(`| ${row.trim().replaceAll(/ {2,}/g, " | ")} |`), row);
+  const cells = rows.map((row) => row.trim().split(/ {2,}/).slice(1).join(" | "));
+  // The README gives the three harder cases of liveness in a sentence, and omits the last row.
+  assert.deepEqual(cells.splice(2, 3), [cells[1], cells[1], cells[1]]);
+  assert.equal(cells.pop(), "13 s | 11 s | 4 s");
+  const quoted = [...readme.matchAll(/^\| [^|]+ \| (.*) \|$/gm)].map(([, row]) => row);
+  assert.deepEqual(quoted.slice(2), cells);
 
   const index = readFileSync(join(directory, "index.html"), "utf8");
   const links = [...index.matchAll(/href="([^"]+\.(?:html|json))"/g)].map(

@@ -1,4 +1,4 @@
-/** Runs each row of the README's table "How far the fix goes". */
+/** Runs each row of the guide's table "How far PreVote goes". */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -9,10 +9,10 @@ import { test } from "vitest";
 import { repositoryRoot } from "../../../support/repository.ts";
 import { runQuorate } from "../../cli/in-process.ts";
 
-const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8");
-const rows = [...readme.matchAll(/^\| [^|]+ \| `(etcd-[^`]+)` \| (holds|violated) \|$/gm)];
+const guide = readFileSync(join(repositoryRoot, "checker/GUIDE.md"), "utf8");
+const rows = [...guide.matchAll(/^\| [^|]+ \| `(etcd-[^`]+)` \| (holds|violated) \|$/gm)];
 
-test("the README has the table", () => assert.ok(rows.length >= 5));
+test("the guide has the table", () => assert.ok(rows.length >= 5));
 
 for (const [, args = "", verdict] of rows) {
   test(`EventuallyStableLeader of ${args}: ${verdict}`, async () => {
