@@ -183,7 +183,7 @@ function describeEvent(event: TimelineEvent, events: readonly TimelineEvent[], i
       return `${event.kind === "discarded" ? "discards" : "overwrites"} its ${entries}${ofTerm(event.term)}`;
     }
     case "committed":
-      return `commits ${event.isMissing ? "the missing " : ""}entry ${event.index}${ofTerm(event.oldTerm)}`;
+      return `commits ${event.isMissing ? "the missing " : ""}entry ${event.index}${ofTerm(event.oldTerm, "the older term")}`;
     case "snapshot":
       return message?.type === "MsgSnap" ? "installs it" : `installs a snapshot at ${event.index}`;
     case "sentSnapshot":
@@ -233,7 +233,8 @@ function describeVote(event: VoteResponse, candidate: string, voters: number): s
   }[event.kind];
 }
 
-const ofTerm = (term: number | null): string => (term === null ? "" : ` of term ${term}`);
+const ofTerm = (term: number | null, noun = "term"): string =>
+  term === null ? "" : ` of ${noun} ${term}`;
 
 const nameEntries = (first: number, last: number): string =>
   first === last ? `entry ${last}` : `entries ${first}-${last}`;

@@ -65,7 +65,8 @@ export function createEventDeriver(trace: Trace) {
       else if (isLate) yield { kind: "late", member, term };
       delivered.add(message.id);
     }
-    if (index === claim.step && claim.kind !== "trap")
+    // A trace of logs violates a bound on election rounds only as a way to count them.
+    if (index === claim.step && claim.kind !== "trap" && trace.history === undefined)
       yield { kind: "violated", member, property: claim.property };
   };
 }
@@ -210,7 +211,7 @@ function* deriveOtherEffects({ member, action, before, after, sent }: Transition
   const { term, commit, panic } = after;
   if (commit > before.commit) {
     const entryTerm = findTerm(after, commit);
-    const oldTerm = entryTerm === term ? null : entryTerm;
+    const oldTerm = entryTerm !== null && entryTerm < term ? entryTerm : null;
     yield { kind: "committed", member, index: commit, oldTerm, isMissing: commit > after.index };
   }
   if (commit < before.commit) yield { kind: "lowered", member, field: "commit index", to: commit };

@@ -11,6 +11,8 @@ import type { Scenario } from "../../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace, TraceStep } from "../../../traces/format/documents.ts";
+import { formatTimestamp } from "../../../traces/logs/history/timestamps.ts";
+import { formatValue } from "../../../traces/render/values.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import {
   createStepRecorder,
@@ -157,7 +159,12 @@ function locateMatchedLines({ members }: LogEpisode, steps: readonly GuidedStep[
   return steps.flatMap(({ cursors, previous }, step) =>
     members
       .flatMap(({ lines }, i) => lines?.slice(previous?.cursors[i] ?? 0, cursors[i]) ?? [])
-      .map(({ line }) => ({ step, ...line.location })),
+      .map(({ line }) => ({
+        step,
+        ...line.location,
+        text: formatValue(line.text),
+        timestamp: formatTimestamp(line.timestamp),
+      })),
   );
 }
 

@@ -241,6 +241,19 @@ describe("HTML report layout", () => {
     ]);
   });
 
+  test("the three timelines and the log's lines are on the first screen of a laptop", async () => {
+    const findBottom = async (page: Page, selector: string) =>
+      await page
+        .locator(selector)
+        .last()
+        .evaluate((element) => element.getBoundingClientRect().bottom);
+    assert.ok((await findBottom(await openReport("index.html", 1366), ".track")) < 768);
+    const page = await openReport("incident.html", 1366);
+    assert.ok((await findBottom(page, ".row:has-text('term 152 deposes') .quote")) < 768);
+    for (const description of await page.locator(".row .description").all())
+      assert.ok((await description.boundingBox())!.height <= 3 * 19);
+  });
+
   test("the legend is visible at once, and has exactly the icons that the page uses", async () => {
     const page = await openReport("livelock.html", 1366);
     const listIcons = async (selector: string) =>

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 
 import { test } from "vitest";
 
@@ -51,4 +52,19 @@ test("a log shows its snapshot, its changes and its commit index", () => {
 
 test("a module's values cannot control the terminal", () => {
   assert.equal(formatValue({ "a\u001b": "b\n" }), "{a  b }");
+});
+
+test("the page of a matching trace quotes each line of the log with its number and time", async () => {
+  const log = readFileSync("traces/examples/incident.txt", "utf8").split("\n");
+  const html = await renderTracePage(readTraceFile("traces/examples/incident.trace.json"));
+  const [page = ""] = html.split('class="panel"');
+  assert.match(page, /125 of 125 election lines match[^]*9 election rounds/);
+  assert.doesNotMatch(page, /violates/);
+  const quotes = [...page.matchAll(/incident\.txt:(\d+)<\/span> (\S+) (.*?)<\/code>/g)];
+  assert.equal(quotes.length, 125);
+  for (const [, line, member, text] of quotes)
+    for (const part of [member!, text!]) assert.ok(log[Number(line) - 1]!.includes(part), line);
+  const times = [...page.matchAll(/"log-time">(.*?)<.*?incident\.txt:(\d+)/g)];
+  assert.ok(times.length > 9);
+  for (const [, time, line] of times) assert.ok(log[Number(line) - 1]!.includes(time!), line);
 });

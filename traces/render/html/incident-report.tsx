@@ -62,12 +62,20 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
           <Prose text={report.unread} />
         </p>
       )}
+      {outage !== null && (
+        <>
+          <p class="cause-summary">Cause: {cite(outage.cause)}</p>
+          <TimelineComparison {...{ report, logs, traces }} />
+          <p>
+            <Prose text={report.reproduction ?? ""} />
+          </p>
+        </>
+      )}
       <div class="columns">
         <section>
           {outage !== null && (
             <>
-              <h2>Cause</h2>
-              <p class="cause-summary">{cite(outage.cause)}</p>
+              <h2>What happened</h2>
               <ol class="phases">
                 {outage.events.map((event, i) => (
                   <li key={i}>
@@ -99,18 +107,10 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
           </section>
         )}
       </div>
-      {outage === null ? (
+      {outage === null && (
         <p class="track-head">
           <Links links={[{ text: "Step through the logs", href: "logs.html" }]} />
         </p>
-      ) : (
-        <>
-          <h2>Timelines</h2>
-          <p>
-            <Prose text={report.reproduction ?? ""} />
-          </p>
-          <TimelineComparison {...{ report, logs, traces }} />
-        </>
       )}
       {warnings.length > 0 && <h2>etcd's warnings and errors</h2>}
       {warnings.map((warning, i) => (

@@ -23,8 +23,12 @@ export interface DiagramGeometry {
 }
 
 /** Returns the dimensions of a diagram that leaves some of `width` pixels to the text beside it. */
-export function computeDiagramGeometry(members: number, width: number): DiagramGeometry {
-  const lane = clamp(Math.min(520, 0.62 * width - 100) / members, 32, 124);
+export function computeDiagramGeometry(
+  members: number,
+  width: number,
+  hasQuotes: boolean,
+): DiagramGeometry {
+  const lane = clamp(Math.min(520, 0.62 * width - 100) / members, 32, hasQuotes ? 84 : 124);
   return { gutter: width < 600 ? 68 : 84, lane, band: lane < 60 ? 22 : 26 };
 }
 
