@@ -80,18 +80,8 @@ export function verifyTrace(
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
   const misuse = findMisusedName(trace);
   if (misuse !== null) return { ok: false, step: -1, error: misuse };
-  const cluster = createClusterForTrace(trace);
-  const system =
-    property?.kind === "user" ? withFullStateObservation(cluster, cluster.members) : cluster;
-  const machine = createUnreducedStateMachine(system);
-  const goal = recoveryGoals.find(({ name }) => name === trace.claim.goal);
-  const timeouts = trace.steps.flatMap(({ action }) =>
-    "timeouts" in action ? action.timeouts : [],
-  );
-  const replayed = replayTraceSteps(
-    trace,
-    goal === undefined ? machine : withStopOfFaults(machine, readSetup(trace), goal, timeouts),
-  );
+  const { system, machine, goal } = createReplayModel(trace, property);
+  const replayed = replayTraceSteps(trace, machine);
   if (!replayed.ok) return replayed;
   const found =
     goal === undefined
@@ -103,6 +93,23 @@ export function verifyTrace(
   const difference = describeDifference(claim, found.claim);
   if (difference !== null) return { ok: false, step: -1, error: `claim${difference}` };
   return { ...replayed, reason: found.reason, variant: nameVariant(trace) };
+}
+
+/** Creates the model in which the steps of a trace are taken. Only a trap has a `goal`. */
+export function createReplayModel(
+  trace: Trace,
+  property: ClusterInvariant | UserLivenessProperty | null,
+) {
+  const cluster = createClusterForTrace(trace);
+  const system =
+    property?.kind === "user" ? withFullStateObservation(cluster, cluster.members) : cluster;
+  const machine = createUnreducedStateMachine(system);
+  const goal = recoveryGoals.find(({ name }) => name === trace.claim.goal);
+  const timeouts = trace.steps.flatMap(({ action }) =>
+    "timeouts" in action ? action.timeouts : [],
+  );
+  if (goal === undefined) return { system, machine };
+  return { system, machine: withStopOfFaults(machine, readSetup(trace), goal, timeouts), goal };
 }
 
 /** Repeats the exhaustive search from the state in which the faults of a trace stop. */
@@ -118,7 +125,7 @@ function verifyTrap(
 }
 
 /** Derives the claim of a trace anew, from its steps and from the kind and property that it states. */
-function deriveClaim(
+export function deriveClaim(
   trace: Trace,
   cluster: ClusterTransitionSystem,
   states: readonly ModelClusterState[],
@@ -301,7 +308,7 @@ const hasLabel =
   (stepLabels: readonly number[]): boolean =>
     stepLabels.some((labels) => (labels & label) !== 0);
 
-/** The maximum number of states that {@link canLeaderChange} explores. */
+/** The maximum number of states that a search from a state of a trace explores. */
 const maxStates = 20_000;
 
 /**
@@ -325,6 +332,24 @@ function canLeaderChange(
       const key = clusterStateKey(next);
       if (!visited.has(key)) queue.push(next);
       visited.add(key);
+    }
+  }
+  return false;
+}
+
+/** Tests whether any execution leads from a state to a stable leader. Returns null if undecided. */
+export function canStabilize(trace: Trace, from: ModelClusterState): boolean | null {
+  const reductions = { ...trace.reductions, abstraction: "progress" } as const;
+  const cluster = createClusterForTrace({ ...trace, reductions });
+  const isFair = assumesFairTimeouts(trace.network);
+  const queue = new Map([["", canonicalizeState(cluster, from)]]);
+  for (const state of queue.values()) {
+    if (hasLeaderWithQuorum(state.localStates) && !canLeaderChange(cluster, state, isFair))
+      return true;
+    if (queue.size > maxStates) return null;
+    for (const { step } of listEnabledSteps(cluster, state)) {
+      const next = canonicalizeState(cluster, step.after);
+      queue.set(clusterStateKey(next), next);
     }
   }
   return false;

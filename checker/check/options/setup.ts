@@ -189,7 +189,7 @@ function findScenario(name: string): Scenario {
  * Enables or disables PreVote. A release becomes the built-in variant with the resulting rules, if
  * there is one.
  */
-function withPreVote(variant: RaftVariant, preVote: boolean | undefined): RaftVariant {
+export function withPreVote(variant: RaftVariant, preVote: boolean | undefined): RaftVariant {
   if (preVote === undefined || preVote === variant.rules.preVote) return variant;
   const rules = { ...variant.rules, preVote };
   const renamed = { ...variant, name: `${variant.name}${preVote ? "+" : "+no-"}prevote`, rules };

@@ -8,11 +8,20 @@ import { describeTraceConfiguration } from "../../../traces/render/configuration
 import { quoteForShell } from "../../../traces/util/format.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../../check/replay.ts";
-import { loadUserProperties, readTextFile } from "../../check/options/user-files.ts";
-import { findInvariant } from "../../properties/properties.ts";
+import {
+  findBuiltInVariant,
+  loadUserProperties,
+  readTextFile,
+} from "../../check/options/user-files.ts";
+import { findInvariant, findProperty } from "../../properties/properties.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
-import { resolveVariant } from "../../check/options/setup.ts";
+import { resolveVariant, withPreVote } from "../../check/options/setup.ts";
 import { formatFields } from "../output/bounds.ts";
+import { toCliArguments } from "../../../traces/format/options.ts";
+import { repeatTrace } from "../../check/replay-on.ts";
+import { findMisusedName } from "../../check/trace-names.ts";
+import { hasUserModule } from "../../variants/mutants.ts";
+import { formatRepeatedTrace } from "../output/replay-report.ts";
 import type { CommandContext } from "./options.ts";
 
 export const variantHelp = "the variant module, or etcd-library, with which the trace was recorded";
@@ -22,6 +31,8 @@ export interface ReplayCommandOptions {
   readonly property?: string;
   /** The variant module with which the trace was recorded. */
   readonly variant?: string;
+  /** Another variant, on which to take the trace's actions. */
+  readonly on?: string;
 }
 
 export function addReplayCommand(program: Command, { out, setExitCode }: CommandContext): void {
@@ -29,6 +40,10 @@ export function addReplayCommand(program: Command, { out, setExitCode }: Command
     .command("replay")
     .description("verify a trace against the model")
     .argument("<trace>", "the trace file (JSON)")
+    .option(
+      "--on <variant>",
+      "take its actions on another variant; exit 1 if they still violate the property",
+    )
     .option("--variant <file>", variantHelp)
     .option(
       "--property <file>",
@@ -41,16 +56,32 @@ export function addReplayCommand(program: Command, { out, setExitCode }: Command
 
 /**
  * Replays a trace and rechecks its property. Returns exit code 0 if the trace is valid in the
- * model, and 1 otherwise.
+ * model, and 1 otherwise. With `on`, the code is that of a check: 1 for a violation, 3 if undecided.
  */
 export function runReplayCommand(
   path: string,
   out: (text: string) => void,
-  { property: file, variant }: ReplayCommandOptions = {},
+  { property: file, variant, on }: ReplayCommandOptions = {},
 ): number {
   const trace = readTraceFile(path, variant);
   const property =
     file === undefined ? findInvariant(trace.claim.property) : loadUserProperty(trace, file);
+  if (on !== undefined) {
+    const { propertyFile } = trace.claim;
+    if (propertyFile !== undefined && file === undefined)
+      throw new UsageError(
+        `--on: ${trace.claim.property} is not built in. Add --property ${quoteForShell(propertyFile)}.`,
+      );
+    // A module is usually mended in place, so the one that recorded the trace may be gone.
+    const isVerifiable = variant !== undefined || !hasUserModule(trace.rules);
+    const verified = isVerifiable ? verifyTrace(trace, property) : null;
+    const error = verified?.ok === false ? verified.error : findUnusablePart(trace, property);
+    if (error !== null) throw new UsageError(`${path}: ${error}`);
+    const { other, args } = resolveOtherVariant(trace, on);
+    const repeated = repeatTrace(trace, other, property);
+    for (const line of formatRepeatedTrace(trace, repeated, args)) out(line);
+    return { pass: 0, fail: 1, unknown: 3 }[repeated.verdict];
+  }
   const found = verifyTrace(trace, property);
   if (!found.ok) {
     out(`${path}: ${found.error}`);
@@ -87,6 +118,29 @@ export function runReplayCommand(
   for (const line of ["", ...formatFields([{ label: path, fields }])]) out(line);
   if (kind !== "walk") for (const line of ["", ...formatCounterexample(trace)]) out(line);
   return 0;
+}
+
+/** Describes what keeps a trace from being repeated, as far as that shows without its module. */
+function findUnusablePart(trace: Trace, property: object | null): string | null {
+  const { kind, property: name } = trace.claim;
+  if (kind !== "walk" && (property ?? findProperty(name)) === null)
+    return `claim.property: "${name}" is not a property.`;
+  try {
+    formatCounterexample(trace);
+  } catch {
+    return "the steps are malformed; expected a trace that quorate has written.";
+  }
+  return findMisusedName(trace);
+}
+
+/** A file takes no suffix, so it keeps a `--pre-vote` or `--no-pre-vote` that the trace's file had. */
+function resolveOtherVariant(trace: Trace, name: string) {
+  const given = resolveVariant(name);
+  const areFiles = [name, trace.variant].every((each) => findBuiltInVariant(each) === null);
+  const keepsOption = areFiles && /\+(no-)?prevote$/.test(trace.variant);
+  const other = keepsOption ? withPreVote(given, trace.rules.preVote) : given;
+  const options = other === given ? [] : toCliArguments({ preVote: other.rules.preVote });
+  return { other, args: [name, ...options] };
 }
 
 function loadUserProperty(
