@@ -114,6 +114,7 @@ const fixedPhrases = {
   heartbeats: "sends heartbeats",
   missedTick: "misses a tick",
   crash: "crashes",
+  shutDown: "shuts down",
   pause: "is paused",
   resume: "resumes",
   peersConnect: "connects, and fast-forwards its election timer",

@@ -227,6 +227,7 @@ function* deriveOtherEffects({ member, action, before, after, sent }: Transition
   for (const { type, to } of sent)
     if (type === "MsgSnap") yield { kind: "sentSnapshot", member, to };
   if (panic !== null && panic !== before.panic) yield { kind: "panicked", member, text: panic };
+  else if (before.up && !after.up && action.kind !== "crash") yield { kind: "shutDown", member };
 }
 
 /** Returns the membership that a member has applied, or undefined if the membership is fixed. */

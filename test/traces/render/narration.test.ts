@@ -42,7 +42,7 @@ function listFacts({ member, before, after, traceStep }: TimelineStep): Record<s
     "is elected": old.role !== "leader" && now.role === "leader",
     "steps down|is deposed": isUp && old.role === "leader" && now.role !== "leader",
     "stops campaigning|loses": isUp && /andidate/.test(old.role!) && now.role === "follower",
-    crashes: old.up! && !now.up,
+    "crashes|shuts down|panics": old.up! && !now.up,
     commits: now.commit! > old.commit!,
     "appends|overwrites|discards|installs|compacts": old.log !== now.log,
     "overwrites|discards": old.index! > now.log!.base.last && lastTerm !== old.logTerm,
