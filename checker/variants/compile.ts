@@ -123,8 +123,8 @@ const importableHelpers = new Proxy<Record<string, unknown>>(
 
 /** The `process` of a user's code, which cannot end the check. */
 const processWithoutExit = new Proxy(process, {
-  get(target, key: keyof typeof process) {
-    if (key !== "exit" && key !== "abort") return target[key];
+  get(target, key) {
+    if (key !== "exit" && key !== "abort") return Reflect.get(target, key) as unknown;
     return () => {
       throw new Error(`a module must not call process.${key}()`);
     };
