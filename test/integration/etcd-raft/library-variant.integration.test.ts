@@ -241,7 +241,7 @@ const undoneFixes: readonly {
   {
     name: "cd227fb, a member applies membership changes before it campaigns",
     property: "ElectionSafety",
-    reason: /both leaders/,
+    reason: /both leaders|without the entry/,
     appliesLate: true,
     edit: [/if r\.hasUnappliedConfChanges\(\) \{[^}]+\}/, ""],
   },
@@ -256,13 +256,16 @@ for (const { name, property, reason, edit, appliesLate } of undoneFixes) {
       property === "EventuallyRecovers" ? "recovery" : "random-search",
     );
     const scope = { ...question.scope, ...(appliesLate && { loadShare: 1 }) };
-    const trace = (await check([{ ...question, scope }], new Budget())).traces[property]!;
+    const { traces } = await check([{ ...question, scope }], new Budget());
+    // Disjoint quorums can elect a second leader, or one that lacks an entry. The seed decides which.
+    const trace = traces[property] ?? traces["LeaderCompleteness"];
+    assert.ok(trace, `the sample violates ${Object.keys(traces).join() || "nothing"}`);
     assert.match(trace.reason, reason);
     assert.equal(trace.scenarioSettings.appliesLate, appliesLate);
     assert.ok(replay(trace).ok);
     const file = join(createDirectory(context), "fix_test.go");
     writeFileSync(file, await exportTrace(trace, "go-test"));
-    assertGoTestFinds(property, file, library);
+    assertGoTestFinds(trace.claim.property, file, library);
   });
 }
 
