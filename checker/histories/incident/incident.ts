@@ -27,6 +27,7 @@ import { OutageTraceFinder, type OutageReproduction } from "./outage-trace.ts";
 import { quoteWarnings } from "./warnings.ts";
 import { inferPreVote } from "../conformance/validate.ts";
 import { resolveTimers } from "../reproduction/timers.ts";
+import { adviseOnPreVote } from "./advice.ts";
 
 export interface IncidentOptions {
   /** The one-based number of the outage to analyze. The default is an ongoing one, or the longest. */
@@ -43,6 +44,8 @@ export interface IncidentAnalysis {
   readonly analyzed: number | null;
   /** The result for each outage, by index. An outage has none if no time was left for it. */
   readonly reproductions: ReadonlyMap<number, OutageReproduction>;
+  /** What PreVote does about this kind of cause. It stands in for `model` once a trace was sought. */
+  readonly uncheckedAdvice?: string;
   /** It is null unless the analyzed outage has a trace. */
   readonly model: (ImprovementResult & { readonly scenario: ScenarioFile }) | null;
 }
@@ -107,7 +110,8 @@ export async function checkIncident(
   if (analyzed === null) return described;
   const { history } = logs;
   const reproductions = new Map<number, OutageReproduction>();
-  const result = { ...described, reproductions };
+  const uncheckedAdvice = adviseOnPreVote(findings.outages[analyzed]!.cause, logs);
+  const result = { ...described, reproductions, uncheckedAdvice };
   const totalMs = budget.remainingMs;
   budget.progress.note("Reproducing the logs");
   const timers = resolveTimers(history, options);

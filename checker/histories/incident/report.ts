@@ -4,7 +4,6 @@ import { join } from "node:path";
 
 import type { IncidentReport } from "../../../traces/format/incident.ts";
 import type { IncidentReportTrace } from "../../../traces/render/html/incident-report.tsx";
-import { adviseOnPreVote } from "./advice.ts";
 import type { IncidentAnalysis } from "./incident.ts";
 
 export const scenarioFileName = "outage.scenario.json";
@@ -23,10 +22,9 @@ export function buildIncidentReport(
   analysis: IncidentAnalysis,
   directory: string | null,
 ): IncidentReport {
-  const { title, findings, analyzed, reproductions, model } = analysis;
+  const { title, findings, analyzed, reproductions, model, uncheckedAdvice } = analysis;
   const locate = (name: string, exists: boolean): string | null =>
     exists && directory !== null ? join(directory, name) : null;
-  const isUnchecked = analyzed !== null && reproductions.has(analyzed) && model === null;
   return {
     format: "quorate-incident",
     version: 2,
@@ -39,9 +37,7 @@ export function buildIncidentReport(
     analyzed,
     reproduction: analyzed === null ? null : (reproductions.get(analyzed)?.message ?? null),
     ...(model && { improvement: model.improvement }),
-    ...(isUnchecked && {
-      uncheckedAdvice: adviseOnPreVote(findings.outages[analyzed]!.cause, analysis.logs),
-    }),
+    ...(model === null && uncheckedAdvice && { uncheckedAdvice }),
     scenario: locate(scenarioFileName, model !== null),
     html: locate("index.html", true),
   };
