@@ -35,10 +35,14 @@ interface Paragraph {
 
 type Writer = (content: string | LogStatement, prefix?: string, indent?: string) => Paragraph;
 
-/** Returns a function that replaces the members' names in text by short ones. */
-function createRenamer({ members, states }: IncidentReport, maxLength = Infinity) {
+const hostInFileName = /[\w-]+(?:\.[a-z][\w-]*){2,}(?=\.log\b)/;
+
+/** Returns a function that replaces the names of members and hosts in text by short ones. */
+function createRenamer({ members, states, files }: IncidentReport, maxLength = Infinity) {
   const names = uniq([...members.map(({ name }) => name), ...states.map(({ member }) => member)]);
-  const short = shortenNames(names);
+  const hosts = uniq(files.flatMap((file) => hostInFileName.exec(file)?.[0] ?? []));
+  const short = [...shortenNames(names), ...shortenNames(hosts)];
+  names.push(...hosts);
   // A name in quotes or in a URL is part of an error, in which every letter may matter.
   const longestFirst = names.toSorted((a, b) => b.length - a.length).map(escapeRegExp);
   const pattern = new RegExp(`(?<!//)(?:${longestFirst.join("|")})(?!")`, "g");

@@ -79,7 +79,7 @@ export function validateHistory(
   const results = matchMembers(context);
   const clocks = estimateClockSkew(history);
   const first = findFirstMismatch(results, clocks);
-  const gaps = classifyGaps(results);
+  const gaps = classifyGaps(results, listKinds(members));
   const isIncomplete = results.some(({ match }) => match.outcome === "unknown");
   const verdictWithoutMismatch =
     isIncomplete || (allowsAnyGap && !gaps.isExplained) ? "unknown" : "conforming";
@@ -126,13 +126,16 @@ export function validateHistory(
 
 /** Returns an example of a kind of line that the members must have printed, but that no log has. */
 export function findFilteredLine(
+  history: LogHistory,
   members: readonly MemberSeenInLogs[],
   target: ValidationTarget,
   budget: Budget,
 ): string | null {
-  if (difference(Object.keys(lineExamples), listKinds(members)).length === 0) return null;
+  const logged = history.members.flatMap(({ raft }) => raft.map(({ parsed }) => parsed.kind));
+  if (difference(Object.keys(lineExamples), logged).length === 0) return null;
   const context = { rules: createRules(members, target), members, budget };
-  return classifyGaps(matchMembers({ ...context, logsLeaders: true, allowsAnyGap: true })).example;
+  const results = matchMembers({ ...context, logsLeaders: true, allowsAnyGap: true });
+  return classifyGaps(results, logged).example;
 }
 
 const createRules = (members: readonly MemberSeenInLogs[], target: ValidationTarget) => ({
@@ -186,8 +189,8 @@ function listUnmatchedVotes(members: readonly MemberSeenInLogs[]): LogLineToRepr
  * Tests whether a filter explains the missing lines. It does if all but a few of them are of kinds
  * that never occur in the logs. `example` describes one such kind.
  */
-function classifyGaps(results: readonly MemberResult[]) {
-  const loggedKinds = new Set(listKinds(results.map(({ member }) => member)));
+function classifyGaps(results: readonly MemberResult[], logged: readonly string[]) {
+  const loggedKinds = new Set(logged);
   const kinds: string[] = [];
   for (const { match } of results)
     for (let step = match.lastStep; step !== null; step = step.previous)

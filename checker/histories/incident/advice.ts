@@ -23,7 +23,11 @@ export function adviseOnQuorum(
   const needed = quorumSize(size) - (size - gone.length);
   if (needed > 0) {
     let who = formatNames(gone);
-    if (needed === 1) who = gone.map((id) => formatNames([id])).join(" or ");
+    if (needed === 1)
+      who = gone
+        .map((id) => formatNames([id]))
+        .sort()
+        .join(" or ");
     else if (needed < gone.length) who = `${needed} of ${who}`;
     return `Bring back ${who}, with ${needed === 1 ? "its" : "their"} data: a quorum is ${quorumSize(size)} of ${size}.`;
   }

@@ -93,7 +93,8 @@ export class OutageTraceFinder {
     const part = this.#shorten(episode, outage);
     this.#variant ??= resolveVariant(await this.#selectVariant(budget));
     const target = { variant: this.#variant, electionTick: this.#timers.electionTick };
-    const filtered = findFilteredLine((part ?? episode).members, target, budget);
+    const { members } = part ?? episode;
+    const filtered = findFilteredLine(this.#analysis.history, members, target, budget);
     // That test takes every member for a voter.
     if (filtered !== null && episode.members.every(({ isVoter }) => isVoter))
       return missing(`lines such as "${filtered}" are missing. A trace needs unfiltered logs`);

@@ -82,7 +82,9 @@ export function quoteWarnings(
       endMs: next === null ? (campaigns[0]?.timeMs ?? startMs) : endMs,
     }));
   const isHarmless = (group: readonly PlacedWarning[]): boolean =>
-    countLines(group) <= 2 * startups.length && group.every(isDuring(startups));
+    // etcd 3.4 logs this success as a warning.
+    group[0]!.text.startsWith("established TCP") ||
+    (countLines(group) <= 2 * startups.length && group.every(isDuring(startups)));
   const isRoutine = (warning: PlacedWarning) => warning.isAboutPeer || isDuring(downtimes)(warning);
   const isSerious = (warning: PlacedWarning): boolean =>
     warning.severity === "serious" || (warning.severity === "error" && !isRoutine(warning));

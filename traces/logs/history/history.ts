@@ -194,7 +194,7 @@ export interface FileParseReport {
 
 /** A warning or error of etcd, which stands for `count` lines with its message in the same second. */
 export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "timestamp"> {
-  /** The message without the values in it. */
+  /** The key of its repetitions: the message without its values, and any serious problem. */
   readonly message: string;
   /** The message as it was logged, with its error and its durations. */
   readonly text: string;

@@ -79,6 +79,11 @@ export interface ClusterFactsForMemberSummary {
  */
 const maxSilentTimeouts = 30;
 
+/** Raft logs its state at every start, before the member connects to any peer. */
+export const lacksRaftLines = ({ raft, server, processes }: MemberHistory): boolean =>
+  raft.length === 0 &&
+  server.some(({ event, process }) => "peer" in event && processes[process]!.begins);
+
 /** The information in one member's log, which `summarize` extracts by reading its events in order. */
 export class MemberLogSummary {
   readonly member: MemberHistory;
@@ -135,7 +140,7 @@ export class MemberLogSummary {
     }
     if (this.#openInterval !== null)
       this.#openInterval.endMs = (this.events.at(-1) ?? event).timeMs;
-    this.#loseLeader(event, null, true);
+    if (!lacksRaftLines(this.member)) this.#loseLeader(event, null, true);
     this.#state = { ...this.#state, up: true, role: "follower", lead: null };
   }
 

@@ -164,7 +164,9 @@ function dropRepetitions(records: readonly LogRecord[]): LogRecord[] {
 
 function processLine(state: ParserState, budget: LogRecordBudget, text: string): void {
   const location = { file: state.file, line: ++state.count.lines };
-  const [warnings, messages] = partition(extractLogMessages(text), (found) => "warning" in found);
+  const isFragment = loneMessageField.test(text);
+  const extracted = extractLogMessages(text).filter(({ parsed }) => !isFragment || parsed !== null);
+  const [warnings, messages] = partition(extracted, (found) => "warning" in found);
   for (const { warning, wrappers } of warnings) {
     const { name, timestamp } = parseLogLineMetadata(wrappers);
     const origin = name ?? state.heading ?? inferMemberNameFromPath(state.file);
@@ -180,7 +182,7 @@ function processLine(state: ParserState, budget: LogRecordBudget, text: string):
     state.heading = parseHeading(text) ?? state.heading;
   }
   for (const message of messages) {
-    if (isRecognizedLogMessage(message)) {
+    if (isRecognizedLogMessage(message) && !isFragment) {
       const isFromLibrary = message.parsed !== null;
       count[isFromLibrary ? "raft" : "server"] += 1;
       for (const record of createRecords(message, location, state.heading)) {
@@ -199,6 +201,9 @@ function processLine(state: ParserState, budget: LogRecordBudget, text: string):
       unknown.push({ ...location, text: message.text.slice(0, 200) });
   }
 }
+
+/** Matches the message of an indented JSON entry, whose time and other fields are on other lines. */
+const loneMessageField = /^\s+"msg": "[^"]*",?\s*$/;
 
 /** The events that the lines of other programs and of the journal can also produce. */
 const genericEventKinds: ReadonlySet<string> = new Set([

@@ -32,7 +32,6 @@ export function parseServerWarning(
   if (prefix === undefined || (typeof logger === "string" && logger.includes("client")))
     return null;
   const body = line.slice(prefix.length, prefix.length + maxLength).trim();
-  const message = body.replaceAll(embeddedValue, "#");
   const details = Object.entries(fields ?? {})
     .filter(
       ([name, value]) => typeof value === "string" && (name === "alarm" || goDuration.test(value)),
@@ -44,7 +43,10 @@ export function parseServerWarning(
     (level === "error" || /\terror\t/i.test(prefix)) && !text.includes("cannot detect storage");
   let severity: ServerWarning["severity"] = isError ? "error" : "warning";
   // The keys of a request are quoted, and may contain any word.
-  if (seriousProblem.test(text.replaceAll(/(?:key|range_end):\S+/g, ""))) severity = "serious";
+  const problems = text.replaceAll(/(?:key|range_end):\S+/g, "").match(seriousProblem) ?? [];
+  if (problems.length > 0) severity = "serious";
+  // One message, such as "alarm raised", can report different problems.
+  const message = [body.replaceAll(embeddedValue, "#"), ...problems].join(" ");
   // The path of zap's caller would be taken for the name of a host.
   return {
     prefix: prefix.replace(/\S+\t$/, ""),
@@ -59,9 +61,9 @@ const seriousProblem = new RegExp(
     "no space|space exceeded|exceeded backend quota|alarm (?:\\w+ )?raised|too many open files|cannot allocate memory",
     "corrupt(?!ion check)|(?:hash|crc|checksum) mismatch|different hash|data inconsistency",
     "input/output error|read-only file system|slow fdatasync|sync duration of",
-    "cluster ID mismatch|x509: |clock drift|clock difference",
+    "cluster ID mismatch|x509: [a-z ]{0,20}|clock drift|clock difference",
   ].join("|"),
-  "i",
+  "gi",
 );
 
 const maxLength = 300;

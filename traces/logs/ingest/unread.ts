@@ -2,6 +2,7 @@
 
 import { formatCountWithNoun, formatList } from "../../util/format.ts";
 import type { FileParseReport, LogHistory } from "../history/history.ts";
+import { lacksRaftLines } from "../history/member-summary.ts";
 
 /** An excerpt may cut its first and its last line. */
 const maxCutLines = 2;
@@ -11,7 +12,7 @@ export const isMostlyUnread = ({ raft, unknownCount }: FileParseReport): boolean
 
 export function describeUnreadFile({ file, unknown, unknownCount }: FileParseReport): string {
   const lines = formatCountWithNoun(unknownCount, "Raft line");
-  return `${lines} could not be read: give one whole entry per line, as "journalctl -o json" does. The first is ${file}:${unknown[0]!.line}.`;
+  return `${lines} could not be read: give one whole entry per line, as "journalctl -o json" and "jq -c" do. The first is ${file}:${unknown[0]!.line}.`;
 }
 
 /** The lines that Raft logs as warnings. */
@@ -40,6 +41,9 @@ export function describeUnreadInput(history: LogHistory): string | null {
     ({ file, lastInfoTimes, serverWarnings }) =>
       lastInfoTimes === null && serverWarnings.length > 0 && !verboseFiles.has(file),
   );
-  if (hidden.length === 0) return null;
-  return `Info lines are missing: run etcd with --log-level=info, and do not filter logs. No election can be seen in ${formatList(hidden.map(({ file }) => file))}.`;
+  if (hidden.length > 0)
+    return `Info lines are missing: run etcd with --log-level=info, and do not filter logs. No election can be seen in ${formatList(hidden.map(({ file }) => file))}.`;
+  const filtered = members.filter(lacksRaftLines).map(({ server }) => server[0]!.location.file);
+  if (filtered.length === 0) return null;
+  return `Raft's lines are missing: give all of etcd's output, and do not filter it. No election can be seen in ${formatList([...new Set(filtered)])}.`;
 }

@@ -1,13 +1,13 @@
 /** Tests that an operator's first screen shows what is wrong now, and no more than was read. */
 
-import { mapValues } from "es-toolkit";
+import { mapKeys, mapValues } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { formatLogFindings } from "../../../../checker/cli/output/incident-screen.ts";
 import { buildIncidentReport } from "../../../../checker/histories/incident/report.ts";
 import { shortenNames, shortenPaths } from "../../../../traces/render/citations.ts";
 import { runIncident } from "../../cli/incident-logs.support.ts";
-import { explain, formatLogs, type LogFiles } from "./causes.support.ts";
+import { explain, formatLogs, reproduce, type LogFiles } from "./causes.support.ts";
 import { filterLines } from "./misleading.support.ts";
 import { readSamples } from "./samples.ts";
 
@@ -137,4 +137,34 @@ test("without a trace, marks the advice on PreVote as unchecked", async (context
   expect(out.replaceAll(/\s+/g, " ")).toMatch(
     /Not reproduced.*PreVote does not prevent.*not checked by the model/,
   );
+});
+
+// Two members of etcd 3.4 were stopped. The third, their leader, was then restarted.
+const restarted = samples["survivor-restarted"]!;
+
+test("does not take logs for filtered because nobody is elected during the outage", async () => {
+  expect((await reproduce(restarted)).findings.remedy).toMatch("Bring back e2 or e3");
+});
+
+test("without Raft's lines, does not claim that a member never found a leader", async () => {
+  const screen = await show(filterLines(restarted, (line) => !line.includes('"raft/')));
+  expect(screen).toMatch(/^Raft's lines are missing/);
+  expect(screen).not.toMatch(/since its start|begin without|established TCP/);
+});
+
+test("does not read indented JSON as lines without a time", async () => {
+  const indent = (line: string) => JSON.stringify(JSON.parse(line), null, 2);
+  const files = { ...restarted, "e1.log": restarted["e1.log"]!.replaceAll(/^{.*/gm, indent) };
+  expect(await show(files)).toMatch(/^\d+ Raft lines could not be read.*jq -c/);
+});
+
+test("one alarm does not hide another", async () => {
+  const entry = { level: "warn", caller: "etcdserver/apply.go:1", msg: "alarm raised" };
+  const lines = ["NOSPACE", "CORRUPT"].map((alarm) => JSON.stringify({ ...entry, alarm }));
+  expect(await show({ "a.log": lines.join("\n") })).toMatch(/NOSPACE.*CORRUPT/);
+});
+
+test("leaves out the domain of a file that is named after its host", async () => {
+  const files = mapKeys(restarted, (_, name) => `vm${name[1]}.prod.example.com.log`);
+  expect(await show(files)).toMatch("[vm2.log:74]");
 });
