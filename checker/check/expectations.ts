@@ -2,6 +2,7 @@
 
 import type { PropertyResult, Verdict } from "../../traces/format/documents.ts";
 import { UsageError } from "../usage-error.ts";
+import { hasExpectedVerdict } from "./verdict.ts";
 
 export type ExpectedVerdicts = ReadonlyMap<string, Verdict>;
 
@@ -42,8 +43,8 @@ export function parseExpectedVerdicts(
 
 /**
  * Adds `expected` to the results that have an expectation. If a property has the expected verdict
- * in one scope, it may hold in the others. An optional result gets it only if no other result about
- * its property can meet it.
+ * in one scope, the others are judged as usual. An optional result gets it only if no other result
+ * about its property can meet it.
  */
 export function attachExpectedVerdicts<T extends PropertyResult>(
   results: readonly T[],
@@ -58,19 +59,6 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
     if (expected === undefined || (result.optional && required.length > 0)) return result;
     const isMetElsewhere =
       result.verdict !== expected && required.some(({ verdict }) => verdict === expected);
-    return isMetElsewhere && result.verdict === "holds" ? result : { ...result, expected };
+    return isMetElsewhere && hasExpectedVerdict(result) ? result : { ...result, expected };
   });
-}
-
-/** Summarizes verdicts, such as "2 violated, 10 hold". */
-export function summarizeVerdicts(results: readonly PropertyResult[]): string {
-  const counted = results.filter(
-    ({ optional, notChecked }) => !optional && notChecked !== "stopped",
-  );
-  const parts: string[] = [];
-  for (const verdict of ["violated", "unknown", "vacuous", "estimated", "holds"] as const) {
-    const count = counted.filter((result) => result.verdict === verdict).length;
-    if (count > 0) parts.push(`${count} ${verdict === "holds" && count > 1 ? "hold" : verdict}`);
-  }
-  return parts.join(", ");
 }

@@ -4,7 +4,7 @@ import { sortBy, sumBy } from "es-toolkit";
 
 import { groupToMap } from "../../traces/util/group.ts";
 import { isSampledScope, type Finding } from "../methods/method.ts";
-import type { MethodRun, Outcome } from "./plan-item.ts";
+import type { MethodRun, Outcome, PlanItem } from "./plan-item.ts";
 
 /** The figures that give the size of a sample, apart from its states or steps. */
 export const sampleCounts = ["executions", "differingSteps", "starts", "undecidedStarts"] as const;
@@ -16,14 +16,15 @@ export const mergeParts = (outcomes: readonly Outcome[]): Outcome[] =>
     const runs = parts.flatMap((part) => part.runs);
     if (!isSampledScope(item.scope) || runs.length === 0) return parts[0]!;
     const skipped = parts.find((part) => part.skipped)?.skipped;
-    return { item, runs: [mergeRuns(runs)], ...(skipped && { skipped }) };
+    return { item, runs: [mergeRuns(runs, item)], ...(skipped && { skipped }) };
   });
 
 /** Adds up the sizes and the coverage, and keeps for each property the finding that says most. */
-function mergeRuns(runs: readonly MethodRun[]): MethodRun {
+function mergeRuns(runs: readonly MethodRun[], { userSeed }: PlanItem): MethodRun {
   const searches = runs.flatMap((run) => run.searches);
   const stopped = runs.find((run) => run.searches.some(({ stopReason }) => stopReason !== null));
   const total = { ...searches[0]!, stopReason: stopped?.searches[0]!.stopReason ?? null };
+  if (userSeed !== undefined) total.seed = userSeed;
   for (const count of ["states", ...sampleCounts] as const)
     if (count in total) total[count] = sumBy(searches, (search) => search[count] ?? 0);
 

@@ -25,6 +25,8 @@ export interface PlanItem extends Question {
   readonly unlessHolds?: string;
   /** Why the question is not put at all, if the options already imply that. */
   readonly skipped?: SkipReason;
+  /** For a part of a sample, the `--seed` from which its own is derived. */
+  readonly userSeed?: number;
   /** The state limit of each search, unless the user sets one. */
   readonly maxStates?: number;
   /** The names of the properties on which the check gives up in a large model. */

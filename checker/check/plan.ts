@@ -91,7 +91,11 @@ function takePart(item: PlanItem, { part, loadShare }: PlanRow, laterParts: numb
   if (part === undefined || scope.kind !== "sample") return item;
   const seed = shiftSeed(scope.seed, laterParts * partStride);
   const load = loadShare !== undefined && { loadShare };
-  return { ...item, scope: { ...scope, seed, effort: part * scope.effort, ...load } };
+  return {
+    ...item,
+    userSeed: scope.seed,
+    scope: { ...scope, seed, effort: part * scope.effort, ...load },
+  };
 }
 
 /**

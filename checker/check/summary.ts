@@ -1,12 +1,13 @@
 /** Groups the results of a check into the rows that every format shows. */
 
-import { partition, sortBy, uniq } from "es-toolkit";
+import { compact, partition, sortBy, uniq } from "es-toolkit";
 
 import type {
   CheckConfigurationSummary,
   CheckReport,
   PropertyResult,
 } from "../../traces/format/documents.ts";
+import { formatCountWithNoun } from "../../traces/util/format.ts";
 import { groupToMap } from "../../traces/util/group.ts";
 import { isSampledScope } from "../methods/method.ts";
 import { safetyProperties } from "../properties/properties.ts";
@@ -79,13 +80,22 @@ export function summarizeCheck({
   return { ...judge(scoped), results: scoped, variants };
 }
 
+export const isExpectedNotToHold = ({ expected = "holds" }: PropertyResult): boolean =>
+  expected !== "holds";
+
 function listRows(results: readonly ScopedResult[]): SummaryRow[] {
   const invariants = uniq(results.filter(isSafetyResult).map(({ property }) => property));
+  // In a shared row, an expected violation would hide the outcomes of the other invariants.
+  const singledOut = results.filter(isExpectedNotToHold).map(({ property }) => property);
+  const shared = invariants.filter((name) => !singledOut.includes(name));
   function classify(result: ScopedResult): Pick<SummaryRow, "topic" | "title"> {
     if (everydayFaults.some(({ id }) => id === result.question))
       return { topic: "everydayFaults", title: "Everyday faults" };
-    if (isSafetyResult(result) && invariants.length === safetyProperties.length)
-      return { topic: "safety", title: `Safety (${invariants.length} invariants)` };
+    if (shared.includes(result.property) && invariants.length === safetyProperties.length)
+      return {
+        topic: "safety",
+        title: `Safety (${formatCountWithNoun(shared.length, "invariant")})`,
+      };
     return { topic: "property", title: result.property };
   }
   const unexpected = listUnexpectedResults(results);
@@ -93,12 +103,15 @@ function listRows(results: readonly ScopedResult[]): SummaryRow[] {
   const rows = [...groups.values()].map((group): SummaryRow => {
     const row = { ...classify(group[0]!), results: group };
     const notable = group.filter(
-      (result) => unexpected.includes(result) || (result.expected ?? "holds") !== "holds",
+      (result) => unexpected.includes(result) || isExpectedNotToHold(result),
     );
     const [first] = sortBy(sortByImportance(notable), [(result) => !unexpected.includes(result)]);
     if (first?.verdict === "violated") return { ...row, evidence: [first], omitted: [] };
     const [silent, others] = partition(selectOnePerQuestion(group), saysNothing);
-    const support = first === undefined ? selectSupport(others, results) : [first];
+    const rest = selectSupport(others, results).filter(
+      (result) => !first || (row.topic !== "everydayFaults" && !isSameQuestion(result, first)),
+    );
+    const support = compact([first, ...rest]);
     if (support.length > 0) return { ...row, evidence: support, omitted: silent };
     return { ...row, evidence: silent.slice(0, 1), omitted: silent.slice(1) };
   });
@@ -140,6 +153,7 @@ function selectSupport(
     check.assumptions.faults.length === 0;
   const isShownElsewhere = (result: ScopedResult): boolean =>
     result.basis?.kind === "sample" &&
+    !isSafetyResult(result) &&
     all.find((first) => isSameQuestion(first, result)) !== result;
   const needed = results.filter((result) => !isProved || !isPlainScenario(result));
   return sortBy(

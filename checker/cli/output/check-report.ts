@@ -140,6 +140,7 @@ export function describeRow(
   row: SummaryRow,
   hasSize: boolean,
 ): { verdict: string; basis: string }[] {
+  if (isStopped(row)) return [{ verdict: "not checked", basis: "" }];
   if (isNoWorse(row)) {
     const count = (results: readonly ScopedResult[]) =>
       uniqBy(results, ({ question }) => question).length;
@@ -228,6 +229,16 @@ function formatStop({ variants, culprit }: CheckSummary): string[] {
     notChecked === "stopped" || (basis?.kind === "sample" && basis.isPartial);
   if (culprit?.verdict !== "violated" || !results.some(isCut)) return [];
   const options = formatAcceptance(results, ({ verdict }) => verdict === "violated");
+  // An expectation applies to every variant, so it would fail those without the violation.
+  if (variants.length > 1)
+    return [
+      ...wrapText(
+        `It stopped at this violation. To go on, check ${culprit.variant} alone with:`,
+        "",
+        "",
+      ),
+      `  ${options}`,
+    ];
   const line = `It stopped at this violation; ${options} goes on.`;
   return line.length <= 80
     ? [line]

@@ -1,29 +1,26 @@
 /** Formats the report of `quorate check` as GitHub Actions annotations. */
 
+import { stripVTControlCharacters } from "node:util";
+
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
 import { listUnexpectedResults, isInconclusiveVerdict } from "../../check/verdict.ts";
-import { summarizeVerdicts } from "../../check/expectations.ts";
 import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
-import { explainVerdict } from "./headline.ts";
+import { formatCheckReport } from "./check-report.ts";
 import { describeResult } from "./result-text.ts";
 
 /**
  * Returns an error annotation for each unexpected verdict, or a warning if the verdict is unknown
  * or vacuous, and a warning at each statement that never ran. These are followed by a notice
- * with the answer, the totals and the bounds.
+ * with the text report, less its counterexample, and the full bounds.
  */
 export function formatGithubAnnotations(report: CheckReport): string {
-  const summary = summarizeCheck(report);
-  const { results } = summary;
-  const unexpected = listUnexpectedResults(results);
-  const totals = `Properties: ${summarizeVerdicts(results)}. Unexpected verdicts: ${unexpected.length}.`;
-  const answer = `${summary.verdict.toUpperCase()}  ${explainVerdict(summary)}`;
-  const notice = [
-    answer,
-    totals,
-    ...formatScopeBounds(report).map((lines) => lines.join("\n")),
-  ].join("\n\n");
+  const unexpected = listUnexpectedResults(summarizeCheck(report).results);
+  const paragraphs = [
+    formatCheckReport(report, () => undefined, false),
+    ...formatScopeBounds(report),
+  ];
+  const notice = stripVTControlCharacters(paragraphs.map((lines) => lines.join("\n")).join("\n\n"));
   return [
     ...unexpected.map(formatAnnotation),
     ...report.checks

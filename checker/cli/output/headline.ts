@@ -2,10 +2,15 @@
 
 import { formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
-import type { CheckSummary, ScopedResult, VariantSummary } from "../../check/summary.ts";
+import {
+  isExpectedNotToHold,
+  type CheckSummary,
+  type ScopedResult,
+  type VariantSummary,
+} from "../../check/summary.ts";
 import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
 import { summarizeRecoveryTime } from "./recovery-time.ts";
-import { isSafetyResult } from "../../check/verdict.ts";
+import { isSafetyResult, sortByImportance } from "../../check/verdict.ts";
 
 /** Returns the sentences that follow PASS, FAIL or UNKNOWN. */
 export function explainVerdict({ variants, culprit }: CheckSummary): string {
@@ -15,20 +20,29 @@ export function explainVerdict({ variants, culprit }: CheckSummary): string {
       "?",
     );
   const first = variants.filter(({ name }) => name === culprit?.variant);
-  const groups = groupToMap([...new Set([...first, ...variants])], (each) =>
-    describeOutcome(each.culprit),
-  );
+  const groups = groupToMap([...new Set([...first, ...variants])], (each) => describeVariant(each));
   const sentences = [...groups.values()].map(
     (group) =>
-      `${formatList(group.map(({ name }) => name))} ${describeOutcome(group[0]!.culprit, group.length)}.`,
+      `${formatList(group.map(({ name }) => name))} ${describeVariant(group[0]!, group.length)}.`,
   );
   return sentences.join(" ");
 }
 
 /** Returns a predicate for `count` variants, such as "can livelock". */
-function describeOutcome(culprit: ScopedResult | undefined, count = 1): string {
+function describeVariant({ culprit, rows }: VariantSummary, count = 1): string {
+  if (culprit !== undefined) return describeOutcome(culprit, count);
+  const accepted = findAccepted(rows);
+  if (accepted !== undefined) return `${describeOutcome(accepted, count)}, as expected`;
+  return count === 1 ? "passes" : "pass";
+}
+
+const findAccepted = (rows: VariantSummary["rows"]): ScopedResult | undefined =>
+  sortByImportance(rows.flatMap(({ evidence }) => evidence)).find(
+    (result) => isExpectedNotToHold(result) && !result.recovery,
+  );
+
+function describeOutcome(culprit: ScopedResult, count = 1): string {
   const s = count === 1 ? "s" : "";
-  if (culprit === undefined) return count === 1 ? "passes" : "pass";
   const { property, verdict, expected, cause } = culprit;
   switch (verdict) {
     case "violated":
@@ -59,9 +73,7 @@ export function explainCulprit(culprit: ScopedResult): string {
 
 function explainPass({ name, rows }: VariantSummary): string {
   const shown = rows.flatMap(({ evidence }) => evidence);
-  const accepted = shown.find(
-    ({ expected = "holds", recovery }) => expected !== "holds" && !recovery,
-  );
+  const accepted = findAccepted(rows);
   if (accepted !== undefined) return `${name} ${describeOutcome(accepted)}, as expected`;
   if (shown[0]?.recovery && shown.every(({ verdict }) => verdict === "estimated"))
     return `${name} recovers in a simulation: ${summarizeRecoveryTime(shown[0].recovery)}`;

@@ -48,7 +48,7 @@ export function describeSampleGap(
   stopReason: SearchStopReason | null,
   hasViolation: boolean,
 ): string {
-  if (hasViolation) return "the search ended early, because another property is violated";
   if (stopReason !== null) return `the search ${stopDescriptions[stopReason]}`;
+  if (hasViolation) return "the search ended early, because another property is violated";
   return "a sample cannot show that a property holds";
 }

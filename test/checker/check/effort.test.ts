@@ -27,7 +27,7 @@ test("the repetitions of a sample differ, and add up to one result with any numb
   const ofSafety = questions.filter(({ id }) => id === "random-search");
   const parts = await Promise.all(ofSafety.map((each) => check([each], new Budget())));
   const searches = parts.flatMap(({ explorations }) => explorations);
-  expect(new Set(searches.map(({ seed }) => seed)).size).toBe(3 * 4);
+  expect(new Set(ofSafety.map(({ scope }) => "seed" in scope && scope.seed)).size).toBe(3 * 4);
   expect(new Set(searches.map(({ states }) => states)).size).toBeGreaterThan(8);
   expect(report.results[0]!.basis!.states).toBe(sumBy(searches, ({ states }) => states));
   expect(report.results).toHaveLength(parts[0]!.results.length + 2);

@@ -46,6 +46,7 @@ test("annotates unexpected verdicts and escapes workflow commands", () => {
     format: "quorate-report",
     version: 2,
     verdict: "fail",
+    traceDirectory: "out",
     checks: [],
     explorations: [],
     results: [
@@ -65,9 +66,8 @@ test("annotates unexpected verdicts and escapes workflow commands", () => {
   assert.equal(first?.properties.get("title"), "quorate: ElectionSafety violated (a:b,c, rejoin)");
   assert.equal(first?.message, `ElectionSafety: violated\n${reason}\ntrace: t.json`);
   assert.equal(third?.message, "TermMonotonic: holds; expected: violated");
-  assert.equal(
-    summary?.message,
-    'FAIL  a:b,c violates ElectionSafety. mine gets "holds" for TermMonotonic, but "violated" was expected.\n\n' +
-      "Properties: 2 violated, 1 unknown, 2 hold. Unexpected verdicts: 3.",
+  assert.match(
+    summary!.message.replaceAll(/\s+/g, " "),
+    /^FAIL a:b,c violates ElectionSafety. mine gets "holds" for TermMonotonic, but "violated" was expected.* NoPanic unknown /,
   );
 });

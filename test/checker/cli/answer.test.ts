@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
+import { attachExpectedVerdicts } from "../../../checker/check/expectations.ts";
+import { judge } from "../../../checker/check/verdict.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { check } from "../../support/api.ts";
 import { runQuorate } from "./in-process.ts";
@@ -33,9 +35,9 @@ test.for([
 
 test("the API has the same verdict", async () => {
   const options = { properties: ["EventuallyStableLeader"] };
-  const judge = async (variant: string) =>
+  const decide = async (variant: string) =>
     (await check({ variant, electionTick: 3 }, options)).verdict;
-  assert.deepEqual([await judge("etcd-3.5"), await judge("etcd-3.4")], ["pass", "fail"]);
+  assert.deepEqual([await decide("etcd-3.5"), await decide("etcd-3.4")], ["pass", "fail"]);
 });
 
 test("the command that follows UNKNOWN keeps the expectations", async () => {
@@ -44,4 +46,41 @@ test("the command that follows UNKNOWN keeps the expectations", async () => {
     ...`check etcd-3.4 --max-states 1 ${expectation} ${question}`.split(" "),
   );
   assert.ok(out.trimEnd().endsWith(expectation), out);
+});
+
+test.for([
+  [
+    "what a violation has stopped, and the seed that repeats it",
+    "mutant:minority-quorum mutant:no-log-comparison-in-votes --seed 7 --format github",
+    /LinearizableReads +not checked.*Omitted .* alone.*\(--seed 7\)/,
+  ],
+  [
+    "the invariants beside an expected one",
+    "mutant:minority-quorum --property safety --expect ElectionSafety=violated --max-states 500",
+    /Safety \(9 invariants\) [^]*ElectionSafety +violated .*as expected/,
+  ],
+  [
+    "a proof beside an unfinished sample",
+    "etcd-3.6 --election-tick 3 --max-entries 1 --max-states 50",
+    /invariants\) +unknown .*\n +holds +proved on any network/,
+  ],
+  [
+    "an expected violation in a comparison",
+    `etcd-3.4 etcd-3.1.4 --expect EventuallyStableLeader=violated ${question}`,
+    /^PASS .* can livelock, as expected/,
+  ],
+] as const)("a report shows %s", async ([, args, pattern]) => {
+  assert.match((await runQuorate(...`check ${args} --jobs 1`.split(" "))).out, pattern);
+});
+
+test("an invariant that is violated as expected may be vacuous in another scope", () => {
+  const subject = { variant: "mine", role: "asked", property: "LogMatching" } as const;
+  const results = (["violated", "vacuous"] as const).map((verdict) => ({
+    ...subject,
+    question: verdict,
+    scope: verdict,
+    verdict,
+  }));
+  const expectations = new Map([["LogMatching", "violated" as const]]);
+  assert.equal(judge(attachExpectedVerdicts(results, expectations)).verdict, "pass");
 });
