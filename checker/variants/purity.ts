@@ -18,7 +18,7 @@ function listReplacements(): Replacement[] {
   const forbid = (name: string) =>
     function (): never {
       throw new Error(
-        `${name} is nondeterministic. Use input.draws for random values, and count ticks to measure time.`,
+        `${name} is nondeterministic. A step can use input.draws for random values, and count ticks to measure time`,
       );
     };
   const forbidAll = (owner: object, ownerName: string, ...keys: string[]) =>

@@ -501,12 +501,12 @@ export function resolveProperties(given: readonly string[]): Property[] {
 
 /** Loads a module's `property` or `properties` export. TypeScript types are not checked. */
 export function loadUserProperties(path: string): ReturnType<typeof adaptUserProperty>[] {
-  const { exports, locateError } = evaluateModule(path, compileModule(path).script);
-  const { property, properties } = exports;
+  const module = evaluateModule(path, compileModule(path).script);
+  const { property, properties } = module.exports;
   const found = [property, properties].flat().filter((value) => value !== undefined);
   if (found.length > 0)
     return found.map((value) =>
-      adaptUserProperty(validateUserProperty(value, path, true), path, locateError),
+      adaptUserProperty(validateUserProperty(value, path, true), path, module),
     );
   throw new UsageError(
     `${path}: the module does not export a property. Add "export const property = { name, description, checkState }".`,

@@ -225,8 +225,9 @@ test("an incomplete search reports unknown and exits with 3", async () => {
  * A property that writes to standard error once the search is under way, so that the test knows
  * when to send SIGINT. The full search takes minutes, so it cannot finish first.
  */
-const signalingProperty = `let calls = 0;
-const checkState = () => ((calls += 1) === 500 ? (process.stderr.write("started"), null) : null);
+const signalingProperty = `
+const signalAfter = (calls) => () => (--calls === 0 && process.stderr.write("started"), null);
+const checkState = signalAfter(500);
 export const property = { name: "SignalsStart", description: "Always holds.", checkState };
 `;
 

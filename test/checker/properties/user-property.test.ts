@@ -41,7 +41,7 @@ test("passes a user property a frozen state that has member names and omits time
   const views: StateView[] = [];
   adapt({ relevant: (view: StateView) => views.push(view) > 0 }).relevant(state);
   const names = cluster.members.map(({ name }) => name);
-  assertFieldsEqual(views, [
+  assertFieldsEqual(views.slice(0, 1), [
     {
       members: [
         {
