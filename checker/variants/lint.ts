@@ -1,16 +1,23 @@
 /**
  * Finds mistakes in the code of a module or a property that a search would reveal late or never:
- * a name that does not exist, and a call of a helper with too few arguments.
+ * a name that does not exist, and a call of a helper that lacks an argument or has no effect.
  */
 
-import { parse, type AnyNode, type Literal, type Node } from "acorn";
+import { parse, type AnyNode, type Function as FunctionNode, type Literal, type Node } from "acorn";
 import { simple } from "acorn-walk";
 import { attempt, isFunction } from "es-toolkit";
 
 import type { NodeInput } from "../../model/raft/inputs.ts";
 import { messageTypes } from "../../model/raft/message.ts";
 import type { Role } from "../../model/raft/node.ts";
+import {
+  optionalRuleDefinitions,
+  requiredRuleDefinitions,
+  type ClusterSettings,
+  type RaftRuleDefinition,
+} from "../../model/raft/rules.ts";
 import { describeHelperCall, helperParameters, type HelperName } from "./helper-calls.ts";
+import { createResultSchemas } from "./result-schema.ts";
 
 const roles: Record<Role, 0> = { follower: 0, preCandidate: 0, candidate: 0, leader: 0 };
 const inputKinds: Record<NodeInput["kind"], 0> = {
@@ -30,6 +37,18 @@ const fields = [
   { pattern: /^input\d*\??\.kind$/, noun: "kind of input", known: Object.keys(inputKinds) },
 ];
 
+type FieldOf<Union> = Union extends unknown ? keyof Union : never;
+const inputFields: Record<FieldOf<NodeInput>, 0> = {
+  ...{ kind: 0, draws: 0, fires: 0, message: 0, change: 0, to: 0, context: 0, advance: 0 },
+};
+const settings: Record<keyof ClusterSettings, 0> = {
+  ...{ members: 0, electionTick: 0, heartbeatTick: 0, maxInflight: 0, oneEntryPerAppend: 0 },
+};
+const ruleDefinitions: Record<string, RaftRuleDefinition> = {
+  ...requiredRuleDefinitions,
+  ...optionalRuleDefinitions,
+};
+
 interface Mistake {
   readonly problem: string;
   readonly node: Node;
@@ -42,6 +61,45 @@ export const findMistakeInFunctions = (object: object): string | null =>
     // The text is that of an expression, of a method, or of native code, which cannot be parsed.
     .flatMap((each) => [`(${String(each)})`, `({${String(each)}})`])
     .flatMap((code) => attempt(() => listMistakes(code))[1] ?? [])[0]?.problem ?? null;
+
+/** Checks the fields that a step reads from its arguments, and the rules that it overrides. */
+function listMistakesInStep(step: FunctionNode, textOf: (node: Node) => string): Mistake[] {
+  // esbuild has renamed every variable that would shadow a parameter.
+  const [node, input, rules] = step.params.map(textOf);
+  const schemas = createResultSchemas(1);
+  const shapes = new Map<string | undefined, object>([
+    [node, schemas.node.properties],
+    [input, inputFields],
+    [`${input}.message`, schemas.message.properties],
+    [rules, { ...ruleDefinitions, ...settings, module: 0 }],
+  ]);
+  const mistakes: Mistake[] = [];
+  function checkField(owner: string, key: AnyNode): void {
+    const shape = shapes.get(owner);
+    if (shape === undefined || key.type !== "Identifier" || key.name in shape) return;
+    const hint = Object.keys(shape).join(", ");
+    const problem = `${owner} has no field "${key.name}"; expected one of ${hint}`;
+    mistakes.push({ problem, node: key });
+  }
+  simple(step.body, {
+    MemberExpression({ object, property, computed }) {
+      if (!computed) checkField(textOf(object), property);
+    },
+    ObjectExpression({ properties: [first, ...overrides] }) {
+      if (first === undefined || textOf(first) !== `...${rules}`) return;
+      for (const override of overrides) {
+        if (override.type !== "Property" || override.computed) continue;
+        const { key, value } = override;
+        checkField(rules!, key);
+        const known = ruleDefinitions[textOf(key)]?.values;
+        if (value.type !== "Literal" || !known?.every((each) => each !== value.value)) continue;
+        const problem = `${textOf(key)} cannot be ${value.raw}; expected one of ${known.join(", ")}`;
+        mistakes.push({ problem, node: value });
+      }
+    },
+  });
+  return mistakes;
+}
 
 export function listMistakes(code: string): Mistake[] {
   const program = parse(code, { ecmaVersion: "latest", locations: true });
@@ -69,7 +127,22 @@ export function listMistakes(code: string): Mistake[] {
     if (field === undefined || /\b(own|typeof)\b/.test(expression)) return;
     for (const literal of values.flatMap(listStrings)) compared.set(literal, field);
   }
+  // This is how esbuild refers to an import from "quorate".
+  const helperOf = (callee: Node) =>
+    /\bimport_quorate\d*\.(\w+)$/.exec(textOf(callee))?.[1] as HelperName;
   simple(program, {
+    ObjectExpression({ properties }) {
+      const named = properties.filter((each) => each.type === "Property");
+      const find = (name: string) => named.find(({ key }) => textOf(key) === name)?.value;
+      const step = find("extends") && find("step");
+      if (step && "params" in step) mistakes.push(...listMistakesInStep(step, textOf));
+    },
+    ExpressionStatement({ expression: node }) {
+      const name = node.type === "CallExpression" && helperOf(node.callee);
+      if (!name || !(name in helperParameters)) return;
+      const problem = "its result is unused. A helper changes nothing, so return what it returns";
+      mistakes.push({ problem: describeHelperCall(name, problem), node });
+    },
     Literal: (literal) => strings.push(literal),
     Property({ key, value }) {
       if (textOf(key) === "type" && /^"Msg/.test(textOf(value))) compare("type", [value]);
@@ -89,8 +162,7 @@ export function listMistakes(code: string): Mistake[] {
       const { callee, arguments: args } = node;
       if (callee.type === "MemberExpression" && /\.(includes|has)$/.test(textOf(callee)) && args[0])
         compare(textOf(args[0]), [callee.object]);
-      // This is how esbuild refers to an import from "quorate".
-      const name = /\bimport_quorate\d*\.(\w+)$/.exec(textOf(callee))?.[1] as HelperName;
+      const name = helperOf(callee);
       if (!(name in helperParameters) || args.some(({ type }) => type === "SpreadElement")) return;
       const required = helperParameters[name].filter((parameter) => !parameter.endsWith("?"));
       if (args.length < required.length)

@@ -29,15 +29,12 @@ import { lastIndex } from "../../model/raft/log.ts";
  * Builds the schema of an object that allows no additional properties. Omitting a field of `T` from
  * `properties` is a compile error.
  */
-function closedObjectSchema<T>(
-  properties: Record<keyof T, object>,
-  ...optional: (keyof T)[]
-): object {
+function closedObjectSchema<T>(properties: Record<keyof T, object>, ...optional: (keyof T)[]) {
   const required = Object.keys(properties).filter((key) => !optional.includes(key as keyof T));
   return { type: "object", properties, required, additionalProperties: false };
 }
 
-function createResultSchema(members: number): object {
+export function createResultSchemas(members: number) {
   const array = (items: object) => ({ type: "array", items });
   const integer = (minimum: number, maximum: number, description: string) => ({
     type: "integer",
@@ -136,7 +133,7 @@ function createResultSchema(members: number): object {
     enum: Object.keys(raftLineTemplates),
     description: "one of the event kinds that base() emits",
   };
-  return closedObjectSchema<RaftStepResult>(
+  const result = closedObjectSchema<RaftStepResult>(
     {
       node,
       sent: array(message),
@@ -151,6 +148,7 @@ function createResultSchema(members: number): object {
     "panic",
     "readStates",
   );
+  return { result, node, message };
 }
 
 const validatorsBySize: ValidateFunction<RaftStepResult>[] = [];
@@ -174,7 +172,7 @@ export function findStepResultProblem(
     validateSchema: false,
     meta: false,
     code: { optimize: false },
-  }).compile<RaftStepResult>(createResultSchema(rules.members.length)));
+  }).compile<RaftStepResult>(createResultSchemas(rules.members.length).result));
   if (!validate(result)) return describeInvalidField(validate.errors![0]!, result);
 
   const { node, sent } = result;

@@ -12,7 +12,7 @@ import { loadStepFunction } from "../../../checker/variants/load.ts";
 import { check } from "../../support/api.ts";
 import { buildNode, buildRules } from "../../support/builders.ts";
 import { createPlan } from "../cli/sweep/sweep.support.ts";
-import { directory, writeModule } from "./modules.support.ts";
+import { directory, writeFile, writeModule } from "./modules.support.ts";
 
 const imports = 'import { campaign, ignore, isMessage, send, update } from "quorate";';
 const load = (body: string) => resolveVariant(writeModule(body, imports));
@@ -27,11 +27,17 @@ test.for([
   ['if (input.message?.type === "RequestVote") return r', 'no message type "RequestVote"'],
   ['switch (input.message.type) { case "MsgAppend": }', 'no message type "MsgAppend"'],
   ['const s = new Set(["MsgApp", "Vote"]); r.sent.some(({ type }) => s.has(type))', 'type "Vote"'],
-  ['isMessage(input, "MsgVote", "MsgPrevote")', 'no message type "MsgPrevote"'],
-  ['send(r, 1, "MsgHup")', 'no message type "MsgHup"'],
+  ['return isMessage(input, "MsgVote", "MsgPrevote")', 'no message type "MsgPrevote"'],
+  ['return send(r, 1, "MsgHup")', 'no message type "MsgHup"'],
   ['if ("Leader" === node.role) return r', 'no role "Leader"'],
   ['if (input.kind === "message") return r', 'no kind of input "message"'],
-  ["campaign(r)", "campaign.result, input, rules.: input is missing"],
+  ["return campaign(r)", "campaign.result, input, rules.: input is missing"],
+  ["update(r, { vote: 0 })", "its result is unused"],
+  ['if (input.type === "MsgApp") return r', 'input has no field "type"'],
+  ["if (input.message?.rejected) return r", 'no field "rejected"'],
+  ["if (!node.isLearner) return r", 'node has no field "isLearner"'],
+  ["return base(node, input, { ...rules, prevote: true })", 'no field "prevote"'],
+  ['return base(node, input, { ...rules, readOnly: "lease" })', 'readOnly cannot be "lease"'],
 ] as const)("loading a module rejects %s", ([body, problem]) => {
   assert.throws(() => load(body), new RegExp(`^UsageError: \\S+mjs:5: .*${problem}`));
 });
@@ -41,13 +47,30 @@ test("a module may have types and roles of its own", () => {
     if (type === "sync" || typeof type === "string" || node.own.role === "witness") return r`);
 });
 
+test("a variable may shadow an argument of the step", () => {
+  load("if (node.progress.some((node) => node.match > 0)) return r");
+});
+
 test.for([
-  ["campaign(r, rules, input)", /campaign\(result, input, rules\): input must .* at \S+:5\n/],
-  ["ignore(r)", /ignore\(node\): node must .*:5\n/],
-  ["update(node, { vote: 0 })", /result must .*:5\n/],
-  ["update(r, { votedFor: 0 })", /unknown field "votedFor" at .*:5\n/],
-  ['send(r, "MsgApp", 2)', /to must be the ID .*:5\n/],
-  ['isMessage(input, ["MsgApp"])', /no message type \["MsgApp"\] at .*:5\n/],
+  ["() => (seen.push(0), null)", /the top-level variable "seen" has changed/],
+  ['() => (Math.random() < 0 ? "x" : null)', /Math.random\(\) is nondeterministic.* at \S+:2/],
+  ['((n) => () => (++n === 5 ? "x" : null))(0)', /checkState gave two answers/],
+] as const)("the impure property %s is a mistake of its author", async ([checkState, error]) => {
+  const file = writeFile(`const seen = [];
+    export const property = { name: "P", description: "", checkState: ${checkState} };`);
+  await assert.rejects(check({ variant: "etcd-3.4" }, { properties: [file] }), error);
+});
+
+test.for([
+  [
+    "return campaign(r, rules, input)",
+    /campaign\(result, input, rules\): input must .* at \S+:5\n/,
+  ],
+  ["return ignore(r)", /ignore\(node\): node must .*:5\n/],
+  ["return update(node, { vote: 0 })", /result must .*:5\n/],
+  ["return update(r, { votedFor: 0 })", /unknown field "votedFor" at .*:5\n/],
+  ['return send(r, "MsgApp", 2)', /to must be the ID .*:5\n/],
+  ['return isMessage(input, ["MsgApp"])', /no message type \["MsgApp"\] at .*:5\n/],
   ["globalThis.process.exit(0)", /must not call process\.exit\(\) at .*:5\n/],
   ['throw new Error("\\x1b[8m")', /threw Error: \\u001b\[8m/],
   ['return send(r, 2, "MsgApp", { context: "a\\nb" })', /expected plain text on one line/],
