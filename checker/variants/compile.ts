@@ -19,8 +19,9 @@ import { listMistakes } from "./lint.ts";
 import {
   hideOutsideInputs,
   runWithoutClocksOrRandomness,
+  type InspectableModule,
   type ModuleTopLevelVariables,
-} from "./purity.ts";
+} from "../purity.ts";
 
 /** Tests whether a name has the extension of a JavaScript or TypeScript file. */
 export const isModulePath = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);
@@ -90,18 +91,12 @@ export function compileModule(file: string): {
 }
 
 /** A module that has been run, but not yet validated. */
-export interface EvaluatedModule {
+export interface EvaluatedModule extends InspectableModule {
   readonly exports: Readonly<Record<string, unknown>>;
   /** The compiled JavaScript code. */
   readonly code: string;
   /** The statements that report when they run, except those that ran while the module was loaded. */
   readonly statements: readonly ModuleStatement[];
-  /** Returns the current values of the module's top-level variables. */
-  readonly readVariables: () => ModuleTopLevelVariables;
-  /**
-   * Returns " at FILE:LINE" for an error that the module threw, or "" if the location is unknown.
-   */
-  readonly locateError: (error: unknown) => string;
 }
 
 /** Formats a value that a module has thrown, which need not be an `Error`, as a single line. */

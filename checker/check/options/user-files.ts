@@ -48,7 +48,7 @@ import { compileModule, evaluateModule, isModulePath } from "../../variants/comp
 import { findMistakeInFunctions } from "../../variants/lint.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
 import { mutantVariants } from "../../variants/mutants.ts";
-import { listNestedObjectValues } from "../../variants/purity.ts";
+import { listNestedObjectValues } from "../../purity.ts";
 import { describeSystemError } from "../../../traces/util/format.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");

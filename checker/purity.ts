@@ -1,5 +1,5 @@
 /**
- * Detects when a variant module uses clocks, randomness, files, the environment or mutable top-level
+ * Detects when a user's module uses clocks, randomness, files, the environment or mutable top-level
  * variables. Comparing the results of repeated calls is not enough, because such a dependency may
  * affect the result only rarely. This guards against mistakes, and is not a sandbox.
  */
@@ -8,6 +8,15 @@ import nodeCrypto from "node:crypto";
 
 /** The top-level variables of a module, by name. */
 export type ModuleTopLevelVariables = Readonly<Record<string, unknown>>;
+
+export interface InspectableModule {
+  /** Returns the current values of the module's top-level variables. */
+  readonly readVariables: () => ModuleTopLevelVariables;
+  /**
+   * Returns " at FILE:LINE" for an error that the module threw, or "" if the location is unknown.
+   */
+  readonly locateError: (error: unknown) => string;
+}
 
 type Fields = Record<string, unknown>;
 type Replacement = readonly [owner: object, key: string, substitute: unknown];
