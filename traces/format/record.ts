@@ -124,6 +124,7 @@ export function createStepRecorder(
   { rules, network, scenarioSettings }: Pick<Trace, "rules" | "network" | "scenarioSettings">,
   { members, initial, hashOf }: RecordedModel,
   rulesAt: (index: number) => VersionRules = () => rules,
+  infersLosses = false,
 ): (step: ClusterStepWithOutputs, index: number) => TraceStep {
   const idOf = (node: NodeId): string => (node === 0 ? "0" : members[node - 1]!.id);
   const countTicks = createTickCounter();
@@ -137,7 +138,11 @@ export function createStepRecorder(
     const changes = diffStates(before, after, members);
     const summaries = after.localStates.map(({ up, node: { term, role } }) => ({ up, term, role }));
     before = after;
-    return linkMessages({
+    const listInbox = (name: string) =>
+      keyByName(after.localStates, members)[name]!.inbox.map(({ message }) =>
+        toTraceMessage(message, members),
+      );
+    const step = {
       index,
       tick,
       timeMs: hasCommonTime(network) ? tick * scenarioSettings.tickMs : null,
@@ -148,7 +153,8 @@ export function createStepRecorder(
       leader: findLeader(after, members),
       members: keyByName(summaries, members),
       hash: hashOf(after),
-    });
+    };
+    return linkMessages(step, infersLosses ? undefined : listInbox);
   };
 }
 

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 
+import { omit } from "es-toolkit/compat";
 import fc from "fast-check";
 import { test } from "vitest";
 
@@ -16,8 +17,9 @@ import { builtInScenarios, type Scenario } from "../../../model/cluster/scenario
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
+import type { Trace, TraceStep } from "../../../traces/format/documents.ts";
 import { nameMembers } from "../../../traces/format/member-names.ts";
+import { createMessageLinker } from "../../../traces/format/message-ids.ts";
 import type { TraceMessage } from "../../../traces/format/model-schema.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import {
@@ -132,6 +134,34 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
     }),
     createSeededFastCheckOptions(context, runs),
   );
+});
+
+test("the messages that a reduction drops are the lost ones, and older traces still replay", () => {
+  const config = overrideSearchConfig(defaultSearchConfig, {
+    delay: "async",
+    skew: "async",
+    order: "any",
+    timers: "free",
+    por: false,
+  });
+  const setup = createSetup("etcd-3.4", "reads", config);
+  const wereMisjudged = [1, 2, 3, 4, 5, 6].map((stride) => {
+    const trace = recordWalk(
+      setup,
+      Array.from({ length: 30 }, (_, i) => i * stride),
+      false,
+    );
+    const replayed = replay(trace);
+    assert.ok(replayed.ok);
+    assertIdsFollowInboxes(trace, replayed.states);
+    const link = createMessageLinker();
+    const steps = trace.steps.map((step) =>
+      link(omit(step, ["lost", "action.message.id"]) as TraceStep),
+    );
+    assert.ok(replay({ ...trace, steps }).ok);
+    return steps.some(({ lost }, i) => String(lost) !== String(trace.steps[i]!.lost));
+  });
+  assert.ok(wereMisjudged.includes(true));
 });
 
 /** Choices that always select the first enabled step, so that the execution is deterministic. */
