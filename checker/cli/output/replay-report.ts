@@ -82,7 +82,7 @@ function listDifferences(original: Trace, { trace, positions }: RepeatedTrace) {
     const texts = {
       step: i + 1,
       before: step.description,
-      now: other?.description ?? "This cannot happen.",
+      now: other?.description ?? "Skipped: the model offers no such action here.",
     };
     if (other === null || texts.before !== texts.now) return { ...texts, isTold: true };
     const [a, b] = [listResults(step), listResults(other)];
@@ -107,26 +107,24 @@ const listSteps = (trace: Trace): readonly TimelineStep[] =>
     steps: trace.steps.map((step) => omit(step, ["differs"])),
   }).steps;
 
-/** Returns what a step sends and the state that it leaves, without a release's or module's own. */
+/** Returns what a step sends and the state that it leaves, without a module's own. */
 function listResults({ member, after, traceStep }: TimelineStep): Record<string, unknown> {
   const state = after.get(member)!;
+  // Of a leader's own progress, only the match index has an effect.
+  const progress = (state.progress ?? []).map(
+    ({ member: peer, ...fields }) =>
+      [
+        `progress of ${peer}`,
+        formatValue(peer === member ? pick(fields, ["match"]) : fields),
+      ] as const,
+  );
   const sent = Object.entries(groupBy(traceStep!.sent, ({ type, to }) => `${type} to ${to}`));
   return {
     ...Object.fromEntries(
       sent.map(([name, messages]) => [name, messages.map(formatMessageFields)]),
     ),
-    ...pick(state, [
-      "role",
-      "term",
-      "vote",
-      "lead",
-      "commit",
-      "log",
-      "votes",
-      "electionElapsed",
-      "timeout",
-    ]),
-    progress: state.progress?.map((peer) => pick(peer, ["member", "match", "next"])),
+    ...omit(state, ["own", "inbox", "timeoutOpen", "progress"]),
+    ...Object.fromEntries(progress),
   };
 }
 

@@ -7,6 +7,7 @@ import { join } from "node:path";
 
 import { afterAll, test } from "vitest";
 
+import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { readTraceFile } from "../../../checker/cli/commands/replay.ts";
 import { check } from "../../support/api.ts";
 import { runQuorate } from "./in-process.ts";
@@ -72,6 +73,63 @@ test.for([
   const path = save(`${property}.json`, { ...trace, rules: { ...trace.rules, module } });
   assert.equal((await runQuorate("replay", path, "--on", config.variant)).code, 1);
   assert.equal((await runQuorate("replay", path, "--on", fixed)).code, 0);
+});
+
+test("a step differs even if only the target of a transfer does", async () => {
+  const variant = "test/checker/variants/cases/stuck/transfer-never-ends.variant.mjs";
+  const { traces } = await check({ variant }, { properties: ["EventuallyRecovers"] });
+  const path = save("transfer.json", traces["EventuallyRecovers"]);
+  const mended = save(
+    "mended.mjs",
+    `export const variant = { extends: "etcd-3.6", step: (node, input, rules, base) => base(node, input, rules) };`,
+  );
+  const { out } = await runQuorate("replay", path, "--on", mended);
+  assert.match(out, /^PASS[^]*leadTransferee:\s+none/);
+  // The transfer is requested at a follower.
+  assert.match(
+    (await runQuorate("replay", path, "--on", "etcd-3.6")).out,
+    /now +Skipped: the model/,
+  );
+});
+
+test("a cycle in which no state repeats is undecided", async () => {
+  const config = {
+    variant: "etcd-3.4",
+    scenario: "bootstrap",
+    members: 2,
+    crashes: 1,
+    restarts: 0,
+  };
+  const { traces } = await check(config, { properties: ["StableLeaderReachable"] });
+  const counter = save(
+    "counter.mjs",
+    `export const variant = { extends: "etcd-3.4", own: { steps: 0 },
+      step: (node, input, rules, base) => base({ ...node, own: { steps: node.own.steps + 1 } }, input, rules) };`,
+  );
+  const path = save("cycle.json", traces["StableLeaderReachable"]);
+  const { code, out } = await runQuorate("replay", path, "--on", counter);
+  assert.equal(code, 3);
+  assert.match(out, /^UNKNOWN +counter may still violate/);
+});
+
+test("a deadlock remains only if messages still keep time from passing", async () => {
+  const echo = save(
+    "echo.mjs",
+    `export const variant = { extends: "etcd-3.1.4", step(node, input, rules, base) {
+      const m = input.message;
+      return m ? { node, events: [], sent: [{ ...m, from: m.to, to: m.from, term: node.term }] } : base(node, input, rules);
+    } };`,
+  );
+  const trace = readTraceFile("traces/examples/livelock.trace.json");
+  const path = save("deadlock.json", {
+    ...trace,
+    variant: "echo",
+    rules: { ...trace.rules, module: resolveVariant(echo).rules.module },
+    claim: { kind: "deadlock", property: "StableLeaderReachable" },
+    steps: trace.steps.slice(0, trace.steps.findIndex(({ sent }) => sent.length > 0) + 1),
+  });
+  assert.equal((await runQuorate("replay", path, "--on", echo)).code, 1);
+  assert.equal((await runQuorate("replay", path, "--on", "etcd-3.1.4")).code, 0);
 });
 
 test("a trace that misquotes its log is invalid input", async () => {
