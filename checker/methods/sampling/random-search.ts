@@ -7,7 +7,7 @@
  * After each move, the search also tries the continuations that would expose a latent fault.
  */
 
-import { maxBy, remove, sortBy } from "es-toolkit";
+import { attempt, maxBy, remove, sortBy } from "es-toolkit";
 
 import type { VersionRules } from "../../../model/raft/rules.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
@@ -364,16 +364,34 @@ export class RandomSearch {
 
   /** Shrinks and records the smallest of the most harmful violations. */
   async #report(): Promise<void> {
-    const { steps, properties } = this.request;
-    const found = sortBy(this.#failures, [
+    const { lean, checked } = this.request.steps;
+    const ranked = sortBy(this.#failures, [
       ({ execution }) => rankByHarm(execution.violated!),
       ({ execution }) => execution.nodes.length ** 2 * execution.length,
-    ])[0]!;
+    ]);
+    try {
+      await this.#record(ranked[0]!, lean);
+    } catch (error) {
+      if (!(error instanceof VariantModuleContractError)) throw error;
+      // A trace needs steps that keep the module's contract, which the lean ones do not check.
+      const valid = ranked.find(({ runner, execution }) => {
+        const [breach] = attempt(() =>
+          new ScheduleRunner(runner.start, checked, []).run(execution.schedule),
+        );
+        return breach === null;
+      });
+      if (valid === undefined) throw error;
+      await this.#record(valid, checked);
+    }
+  }
+
+  async #record(found: Failure, step: ConcreteTimeoutStepFunction): Promise<void> {
+    const { steps, properties } = this.request;
     const rank = rankByHarm(found.execution.violated!);
     const asHarmful = properties.filter((property) => rankByHarm(property) <= rank);
     const original = {
       ...found,
-      runner: new ScheduleRunner(found.runner.start, steps.lean, asHarmful),
+      runner: new ScheduleRunner(found.runner.start, step, asHarmful),
     };
     const shrunk = await shrinkFailure(original, this.request, this.#isOwnViolation, this.budget);
     this.counterexamples = recordCounterexamples(shrunk, properties, steps);

@@ -49,6 +49,15 @@ test("a stale read of a module is found, although its base has another", async (
   expect(traces["LinearizableReads"]!.steps.some(({ differs }) => differs)).toBe(true);
 });
 
+test("a module gets its counterexample, although other violations break its contract", async (context) => {
+  const { seed } = createSeededFastCheckOptions(context, 1);
+  const { code } = await runCheckAndParseReport(
+    findCase("unsafe/unsynced-entry.variant.mjs"),
+    `--seed ${seed}`,
+  );
+  expect(code).toBe(1);
+});
+
 test("the read that a scenario allows is checked", async () => {
   const { result } = await runCheckAndParseReport(
     "etcd-3.1.1",
