@@ -101,17 +101,17 @@ test("names the field of an inconsistent cluster", () => {
     assert.throws(() => resolveScenario(createScenario(cluster)), error);
 });
 
-test("a lost disk violates NoPanic, and a later check replaces its trace", async (context) => {
+test("a lost disk violates NoPanic, and only the same check replaces its trace", async (context) => {
   const directory = createTempDirectory(context);
   const scenario = join(repositoryRoot, "checker/examples/lost-disk.json");
   const options = ["--scenario", scenario, "--property", "NoPanic", "--out", directory, "--quiet"];
-  for (const ticks of ["3", "4"]) {
+  for (const ticks of ["3", "4", "3"]) {
     const { out } = await runQuorate("check", "etcd-3.5", ...options, "--election-tick", ticks);
     assert.match(out, /infra-2 panicked: tocommit\(10\) is out of range/);
     const saved = readFileSync(/\S+\.trace\.json/.exec(out)![0], "utf8");
     assert.ok(saved.includes(`"electionTick": ${ticks}`));
   }
-  assert.equal(readdirSync(directory).length, 2, "one trace, as JSON and HTML");
+  assert.equal(readdirSync(directory).length, 4, "two traces, as JSON and HTML");
 });
 
 test("a user's invariant holds within the bound on campaigns that its report states", async () => {

@@ -44,10 +44,10 @@ test("a narrow check notes the statements that never ran, unless they are exempt
 test("a default check on worker threads exits with 3 only for a statement that never ran", async () => {
   const file = writeModule(harmlessChange, dropSnapshot, "if (node.id > 7) return r;");
   const options = "--election-tick 3 --max-entries 1 --jobs 2";
-  const { code, report, result } = await runCheckAndParseReport(file, options);
+  const { code, result } = await runCheckAndParseReport(file, options);
   assert.equal(code, 3);
   assert.match(result("NoPanic").reason!, /operand at .*\.variant\.ts:4 never ran/);
-  assert.match(report.results.at(-1)!.notes![0]!, /no exhaustive search or proof .*:3, 4/);
+  assert.match(result("ElectionRounds").notes![0]!, /no exhaustive search or proof .*:3, 4/);
 });
 
 test("the proof covers a change to pre-votes, which its abstraction omits", async () => {

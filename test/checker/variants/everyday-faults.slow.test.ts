@@ -30,7 +30,8 @@ test.for([
 ] as const)("%s fails under everyday faults, unless that is expected", async ([name, faults]) => {
   const [[scope, property]] = faults;
   const plan = listEverydayFaults(findCase(name));
-  const result = await check(plan, new Budget());
+  const later = resolvePlan(findCase(name), {}).at(-1)!;
+  const result = await check([...plan, later], new Budget());
   assert.equal(result.verdict, "fail");
   assert.ok(replay(result.traces[property]!).ok);
   const text = formatCheckReport(buildCheckReport([result]), () => undefined, false).join(" ");

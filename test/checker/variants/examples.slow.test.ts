@@ -19,7 +19,8 @@ async function worstCase(variant: string, scenario: string, options = "--network
     `${options} --property ElectionRounds,TimeToStableLeader --scenario`,
     scenario,
   );
-  return [result("ElectionRounds").worst, result("TimeToStableLeader").worst];
+  const { worstDespiteLivelock, worst = worstDespiteLivelock } = result("ElectionRounds");
+  return [worst, result("TimeToStableLeader").worst];
 }
 
 test("the keep-timer variant fixes the livelock, but loser-waits still livelocks when a member is down", async () => {

@@ -52,7 +52,10 @@ async function checkAndReplay(
     assert.ok(found.ok, found.ok ? "" : found.error);
   }
   return Object.fromEntries(
-    results.map(({ property, worst, verdict }) => [property, worst ?? verdict]),
+    results.map(({ property, worstDespiteLivelock, worst = worstDespiteLivelock, verdict }) => [
+      property,
+      worst ?? verdict,
+    ]),
   );
 }
 

@@ -31,6 +31,9 @@ export async function checkWithOverrides(
   for (const trace of Object.values(found.traces))
     assert.ok(replay(trace).ok, trace.claim.property);
   return Object.fromEntries(
-    found.results.map((result) => [result.property, result.worst ?? result.verdict]),
+    found.results.map((result) => [
+      result.property,
+      result.worst ?? result.worstDespiteLivelock ?? result.verdict,
+    ]),
   );
 }

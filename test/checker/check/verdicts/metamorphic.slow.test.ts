@@ -36,6 +36,8 @@ import {
 } from "../../../support/random-config.ts";
 import { runQuorate } from "../../cli/in-process.ts";
 
+const worstOf = (result: PropertyResult) => result.worst ?? result.worstDespiteLivelock;
+
 const numRuns = 6;
 const maxStates = 2000;
 
@@ -84,7 +86,8 @@ async function decide(
 function assertSameResult(a: PropertyResult, b: PropertyResult): void {
   assert.equal(b.verdict, a.verdict, `${a.property}: ${a.verdict} became ${b.verdict}`);
   // An incomplete search can find a violation without finding the worst case.
-  if (a.worst !== undefined && b.worst !== undefined) assert.equal(b.worst, a.worst, a.property);
+  if (worstOf(a) !== undefined && worstOf(b) !== undefined)
+    assert.equal(worstOf(b), worstOf(a), a.property);
 }
 
 /**
@@ -180,8 +183,8 @@ relation(
       // Reachability is not monotone: more behavior can add a path to a stable leader.
       if (a.property === "StableLeaderReachable") return;
       if (a.verdict === "violated") assert.equal(b.verdict, "violated", a.property);
-      if (typeof a.worst === "number" && typeof b.worst === "number")
-        assert.ok(b.worst >= a.worst, a.property);
+      if (typeof worstOf(a) === "number" && typeof worstOf(b) === "number")
+        assert.ok(worstOf(b)! >= worstOf(a)!, a.property);
     });
   },
 );

@@ -91,7 +91,12 @@ async function decideProperties(
   }
   const decided = results.filter(({ verdict }) => verdict !== "unknown");
   return new Map(
-    decided.map(({ property, verdict, worst = null }) => [property, { verdict, worst }]),
+    decided.map(
+      ({ property, verdict, worstDespiteLivelock, worst = worstDespiteLivelock ?? null }) => [
+        property,
+        { verdict, worst },
+      ],
+    ),
   );
 }
 

@@ -49,7 +49,7 @@ test("the verdicts, worst cases and recovery times of the variants are as review
       ...results
         .filter(({ property }) => properties.includes(property))
         .map(
-          ({ verdict, worst, upperBound }) =>
+          ({ verdict, worstDespiteLivelock, worst = worstDespiteLivelock, upperBound }) =>
             worst ?? (upperBound === undefined ? verdict : `<=${upperBound}`),
         ),
       ...[meanMs, p99Ms].map((ms) => formatEstimate(ms!, 1000, 2)),

@@ -26,7 +26,13 @@ for (const scenario of ["rejoin", "rejoin-far-behind"]) {
       const { distribution } = await simulateRecovery(buildModelSetup(variant, setup), {
         runs: 200,
       });
-      outcomes.push([results.map(({ verdict, worst }) => [verdict, worst]), distribution]);
+      outcomes.push([
+        results.map(({ verdict, worstDespiteLivelock, worst = worstDespiteLivelock }) => [
+          verdict,
+          worst,
+        ]),
+        distribution,
+      ]);
     }
     const [first, ...later] = outcomes;
     for (const outcome of later) assert.deepEqual(outcome, first);

@@ -110,7 +110,10 @@ test("a sweep has a row for each combination, with the variant and the bound tha
   };
   writeFileSync(path, JSON.stringify(createPlan({ matrix })));
   const { out } = await runQuorate("sweep", path, "--store", directory, "--quiet");
-  assert.match(out, /^etcd-3.4\+prevote +300 +at most 1\netcd-3.4\+prevote +390 +at most 1$/m);
+  assert.match(
+    out,
+    /^etcd-3.4\+prevote +300 +(at most 1; the worst case may be lower)\netcd-3.4\+prevote +390 +\1$/m,
+  );
   assert.match(out, /sweep of 2 jobs/);
 });
 
