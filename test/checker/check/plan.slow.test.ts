@@ -84,7 +84,7 @@ test.for(["kafka-15235", "learner-in-quorum", "conflict-resets-timer"])(
 
 test("an expected violation cancels no other question", async () => {
   const plan = resolvePlan(findCase("plan/stale-and-livelock.mjs"), { electionTick: 3 })
-    .filter(({ id, round }) => id === "scenario-1" || (id === "random-search" && round === 1))
+    .filter(({ id, round }) => id === "scenario" || (id === "random-search" && round === 1))
     .map((item) => ({ ...item, accepted: ["LinearizableReads"] }));
   const { results } = await check(plan, new Budget());
   const find = (name: string) => results.find(({ property }) => property === name)!;
@@ -96,7 +96,7 @@ test("an expected violation cancels no other question", async () => {
 test("a scenario that cannot host a module costs only its rows, unless the user chose it", async () => {
   const variant = findCase("safe/restate-2657.variant.mjs");
   const plan = resolvePlan(variant, {}).filter(({ id }) =>
-    ["scenario-1", "generated-starts"].includes(id),
+    ["scenario", "generated-starts"].includes(id),
   );
   const { verdict, results } = await check(scaleSamples(plan, 0.2), new Budget());
   expect([verdict, results.at(-1)!.notChecked]).toEqual(["pass", "cannotHost"]);

@@ -48,9 +48,7 @@ test("a setting applies to the base too", () => {
 test.for<ModelOptions>([{ reads: 1 }, { scenario: "bootstrap", reads: 1 }])(
   "reads are checked in a scenario that allows them: %j",
   (options) => {
-    expect(listQuestions(resolvePlan("etcd-3.6", options))).toContain(
-      "scenario-1 LinearizableReads",
-    );
+    expect(listQuestions(resolvePlan("etcd-3.6", options))).toContain("scenario LinearizableReads");
   },
 );
 
@@ -147,7 +145,7 @@ test("a livelock of the base does not hide a violation that the last sample find
   const runner = createRunner((item, property) =>
     item === plan.at(-1)
       ? property === "NoPanic"
-      : item.id === "scenario-1" && property === "EventuallyStableLeader",
+      : item.id === "scenario" && property === "EventuallyStableLeader",
   );
   const result = await check(plan, new Budget(), [runner]);
   expect(summarizeCheck(result).culprit!.property).toBe("NoPanic");

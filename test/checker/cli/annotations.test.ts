@@ -9,7 +9,7 @@ import type { CheckReport, PropertyResult } from "../../../traces/format/documen
 
 const result = (overrides: Partial<PropertyResult>): PropertyResult => ({
   variant: "mine",
-  question: "scenario-1",
+  question: "scenario",
   role: "asked",
   basis: { kind: "exhaustive", states: 1 },
   scope: "rejoin",

@@ -133,5 +133,5 @@ test("a check with a delay names the properties that it omits", async () => {
     out,
     /ElectionRounds +rejoin, delay 1, 2 members +at most 1; if no timeouts collide /,
   );
-  assert.match(out, /Not\s+checked:\s+EventuallyCommitted/);
+  assert.match(out, /EventuallyCommitted +rejoin, delay 1, 2 members +not checked/);
 });
