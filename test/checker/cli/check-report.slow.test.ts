@@ -135,3 +135,28 @@ test("a pass fits in 16 lines, and a failure traces its rows to the livelock", a
   }
   assert.match(await run("etcd-3.1.4"), /EventuallyCommitted +violated +by a livelock/);
 });
+
+test.for([
+  [
+    "what a violation has stopped, and the seed that repeats it",
+    "mutant:minority-quorum mutant:no-log-comparison-in-votes --seed 7 --format github",
+    /LinearizableReads +not checked.*Omitted .* alone.*\(--seed 7\)/,
+  ],
+  [
+    "the invariants beside an expected one",
+    "mutant:minority-quorum --property safety --expect ElectionSafety=violated --max-states 500",
+    /Safety \(9 invariants\) [^]*ElectionSafety +violated .*as expected/,
+  ],
+  [
+    "a proof beside an unfinished sample",
+    "etcd-3.6 --election-tick 3 --max-entries 1 --max-states 50",
+    /invariants\) +unknown .*\n +holds +proved on any network/,
+  ],
+  [
+    "an expected violation in a comparison",
+    `etcd-3.4 etcd-3.1.4 --expect EventuallyStableLeader=violated --scenario rejoin --election-tick 3 --property EventuallyStableLeader`,
+    /^PASS .* can livelock, as expected/,
+  ],
+] as const)("a report shows %s", async ([, args, pattern]) => {
+  assert.match((await runQuorate(...`check ${args} --jobs 1`.split(" "))).out, pattern);
+});

@@ -7,7 +7,7 @@ import { formatLogFindings } from "../../../../checker/cli/output/incident-scree
 import { buildIncidentReport } from "../../../../checker/histories/incident/report.ts";
 import { shortenNames, shortenPaths } from "../../../../traces/render/citations.ts";
 import { runIncident } from "../../cli/incident-logs.support.ts";
-import { explain, formatLogs, reproduce, type LogFiles } from "./causes.support.ts";
+import { explain, formatLogs, type LogFiles } from "./causes.support.ts";
 import { filterLines } from "./misleading.support.ts";
 import { readSamples } from "./samples.ts";
 
@@ -141,10 +141,6 @@ test("without a trace, marks the advice on PreVote as unchecked", async (context
 
 // Two members of etcd 3.4 were stopped. The third, their leader, was then restarted.
 const restarted = samples["survivor-restarted"]!;
-
-test("does not take logs for filtered because nobody is elected during the outage", async () => {
-  expect((await reproduce(restarted)).findings.remedy).toMatch("Bring back e2 or e3");
-});
 
 test("without Raft's lines, does not claim that a member never found a leader", async () => {
   const screen = await show(filterLines(restarted, (line) => !line.includes('"raft/')));

@@ -16,7 +16,6 @@ import type { TimelineStep } from "../../../traces/render/timeline.ts";
 import { check } from "../../support/api.ts";
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { selectBySuite } from "../../support/suite.ts";
 
 const stepUp = "test/checker/variants/cases/step-up.variant.mjs";
 const faults = { delay: 1, electionTick: 3, loss: 2, dup: 1, crashes: 1, restarts: 1 };
@@ -58,10 +57,7 @@ const selectClauses = (description: string, member: string): string =>
     .join();
 
 test("a row tells each change of role, commit index or log, and who made it", (context) => {
-  const { seed, numRuns } = createSeededFastCheckOptions(
-    context,
-    selectBySuite({ fast: 6, slow: 60 }),
-  );
+  const { seed, numRuns } = createSeededFastCheckOptions(context, 60);
   const seen = new Set<string>();
   for (const [variant, options] of models) {
     const setup = resolveModelOptions(variant, options);
