@@ -266,7 +266,7 @@ function listNotes(rows: readonly SummaryRow[], culprit: ScopedResult | undefine
         !culprit &&
         result.basis?.differingSteps === undefined
       )
-        return ["the sample has few reads; --scenario reads searches them all"];
+        return ["the sample has few reads; to search reads, add --scenario reads"];
       const isExplained = result.optional
         ? check?.kind !== "scenario"
         : reason === culprit?.reason || (variant === culprit?.variant && !result.basis?.states);

@@ -388,6 +388,8 @@ function formatVerdicts(checked: PlannedCheck, properties: readonly string[]): C
 
 function formatWorstCase({ worst, upperBound, verdict }: PropertyResult): ComparisonCell {
   if (upperBound !== undefined) return { text: `at most ${upperBound}`, status: "pass" };
+  if (worst === undefined && verdict === "violated")
+    return { text: "FAIL (livelock)", status: "fail" };
   if (worst === undefined || verdict === "unknown") return unknown;
   return { text: String(worst), status: worst === "unbounded" ? "fail" : "pass" };
 }
@@ -505,10 +507,10 @@ function describeLivelock({ asItWas, upgraded }: Columns): string[] {
   const tail = findEstimate(asItWas)?.atLeast[0];
   if (tail !== undefined)
     sentences.push(
-      `The livelock ends by chance: ${formatChance(tail.chance)} of such outages last ${tail.ms / 1000} s or more.`,
+      `Without it, the livelock ends only by chance: ${formatChance(tail.chance)} of such outages last ${tail.ms / 1000} s or more.`,
     );
   if (upgraded !== null && verdictOf(upgraded) === "violated")
-    sentences.push(`The upgrade alone leaves ${tail ? "it" : "the livelock"} in place.`);
+    sentences.push("Upgrading alone is not enough.");
   return sentences;
 }
 
@@ -532,7 +534,7 @@ function describePrevention(prevention: CheckResult): string {
   const { scenarioSettings, network } = prevention.checks[0]!;
   const { partitions, restarts, proposals } = scenarioSettings.budgets;
   const faults = prevention.results.every(({ method }) => method === "absent-member")
-    ? "any partitions and reboots of one"
+    ? "any partitions and reboots of one member"
     : `${partitions} partition, ${restarts} reboot`;
   const conditions =
     network.delay === "sync"

@@ -55,7 +55,7 @@ export function listIncidentTraces(analysis: IncidentAnalysis): IncidentReportTr
   if (model !== null) {
     const { worstWithPreVote, livelock, improvement } = model;
     if (worstWithPreVote !== undefined) {
-      const title = "Worst case with PreVote";
+      const title = "Worst case with PreVote and no delay";
       traces.push({ name: "prevote", title, trace: worstWithPreVote, isDrawn: true });
     }
     if (livelock !== undefined) {

@@ -187,11 +187,17 @@ function MemberMoves({
 function Switches({ branch, move, say }: MovesProps) {
   const [release, setRelease] = useState("etcd-3.6");
   const hasPreVote = getTip(branch).cluster.memberRules.every(({ preVote }) => preVote);
+  // No server before 3.4 can enable PreVote, and that of its library has bugs (etcd#9586).
+  const { wording, module } = getTip(branch).setup.variant.rules;
+  const turnOn = () =>
+    wording === "3.1" && module === undefined
+      ? move("release", "etcd-3.4+prevote")
+      : move("prevote");
   return (
     <div class="moves">
       <button
         aria-disabled={hasPreVote}
-        onClick={() => (hasPreVote ? say("PreVote is on already.") : move("prevote"))}
+        onClick={() => (hasPreVote ? say("PreVote is on already.") : turnOn())}
       >
         Turn PreVote on
       </button>

@@ -267,7 +267,7 @@ describe("What if", () => {
       await waitForText(page, ":focus", /restarts/);
       await page.keyboard.press("Enter");
       await pressButton(page, "Turn PreVote on");
-      await waitForText(page, ".marker", /etcd-3.1.4\+prevote/);
+      await waitForText(page, ".marker", /etcd-3.4\+prevote/);
       await pressButton(page, "Run 100 times");
       await pressButton(page, "Show the longest");
       await pressButton(page, "Save");
