@@ -22,6 +22,7 @@ type Fields = Record<string, unknown>;
 type Replacement = readonly [owner: object, key: string, substitute: unknown];
 
 let replacements: readonly Replacement[] | undefined;
+let areReplaced = false;
 
 function listReplacements(): Replacement[] {
   const forbid = (name: string) =>
@@ -50,14 +51,20 @@ function listReplacements(): Replacement[] {
   ];
 }
 
-/** Calls `run` with Node's clocks and random number generators replaced by functions that throw. */
+/**
+ * Calls `run` with Node's clocks and random number generators replaced by functions that throw. That
+ * takes longer than a step of Raft, but a nested call is free.
+ */
 export function runWithoutClocksOrRandomness<T>(run: () => T): T {
+  if (areReplaced) return run();
   replacements ??= listReplacements();
   const originals = replacements.map(([owner, key]) => (owner as Fields)[key]);
   for (const [owner, key, substitute] of replacements) (owner as Fields)[key] = substitute;
+  areReplaced = true;
   try {
     return run();
   } finally {
+    areReplaced = false;
     replacements.forEach(([owner, key], i) => ((owner as Fields)[key] = originals[i]));
   }
 }

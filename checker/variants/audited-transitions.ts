@@ -14,6 +14,7 @@ import type {
 import { createNumbering } from "../../model/memoize.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
+import { runWithoutClocksOrRandomness } from "../purity.ts";
 import {
   addCoverage,
   recordCoverage,
@@ -77,21 +78,23 @@ export function createCheckedVariantTransitions(
       audit = createStepAudit(file, step, constants);
     }
 
-    const [calls, coverage] = recordCoverage(() =>
-      callStepForAllTimeouts(step, node, input, rules),
-    );
-    addCoverage(coverage.statements, coverage.differs);
-    for (const call of calls) assertEnoughDraws(file, call);
-    const groups = groupStepResultsIgnoringTimeout(calls);
     // Derive the seed from the transition, so that the audit does not depend on the search order.
     const seed = createHash("sha256").update(transition).digest().readUInt32BE();
-    runWithoutCoverage(() => {
-      for (const group of groups)
-        audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
+    return runWithoutClocksOrRandomness(() => {
+      const [calls, coverage] = recordCoverage(() =>
+        callStepForAllTimeouts(step, node, input, rules),
+      );
+      addCoverage(coverage.statements, coverage.differs);
+      for (const call of calls) assertEnoughDraws(file, call);
+      const groups = groupStepResultsIgnoringTimeout(calls);
+      runWithoutCoverage(() => {
+        for (const group of groups)
+          audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
+      });
+      const outcomes = listOutcomes(calls, options.timeouts, groups);
+      cache.set(key, { ...coverage, outcomes });
+      return outcomes;
     });
-    const computed = listOutcomes(calls, options.timeouts, groups);
-    cache.set(key, { ...coverage, outcomes: computed });
-    return computed;
   };
 
   return {

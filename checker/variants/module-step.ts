@@ -53,8 +53,10 @@ export function createOwnStateCodec(variant: VariantModule<unknown>) {
     if (runs !== log.runs) node.log = { base: log.base, runs };
     node.timeoutOpen = false;
     if (own !== initialOwn) node.own = sortKeys(own);
-    if (own === initialOwn || JSON.stringify(node.own) === initialOwnKey) delete node.own;
-    return node;
+    if (own !== initialOwn && JSON.stringify(node.own) !== initialOwnKey) return node;
+    // A copy omits an undefined field. `delete` would slow down all code that reads nodes.
+    Object.assign(node, { own: undefined });
+    return copyNode(node);
   }
   return { initialOwn, canonicalize };
 }

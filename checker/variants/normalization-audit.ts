@@ -36,6 +36,8 @@ import {
   type StepFunctionCall,
 } from "./step-call.ts";
 
+const renumberedFields = new Set([...logIndexFieldNames, ...termFieldNames]);
+
 /**
  * Thrown when a module violates an assumption of term normalization. The caller may repeat the
  * search without that reduction.
@@ -101,10 +103,8 @@ export function auditTermNormalization(
     const mapTerm = (value: number) =>
       value < minLiveTerm ? 2 * oldTerms.indexOf(value) : mapLiveTerm(value);
     const renumber = <T>(value: T) =>
-      mapNumericFields(
-        mapNumericFields(value, logIndexFieldNames, mapIndex),
-        termFieldNames,
-        mapTerm,
+      mapNumericFields(value, renumberedFields, (n, field) =>
+        termFieldNames.has(field) ? mapTerm(n) : mapIndex(n),
       );
     const boundary = mapIndex(indexes[(seed + i) % indexes.length]!) - (i % 2);
     const split = splitOldTerms(values.terms[0]!, boundary);

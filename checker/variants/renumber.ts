@@ -1,5 +1,7 @@
 /** Renumbers the terms or log indexes in nodes, inputs, messages and events. */
 
+import { copyWith } from "../../model/raft/update.ts";
+
 /** The fields that hold log indexes. */
 export const logIndexFieldNames: ReadonlySet<string> = new Set([
   "applied",
@@ -29,13 +31,13 @@ export const termFieldNames: ReadonlySet<string> = new Set(["term", "logTerm"]);
 export function mapNumericFields<T>(
   value: T,
   fields: ReadonlySet<string>,
-  map: (n: number) => number,
+  map: (n: number, field: string) => number,
 ): T {
   function visit(part: unknown, key: string): unknown {
-    if (typeof part === "number") return fields.has(key) ? map(part) : part;
+    if (typeof part === "number") return fields.has(key) ? map(part, key) : part;
     if (typeof part !== "object" || part === null || key === "own") return part;
     if (Array.isArray(part)) return part.map((item) => visit(item, key));
-    const copy: Record<string, unknown> = { ...part };
+    const copy = copyWith(part) as Record<string, unknown>;
     for (const field in copy) {
       // In an event, `inflights` is a count rather than a list of indexes.
       const isCount = field === "inflights" && typeof copy[field] === "number";

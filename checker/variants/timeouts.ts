@@ -9,17 +9,13 @@
  * executions and their probabilities are exact.
  */
 
-import { groupBy } from "es-toolkit";
-
 import { maxDraws } from "../../model/cluster/step-cache.ts";
 import type { TimeoutDrawOutcome } from "../../model/cluster/variant-modules.ts";
-import {
-  withTimeoutDraws,
-  type InputWithoutTimeoutDraws,
-  type RaftStepResult,
-} from "../../model/raft/inputs.ts";
+import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
+import { copyNode, copyWith } from "../../model/raft/update.ts";
+import { groupToMap } from "../../traces/util/group.ts";
 import {
   stepResultKey,
   type ConcreteTimeoutStepFunction,
@@ -51,7 +47,7 @@ export function callStepForAllTimeouts(
    */
   function varyDraws(call: StepFunctionCall, fixed: number, probability: number): void {
     if (fixed >= Math.min(call.result.drawn, maxDraws)) {
-      calls.push({ ...call, probability });
+      calls.push(Object.assign(call, { probability }));
       return;
     }
     for (let draw = electionTick; draw < 2 * electionTick; draw++) {
@@ -65,7 +61,7 @@ export function callStepForAllTimeouts(
   const last = node.timeoutOpen ? maxTimeout : node.timeout;
   const lowestDraws = new Array<number>(maxDraws).fill(electionTick);
   for (let timeout = node.timeout; timeout <= last; timeout++) {
-    const call = run({ ...node, timeout, timeoutOpen: false }, lowestDraws);
+    const call = run(copyNode(node, { timeout, timeoutOpen: false }), lowestDraws);
     varyDraws(call, 0, 1 / (last - node.timeout + 1));
   }
   return calls;
@@ -74,11 +70,11 @@ export function callStepForAllTimeouts(
 /** Groups the calls whose results differ at most in the election timeout. No group is empty. */
 export function groupStepResultsIgnoringTimeout(
   calls: readonly StepCallWithProbability[],
-): StepCallWithProbability[][] {
-  const groups = groupBy(calls, ({ result }) =>
-    stepResultKey({ ...result, node: { ...result.node, timeout: 0 } }),
+): (readonly StepCallWithProbability[])[] {
+  const groups = groupToMap(calls, ({ result }) =>
+    stepResultKey(copyWith(result, { node: copyNode(result.node, { timeout: 0 }) })),
   );
-  return Object.values(groups);
+  return [...groups.values()];
 }
 
 /** Converts the calls for one input to the model's outcomes. With "lazy", timeouts stay ranges. */
@@ -112,9 +108,9 @@ function mergeOutcomesByTimeoutRange(
   }
   const { result, rules } = group[0]!;
   return ranges.map(({ min, max, probabilityEach }) => {
-    let node: NodeState = { ...result.node, timeout: min, timeoutOpen: min < max };
-    if (min < max && max !== 2 * rules.electionTick - 1) node = { ...node, maxTimeout: max };
-    const step: RaftStepResult = { ...result, node, drawn: 0 };
+    const node = copyNode(result.node, { timeout: min, timeoutOpen: min < max });
+    if (min < max && max !== 2 * rules.electionTick - 1) node.maxTimeout = max;
+    const step = copyWith(result, { node, drawn: 0 });
     return { step, draws: "open", probability: probabilityEach * (max - min + 1) };
   });
 }

@@ -176,7 +176,7 @@ export class RecoveryAttempt {
   }
 
   #apply(action: ScheduleAction): void {
-    const next = this.runner.apply(this.execution, action);
+    const next = this.runner.extend(this.execution, action);
     if (next === null) return;
     this.execution = next;
     this.#pending.push(...next.lastSent);

@@ -444,7 +444,7 @@ export class Nemesis {
   }
 
   #apply(action: ScheduleAction): void {
-    const next = this.execution.violated ? null : this.runner.apply(this.execution, action);
+    const next = this.execution.violated ? null : this.runner.extend(this.execution, action);
     if (next === null) return;
     this.execution = next;
     for (const message of next.lastSent) this.pending.push(message);

@@ -209,15 +209,20 @@ export class ScheduleRunner {
    * Applies one action. Returns null if it is not enabled, or ends in a panic that violates none of
    * the properties.
    */
-  apply(execution: Execution, requested: ScheduleAction): Execution | null {
+  apply(execution: Execution, action: ScheduleAction): Execution | null {
+    if (action.kind !== "deliver") return this.#take(execution, action);
+    const message = findDeliverable(action.message, execution.history, this.start.meetsKnownBugs);
+    return message === undefined ? null : this.#take(execution, { ...action, message });
+  }
+
+  /** Like {@link apply}, but faster. A delivered message must be one that this execution has sent. */
+  extend(execution: Execution, action: ScheduleAction): Execution | null {
+    return isRead(action) ? this.apply(execution, action) : this.#take(execution, action);
+  }
+
+  #take(execution: Execution, action: ScheduleAction): Execution | null {
     const { nodes, history: previous } = execution;
     const { meetsKnownBugs = false } = this.start;
-    let action = requested;
-    if (action.kind === "deliver") {
-      const message = findDeliverable(action.message, previous, meetsKnownBugs);
-      if (message === undefined) return null;
-      if (message !== action.message) action = { ...action, message };
-    }
     const { rules } = this;
     const i = action.member - 1;
     const before = nodes[i]!;
@@ -241,7 +246,7 @@ export class ScheduleRunner {
       result = this.step(node, input, rules);
       if (node.isApplyPaused && !meetsKnownBugs && campaignsUnchecked(result, rules)) return null;
       reads &&= advanceReads(reads, { node, input, rules, result });
-      [violated] = listViolatedInvariants(this.properties, node, input, result, nodes);
+      violated = listViolatedInvariants(this.properties, node, input, result, nodes)[0];
       if (reads?.clients.stale) violated ??= this.properties.find(({ kind }) => kind === "reads");
       if (result.panic !== null && violated === undefined) return null;
       // A member that has declined to campaign before it applies its log would do so again.
