@@ -29,7 +29,7 @@ import {
   pauseApply,
   votersOf,
 } from "../../../model/raft/membership.ts";
-import type { Message } from "../../../model/raft/message.ts";
+import { messageTraits, type Message } from "../../../model/raft/message.ts";
 import type { ConfChange, NodeState, RaftLog } from "../../../model/raft/node.ts";
 import { countImmediateRestartTicks } from "../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
@@ -217,7 +217,10 @@ export class ScheduleRunner {
 
   /** Like {@link apply}, but faster. A delivered message must be one that this execution has sent. */
   extend(execution: Execution, action: ScheduleAction): Execution | null {
-    return isRead(action) ? this.apply(execution, action) : this.#take(execution, action);
+    // A forwarded message may have been consumed, or may name another sender than its own.
+    const isForwarded =
+      action.kind === "deliver" && messageTraits[action.message.type].kind === "forwarded";
+    return isForwarded ? this.apply(execution, action) : this.#take(execution, action);
   }
 
   #take(execution: Execution, action: ScheduleAction): Execution | null {
