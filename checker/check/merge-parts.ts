@@ -30,6 +30,7 @@ function mergeRuns(runs: readonly MethodRun[], { userSeed }: PlanItem): MethodRu
 
   const all = runs.flatMap((run) => run.findings);
   const selectBest = (findings: readonly Finding[]): Finding =>
+    findings.find(({ violation, isInherited }) => violation !== null && !isInherited) ??
     findings.find(({ violation }) => violation !== null) ??
     sortBy(findings, [
       ({ suspected }) => suspected === true,

@@ -63,7 +63,7 @@ export function summarizeCheck({
     result.optional === true &&
     failures.some(
       (failure) =>
-        isSameQuestion(failure, result) ||
+        (isSameQuestion(failure, result) && failure.base?.verdict !== "violated") ||
         (failure.variant === result.variant && failure.property === result.property),
     );
   const scoped = results.map((result) => ({

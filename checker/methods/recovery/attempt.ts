@@ -26,7 +26,10 @@ const maxDeliveries = 300;
 const deliveriesPerComparison = 16;
 
 /** Returns the members at the end of an execution, if those in `down` then crash. */
-export const listMembers = ({ nodes, reads }: Execution, down: readonly NodeId[]): Member[] =>
+export const listMembers = (
+  { nodes, reads }: Pick<Execution, "nodes" | "reads">,
+  down: readonly NodeId[],
+): Member[] =>
   nodes.map((node, i) =>
     Object.assign(createMember(node), {
       up: !down.includes(node.id),

@@ -5,7 +5,7 @@
  * If it is also asked for a stable leader, it watches the clusters that have recovered (livelocks.ts).
  */
 
-import { sortBy, uniq } from "es-toolkit";
+import { omit, sortBy, uniq } from "es-toolkit";
 
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { isPromotable } from "../../../model/raft/membership.ts";
@@ -19,6 +19,7 @@ import {
 import {
   eventuallyRecovers,
   isCaughtUp,
+  isGoalApplicable,
   type RecoveryGoal,
   type RecoveryProperty,
 } from "../../properties/recovery.ts";
@@ -74,6 +75,8 @@ async function searchTraps(
   let [undecided, searchCredit] = [0, 0];
   let stopReason: SearchStopReason | null = null;
   let trace: Trace | null = null;
+  /** The first trap that the base has too. It must not hide one of the change itself. */
+  let inherited: Trace | null = null;
   // An attempt takes steps in proportion to the timeout, so the shortest one gets more weight.
   const electionTick = Math.min(...scope.electionTicks);
   const electionTicks = scope.electionTicks.flatMap((ticks) => [ticks, electionTick]);
@@ -112,8 +115,13 @@ async function searchTraps(
       const found = searchWayOut(runner.start.setup, listMembers(execution, down), suspicion.goal);
       searchCredit -= found.cost;
       if (found.outcome === "wayOut") undecided -= 1;
-      if (found.outcome === "trap")
-        trace = await shrinkAndRecord(suspicion, { ...scope, setup }, variantSteps, budget);
+      if (found.outcome !== "trap") continue;
+      if (inherited !== null && trapsBase(suspicion.attempt, suspicion.goal, steps)) continue;
+      // The base may escape by chance, but seldom from a schedule that has no spare action.
+      const shrunk = await shrinkAndRecord(suspicion, { ...scope, setup }, variantSteps, budget);
+      if (shrunk === null) continue;
+      if (trapsBase(shrunk.failure, suspicion.goal, steps)) inherited ??= shrunk.trace;
+      else trace = shrunk.trace;
     }
     stopReason ??= isRefuted() ? null : budget.findStopReason();
   }
@@ -125,10 +133,11 @@ async function searchTraps(
   };
   const doubt =
     "an attempt to recover ran out of time, and no exhaustive search decided whether there is a way out";
-  const recovery =
-    trace === null
+  const trap = trace ?? inherited;
+  const recovery: Partial<Finding> =
+    trap === null
       ? { notes: undecided > 0 && !isRefuted() ? [doubt] : [] }
-      : { violation: trace.reason, trace };
+      : { violation: trap.reason, trace: trap, ...(trap === inherited && { isInherited: true }) };
   return {
     findings: properties.map((property): Finding => ({
       ...open,
@@ -139,6 +148,22 @@ async function searchTraps(
       { states: sample.steps, executions: sample.executions, seed: scope.seed, stopReason },
     ],
   };
+}
+
+/** Tests whether the same schedule leads the base of a change into a trap. */
+function trapsBase(
+  { runner: { start }, execution, down }: Failure,
+  goal: RecoveryGoal,
+  { base: step }: VariantSteps,
+): boolean {
+  const { base } = start.setup.variant;
+  if (base === undefined) return false;
+  const { nodes, reads } = new ScheduleRunner(start, step!, []).run(execution.schedule);
+  const members = listMembers({ nodes: nodes.map((node) => omit(node, ["own"])), reads }, down);
+  return (
+    isGoalApplicable(goal, members) &&
+    searchWayOut({ ...start.setup, variant: base }, members, goal).outcome === "trap"
+  );
 }
 
 /** The size of a search grows with the combinations of the running members' timers. */
@@ -190,7 +215,7 @@ async function shrinkAndRecord(
   options: SamplingOptions,
   variantSteps: VariantSteps,
   budget: Budget,
-): Promise<Trace | null> {
+): Promise<{ failure: Failure; trace: Trace } | null> {
   const original = {
     runner: new ScheduleRunner(runner.start, variantSteps.lean, []),
     execution,
@@ -210,7 +235,7 @@ async function shrinkAndRecord(
     for (const failure of shrunk.down.length > 0 && isStuck(allUp) ? [allUp, shrunk] : [shrunk]) {
       const followed = followSchedule(failure, variantSteps.checked);
       const trace = recordTrap(followed, variantSteps, goal, timeouts);
-      if (trace !== null) return trace;
+      if (trace !== null) return { failure, trace };
     }
   }
   return null;

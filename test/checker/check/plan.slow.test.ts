@@ -127,6 +127,17 @@ test.for(["etcd-3.1.1", "etcd-3.6.8+lease-reads"])(
   },
 );
 
+test("a trap of the base is reported as such, and does not end the check", async (context) => {
+  const { seed } = createSeededFastCheckOptions(context, 1);
+  const variant = overrideRules("etcd-3.1.4+prevote", { higherTermLead: "leadersOnly" });
+  const plan = resolvePlan(variant, { seed }).filter(
+    ({ id, round }) => round === 1 && ["recovery", "follower-returns"].includes(id),
+  );
+  const { results } = await check(plan, new Budget());
+  expect(results[0]).toMatchObject({ verdict: "violated", base: { verdict: "violated" } });
+  expect(results.filter(({ notChecked }) => notChecked)).toEqual([]);
+});
+
 test("a module that does what a JSON variant does gets the same verdict", async (context) => {
   const changes: Partial<VersionRules>[] = [
     {},
