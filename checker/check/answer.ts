@@ -63,7 +63,7 @@ export async function answerQuestion(
       );
     const isAttempt = open.every(({ name }) => question.attempted?.includes(name));
     const share = budget.allot(plan.length, later.length).with(isAttempt ? attemptLimits : {});
-    const gap = `the ${methodTitles[method.name]} did not stop when told to, and was ended`;
+    const gap = `the ${methodTitles[method.name]} was still running when it had to be ended`;
     let early: readonly Finding[] = [];
     const announce: Announce = (findings) => {
       early = [...early, ...findings];

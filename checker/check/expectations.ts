@@ -1,12 +1,29 @@
 /** Compares verdicts with `--expect`. */
 
 import type { PropertyResult, Verdict } from "../../traces/format/documents.ts";
+import { safetyProperties } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
-import { hasExpectedVerdict } from "./verdict.ts";
+import type { Plan } from "./plan-item.ts";
 
 export type ExpectedVerdicts = ReadonlyMap<string, Verdict>;
 
 const verdicts: readonly Verdict[] = ["holds", "violated", "unknown", "vacuous", "estimated"];
+
+/** Lists the properties that an expectation concerns. Any one of them can meet it. */
+const listNamed = (name: string): string[] =>
+  name === "safety" ? safetyProperties.map((invariant) => invariant.name) : [name];
+
+/** Returns a plan that goes on after the violations that the user expects. */
+export function acceptExpectedViolations(plan: Plan, expectations: ExpectedVerdicts): Plan {
+  const accepted = [...expectations.keys()]
+    .flatMap(listNamed)
+    .filter((name) => expectations.get(findExpectation(name, expectations)) === "violated");
+  return plan.map((item) => ({ ...item, accepted }));
+}
+
+/** Returns the name under which a property may have an expectation. Its own comes first. */
+const findExpectation = (property: string, expectations: ExpectedVerdicts): string =>
+  !expectations.has(property) && listNamed("safety").includes(property) ? "safety" : property;
 
 /**
  * Parses `--expect` values of the form `NAME=VERDICT`.
@@ -27,7 +44,7 @@ export function parseExpectedVerdicts(
         `--expect ${text}: expected NAME=VERDICT, where VERDICT is one of ${verdicts.join(", ")}.`,
       );
     }
-    if (!properties.includes(name)) {
+    if (!properties.some((property) => listNamed(name).includes(property))) {
       const known = [...new Set(properties)].join(", ");
       throw new UsageError(
         `--expect ${text}: "${name}" is not one of the checked properties; expected one of ${known}.`,
@@ -51,14 +68,15 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
   expectations: ExpectedVerdicts,
 ): T[] {
   return results.map((result) => {
-    const expected = expectations.get(result.property);
+    const name = findExpectation(result.property, expectations);
+    const expected = expectations.get(name);
     const required = results.filter(
       ({ variant, property, optional }) =>
-        variant === result.variant && property === result.property && !optional,
+        variant === result.variant && listNamed(name).includes(property) && !optional,
     );
     if (expected === undefined || (result.optional && required.length > 0)) return result;
     const isMetElsewhere =
       result.verdict !== expected && required.some(({ verdict }) => verdict === expected);
-    return isMetElsewhere && hasExpectedVerdict(result) ? result : { ...result, expected };
+    return isMetElsewhere ? result : { ...result, expected };
   });
 }

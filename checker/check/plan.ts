@@ -7,14 +7,13 @@ import type { VariantFile } from "../../traces/format/documents.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";
 import { isSampledScope } from "../methods/method.ts";
 import type { Property } from "../properties/properties.ts";
-import type { ExpectedVerdicts } from "./expectations.ts";
 import {
   parseRequest,
   rejectOptionsUnusedBySearches,
   type CheckKind,
   type CheckRequest,
 } from "./options/request.ts";
-import type { Plan, PlanItem } from "./plan-item.ts";
+import type { PlanItem } from "./plan-item.ts";
 import * as ask from "./questions.ts";
 
 interface PlanRow {
@@ -112,10 +111,4 @@ function applyEffort(item: PlanItem, effort = 1): PlanItem[] {
     scope: { ...scope, seed: shiftSeed(scope.seed, i * repetitionStride) },
     round: i === 0 ? item.round : lastRound,
   }));
-}
-
-/** Returns a plan that goes on after the violations that the user expects. */
-export function acceptExpectedViolations(plan: Plan, expectations: ExpectedVerdicts): Plan {
-  const accepted = [...expectations.keys()].filter((name) => expectations.get(name) === "violated");
-  return plan.map((item) => ({ ...item, accepted }));
 }

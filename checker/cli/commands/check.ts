@@ -14,11 +14,11 @@ import {
   type SearchLimitOptions,
 } from "../../../traces/format/options.ts";
 import { check, buildUnstartedResult, type QuestionRunner } from "../../check/check.ts";
-import { parseExpectedVerdicts } from "../../check/expectations.ts";
+import { acceptExpectedViolations, parseExpectedVerdicts } from "../../check/expectations.ts";
 import { getDefaultMaxSeconds, validateSearchLimits } from "../../check/limits.ts";
 import type { Plan } from "../../check/plan-item.ts";
 import { answerQuestion } from "../../check/answer.ts";
-import { acceptExpectedViolations, resolvePlan } from "../../check/plan.ts";
+import { resolvePlan } from "../../check/plan.ts";
 import { buildCheckReport, type CheckResult } from "../../check/results.ts";
 import { loadProperties } from "../../check/options/user-files.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";

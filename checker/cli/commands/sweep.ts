@@ -27,7 +27,7 @@ import {
 } from "./options.ts";
 import { nameBriefly } from "../output/bounds.ts";
 import { createInterruptSignal, createProgressReporter } from "../output/supervisor.ts";
-import { formatCsvTable, formatTerminalTable, type TextTable } from "../output/table.ts";
+import { formatCsvTable, formatSplitTable, type TextTable } from "../output/table.ts";
 import { exitCodes } from "../../check/verdict.ts";
 import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
 import { describeRow } from "../output/check-report.ts";
@@ -118,7 +118,7 @@ async function runSweepCommand(
     csv: () => formatCsvTable(buildSweepTable(report, true)),
     text: () =>
       [
-        ...formatTerminalTable(buildSweepTable(report, false)),
+        ...formatSplitTable(buildSweepTable(report, false), listVariedParameters(report).length),
         "",
         ...formatSweepBounds(report),
         ...formatFooter(report),

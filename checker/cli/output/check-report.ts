@@ -4,9 +4,8 @@
  */
 
 import { join } from "node:path";
-import { stripVTControlCharacters } from "node:util";
 
-import { chunk, compact, partition, uniq, uniqBy } from "es-toolkit";
+import { compact, partition, uniq, uniqBy } from "es-toolkit";
 
 import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/documents.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
@@ -16,7 +15,7 @@ import {
   wrapText,
 } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
-import { listUnexpectedResults } from "../../check/verdict.ts";
+import { isSafetyResult, listUnexpectedResults } from "../../check/verdict.ts";
 import {
   summarizeCheck,
   type CheckSummary,
@@ -35,7 +34,7 @@ import {
   describeVerdict,
   listQualifications,
 } from "./result-text.ts";
-import { colorVerdict, formatTerminalTable } from "./table.ts";
+import { colorVerdict, formatSplitTable, formatTerminalTable } from "./table.ts";
 
 type FindTrace = (result: PropertyResult) => Trace | undefined;
 
@@ -73,6 +72,9 @@ function formatSummary(
   const rows = variants.flatMap((variant) => variant.rows).filter((row) => !isStopped(row));
   const shown = rows.flatMap(selectShown);
   const trace = culprit?.verdict === "violated" ? findTrace(culprit) : undefined;
+  const culprits = compact([culprit, ...variants.map((each) => each.culprit)]).filter(
+    (each) => each.trace,
+  );
   const nameVariants = (entries: readonly { variant: string; text: string }[]): string[] =>
     [...groupToMap(entries, ({ text }) => text)].map(([text, all]) => {
       const names = uniq(all.map(({ variant }) => variant));
@@ -94,7 +96,7 @@ function formatSummary(
       ...formatFooter("Bounds", formatBriefBounds(compact(bounded.map(({ check }) => check)))),
       ...formatFooter("Omitted", nameVariants(variants.flatMap(listOmissions))),
       ...formatFooter("Note", nameVariants(listNotes(rows, culprit))),
-      ...formatTracePaths(culprit?.trace ? [culprit] : shown, report),
+      ...formatTracePaths(culprits.length > 0 ? culprits : shown, report),
     ],
   ];
 }
@@ -176,25 +178,18 @@ function tabulateRows(rows: readonly SummaryRow[]): string[] {
   });
 }
 
-/** Formats one column per variant, in as many tables as 80 columns require. */
-function tabulateComparison(
-  variants: readonly VariantSummary[],
-  columns = variants.length,
-): string[] {
+/** Formats one column per variant. */
+function tabulateComparison(variants: readonly VariantSummary[]): string[] {
   const titles = uniq(variants.flatMap(({ rows }) => rows.map(({ title }) => title)));
   const formatCell = ({ rows }: VariantSummary, title: string): string => {
     const row = rows.find((candidate) => candidate.title === title);
     return row === undefined ? "-" : describeRow(row, false)[0]!.verdict;
   };
-  const lines = chunk(variants, columns).flatMap((group) => [
-    "",
-    ...formatTerminalTable({
-      head: ["", ...group.map(({ name }) => name)],
-      rows: titles.map((title) => [`  ${title}`, ...group.map((each) => formatCell(each, title))]),
-    }),
+  const rows = titles.map((title) => [
+    `  ${title}`,
+    ...variants.map((each) => formatCell(each, title)),
   ]);
-  const fits = columns === 1 || lines.every((line) => stripVTControlCharacters(line).length <= 80);
-  return fits ? lines.slice(1) : tabulateComparison(variants, columns - 1);
+  return formatSplitTable({ head: ["", ...variants.map(({ name }) => name)], rows }, 1);
 }
 
 /** Says what the cells of a comparison rest on, apart from those with a counterexample. */
@@ -219,7 +214,10 @@ function formatAcceptance(
   isAcceptable: (result: ScopedResult) => boolean,
 ) {
   const accepted = listUnexpectedResults(results).filter(isAcceptable);
-  return uniq(accepted.map(({ property, verdict }) => `--expect ${property}=${verdict}`)).join(" ");
+  // One bug often violates several invariants, and each would stop the check in turn.
+  const getName = (result: ScopedResult): string =>
+    isSafetyResult(result) && result.verdict === "violated" ? "safety" : result.property;
+  return uniq(accepted.map((each) => `--expect ${getName(each)}=${each.verdict}`)).join(" ");
 }
 
 /** Returns the last paragraph of a check that a violation has ended. */

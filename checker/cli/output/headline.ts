@@ -33,8 +33,12 @@ function describeVariant({ culprit, rows }: VariantSummary, count = 1): string {
   if (culprit !== undefined) return describeOutcome(culprit, count);
   const accepted = findAccepted(rows);
   if (accepted !== undefined) return `${describeOutcome(accepted, count)}, as expected`;
+  if (isOnlyEstimated(rows)) return `recover${count === 1 ? "s" : ""} in a simulation`;
   return count === 1 ? "passes" : "pass";
 }
+
+const isOnlyEstimated = (rows: VariantSummary["rows"]): boolean =>
+  rows.every(({ evidence }) => evidence.every(({ verdict }) => verdict === "estimated"));
 
 const findAccepted = (rows: VariantSummary["rows"]): ScopedResult | undefined =>
   sortByImportance(rows.flatMap(({ evidence }) => evidence)).find(
@@ -75,7 +79,7 @@ function explainPass({ name, rows }: VariantSummary): string {
   const shown = rows.flatMap(({ evidence }) => evidence);
   const accepted = findAccepted(rows);
   if (accepted !== undefined) return `${name} ${describeOutcome(accepted)}, as expected`;
-  if (shown[0]?.recovery && shown.every(({ verdict }) => verdict === "estimated"))
+  if (shown[0]?.recovery && isOnlyEstimated(rows))
     return `${name} recovers in a simulation: ${summarizeRecoveryTime(shown[0].recovery)}`;
   const finding = shown.every(({ verdict }) => verdict === "holds")
     ? "no violation exists within the bounds"

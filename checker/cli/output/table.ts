@@ -1,5 +1,7 @@
 /** Formats tables for terminals and as CSV. */
 
+import { sum } from "es-toolkit";
+
 import { terminalColors } from "./terminal.ts";
 
 export interface TextTable {
@@ -24,6 +26,20 @@ export function formatTerminalTable(table: TextTable): string[] {
     formatRow(table.head, terminalColors.bold),
     ...table.rows.map((row) => formatRow(row, colorVerdict)),
   ];
+}
+
+/** Splits a table into as many as 80 columns require. Each repeats the first `keys` columns. */
+export function formatSplitTable(table: TextTable, keys: number): string[] {
+  const widths = measureColumns(table);
+  const measure = (count: number) => sum(widths.slice(0, count)) + (count - 1) * columnGap.length;
+  const end = widths.findIndex((_, i) => i > keys && measure(i + 1) > 80);
+  if (end === -1) return formatTerminalTable(table);
+  const omitColumns = (from: number, to: number): TextTable => ({
+    head: table.head.toSpliced(from, to - from),
+    rows: table.rows.map((row) => row.toSpliced(from, to - from)),
+  });
+  const rest = formatSplitTable(omitColumns(keys, end), keys);
+  return [...formatTerminalTable(omitColumns(end, widths.length)), "", ...rest];
 }
 
 export function colorVerdict(cell: string): string {

@@ -4,10 +4,14 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { attachExpectedVerdicts } from "../../../checker/check/expectations.ts";
+import {
+  attachExpectedVerdicts,
+  parseExpectedVerdicts,
+} from "../../../checker/check/expectations.ts";
 import { judge } from "../../../checker/check/verdict.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { check } from "../../support/api.ts";
+import { formatSplitTable } from "../../../checker/cli/output/table.ts";
 import { runQuorate } from "./in-process.ts";
 
 const question = "--scenario rejoin --election-tick 3 --property EventuallyStableLeader --quiet";
@@ -58,4 +62,25 @@ test("an invariant that is violated as expected may be vacuous in another scope"
   }));
   const expectations = new Map([["LogMatching", "violated" as const]]);
   assert.equal(judge(attachExpectedVerdicts(results, expectations)).verdict, "pass");
+});
+
+test.for([
+  [["violated", "holds"], "safety=violated", "pass"],
+  [["violated", "violated"], "safety=violated", "pass"],
+  [["holds", "holds"], "safety=violated", "fail"],
+  [["violated", "holds"], "safety=holds", "fail"],
+  [["violated", "violated"], "safety=violated NoPanic=holds", "fail"],
+] as const)("invariants that are %s, under --expect %s, %s", ([verdicts, expected, verdict]) => {
+  const names = ["LogMatching", "NoPanic"];
+  const subject = { variant: "mine", role: "asked", question: "one", scope: "one" } as const;
+  const results = names.map((property, i) => ({ ...subject, property, verdict: verdicts[i]! }));
+  const expectations = parseExpectedVerdicts(expected.split(" "), names);
+  assert.equal(judge(attachExpectedVerdicts(results, expectations)).verdict, verdict);
+});
+
+test("a wide table is split, and each part repeats the keys", () => {
+  const [a, b, c] = [..."abc"].map((letter) => letter.repeat(30)) as [string, string, string];
+  const lines = formatSplitTable({ head: ["key", a, b, c], rows: [["k", "1", "2", "3"]] }, 1);
+  const cells = lines.map((line) => line.split(/ +/));
+  assert.deepEqual(cells, [["key", a, b], ["k", "1", "2"], [""], ["key", c], ["k", "3"]]);
 });

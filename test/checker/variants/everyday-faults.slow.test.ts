@@ -7,7 +7,8 @@ import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { check } from "../../../checker/check/check.ts";
-import { acceptExpectedViolations, resolvePlan } from "../../../checker/check/plan.ts";
+import { acceptExpectedViolations } from "../../../checker/check/expectations.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
 import { buildCheckReport } from "../../../checker/check/results.ts";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
