@@ -23,7 +23,8 @@ export async function runQuorate(...args: readonly string[]): Promise<CommandOut
   if (args[0] === "check" && !args.includes("--jobs")) defaults.push("--jobs", "1");
   // A verdict must not depend on the speed of the machine.
   const hasTimeLimit = ["check", "incident", "validate"].includes(args[0] ?? "");
-  if (hasTimeLimit && !args.includes("--max-seconds")) defaults.push("--max-seconds", "1h");
+  if (hasTimeLimit && !args.some((arg) => arg.startsWith("--max-seconds")))
+    defaults.push("--max-seconds", "1h");
   const code = await main([...args, ...defaults], {
     out: (line) => (output.out += `${line}\n`),
     err: (text) => (output.err += text),
