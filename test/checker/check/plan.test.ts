@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 
 import { range, uniq } from "es-toolkit";
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 
 import { describeUnstarted } from "../../../checker/check/answer.ts";
 import { check, type QuestionRunner } from "../../../checker/check/check.ts";
@@ -148,6 +148,9 @@ test("a livelock of the base does not hide a violation that the last sample find
       ? property === "NoPanic"
       : item.id === "scenario" && property === "EventuallyStableLeader",
   );
-  const result = await check(plan, new Budget(), [runner]);
+  const watched = vi.fn(runner);
+  const result = await check(plan, new Budget(), [watched]);
   expect(summarizeCheck(result).culprit!.property).toBe("NoPanic");
+  const saysFails = watched.mock.calls.map(([, { options }]) => options.label.includes("fails"));
+  expect([saysFails[0], saysFails.at(-1)]).toEqual([false, true]);
 });
