@@ -27,7 +27,7 @@ import {
 import { recordCoverage } from "../variants/coverage.ts";
 import { listModuleStatements } from "../variants/load.ts";
 import { UnhostableModuleError } from "../variants/step-call.ts";
-import { methodTitles, planRuns } from "./order.ts";
+import { isSampledElsewhere, methodTitles, planRuns } from "./order.ts";
 import type { MethodRun, PlanItem } from "./plan-item.ts";
 
 /** A search that stays this narrow has a few million states at most, and takes seconds. */
@@ -116,9 +116,12 @@ const describeUnfinished = (
   coverage: null,
 });
 
-/** A sample of the proof's own small scope confirms a suspicion far sooner than a wider one. */
-const needsSample = ({ scope }: Question, runs: readonly MethodRun[]): boolean =>
-  !(scope.kind === "anyNetwork" && scope.isSampledElsewhere) ||
+/**
+ * The long samples of a change stand in for a proof that has failed. But a sample of the proof's own
+ * small scope confirms a suspicion far sooner.
+ */
+const needsSample = (question: Question, runs: readonly MethodRun[]): boolean =>
+  !(isSampledElsewhere(question) && question.setup.variant.base) ||
   runs.some(({ findings }) => findings.some(({ suspected }) => suspected));
 
 function mayChangeVerdict(

@@ -24,7 +24,7 @@ import { isWorstCase, type Property } from "../properties/properties.ts";
 
 /** Each method is given the properties that those before it have left undecided. */
 export const methodOrder: readonly Method[] = [
-  // Most bugs of a change show at once. The whole search runs only if there is no proof.
+  // Most bugs show at once. The whole search runs only if there is no proof.
   limitEffortBeforeProof(randomSearch, 0.015),
   termByTermProof,
   randomSearch,
@@ -69,7 +69,10 @@ export const methodTitles: Readonly<Record<MethodName, string>> = {
   simulation: "simulation",
 };
 
-/** Returns a method for the scope "any network" that takes this fraction of its usual sample of a change. */
+export const isSampledElsewhere = ({ scope }: Question): boolean =>
+  scope.kind === "anyNetwork" && scope.isSampledElsewhere === true;
+
+/** Returns a method for the scope "any network" that takes this fraction of its usual sample. */
 function limitEffortBeforeProof(
   method: typeof randomSearch,
   fraction: number,
@@ -77,7 +80,7 @@ function limitEffortBeforeProof(
   return {
     ...method,
     scopes: ["anyNetwork"],
-    plan: (question) => (question.setup.variant.base === undefined ? [] : method.plan(question)),
+    plan: (question) => (isSampledElsewhere(question) ? [] : method.plan(question)),
     run: ({ scope, ...question }, budget) =>
       method.run({ ...question, scope: { ...scope, effort: fraction * scope.effort } }, budget),
   };

@@ -42,7 +42,7 @@ export type Scope =
   | ({
       readonly kind: "anyNetwork";
       readonly maxEntries: number;
-      /** Whether a wider sample includes such executions, so that only a suspicion needs its own. */
+      /** Whether a wider sample includes such executions, so that the proof can come first. */
       readonly isSampledElsewhere?: boolean;
       /** The number of states at which the proof gives up. */
       readonly maxProofStates?: number;

@@ -11,7 +11,7 @@ import (
 
 // ProbeVerify takes random walks on live nodes and repeats every step on a restored node. A search
 // restores the node before every step, so it would silently reset any state that is not saved. This
-// detects what ../limits.go cannot see, such as a closure or a new use of an unsaved field.
+// detects what ../inspect/limits.go cannot see, such as a closure or a new use of an unsaved field.
 func ProbeVerify() error {
 	const walks, steps, electionTick = 16, 500, 5
 	for seed := range int64(walks) {
