@@ -3,7 +3,13 @@
  * search does the same on interned states, in successor-batch.ts.
  */
 
-import type { GlobalState, StateRelabeling, Transition, TransitionSystem } from "./system.ts";
+import type {
+  GlobalState,
+  Outcome,
+  StateRelabeling,
+  Transition,
+  TransitionSystem,
+} from "./system.ts";
 
 /** One step from a global state: a transition of one process, and the delivery of its messages. */
 interface SuccessorStep<LocalState, Shared, Step> {
@@ -55,58 +61,41 @@ export function applyTransition<LocalState, Shared, Step extends Transition<Loca
   transition: Step,
   refused: string[],
 ): readonly SuccessorStep<LocalState, Shared, Step>[] {
-  const moved = {
-    ...state,
-    localStates: state.localStates.with(processIndex, transition.localState),
-  };
-  return transition.messages
-    .reduce<readonly LabeledState<LocalState, Shared>[]>(
-      (reached, { to, message }) =>
-        reached.flatMap((from) => deliverMessage(system, from, to, message, refused)),
-      applyGuard(system, moved, transition.sharedEffect, transition.edgeLabels, refused),
-    )
-    .map(({ state, edgeLabels }) => ({ processIndex, transition, edgeLabels, after: state }));
-}
+  const steps: SuccessorStep<LocalState, Shared, Step>[] = [];
 
-interface LabeledState<LocalState, Shared> {
-  readonly state: GlobalState<LocalState, Shared>;
-  readonly edgeLabels: number;
-}
-
-function applyGuard<LocalState, Shared>(
-  system: TransitionSystem<LocalState, Shared>,
-  state: GlobalState<LocalState, Shared>,
-  sharedEffect: unknown,
-  edgeLabels: number,
-  refused: string[],
-): readonly LabeledState<LocalState, Shared>[] {
-  if (sharedEffect === null) return [{ state, edgeLabels }];
-  const result = system.guard(state.shared, sharedEffect);
-  if (result.refusedBy !== null) {
-    refused.push(result.refusedBy);
-    return [];
+  /** Applies an outcome to one process, and delivers the messages after the first `delivered`. */
+  function apply(
+    before: GlobalState<LocalState, Shared>,
+    actor: number,
+    { localState, sharedEffect }: Outcome<LocalState>,
+    edgeLabels: number,
+    delivered: number,
+  ): void {
+    const after = { ...before, localStates: before.localStates.with(actor, localState) };
+    if (sharedEffect !== null) {
+      const result = system.guard(before.shared, sharedEffect);
+      if (result.refusedBy !== null) {
+        refused.push(result.refusedBy);
+        return;
+      }
+      after.shared = result.shared;
+      edgeLabels |= result.edgeLabels;
+    }
+    if (delivered === transition.messages.length) {
+      steps.push({ processIndex, transition, edgeLabels, after });
+      return;
+    }
+    const { to, message } = transition.messages[delivered]!;
+    const receiver = after.localStates[to];
+    if (receiver === undefined)
+      throw new Error(`a message is addressed to process ${to}, which does not exist`);
+    const { outcomes, refusedBy } = system.receive(to, receiver, message);
+    if (refusedBy !== null && outcomes.length === 0) refused.push(refusedBy);
+    for (const outcome of outcomes) apply(after, to, outcome, edgeLabels, delivered + 1);
   }
-  return [
-    { state: { ...state, shared: result.shared }, edgeLabels: edgeLabels | result.edgeLabels },
-  ];
-}
 
-function deliverMessage<LocalState, Shared>(
-  system: TransitionSystem<LocalState, Shared>,
-  { state, edgeLabels }: LabeledState<LocalState, Shared>,
-  to: number,
-  message: unknown,
-  refused: string[],
-): readonly LabeledState<LocalState, Shared>[] {
-  const localState = state.localStates[to];
-  if (localState === undefined)
-    throw new Error(`a message is addressed to process ${to}, which does not exist`);
-  const { outcomes, refusedBy } = system.receive(to, localState, message);
-  if (refusedBy !== null && outcomes.length === 0) refused.push(refusedBy);
-  return outcomes.flatMap((outcome) => {
-    const next = { ...state, localStates: state.localStates.with(to, outcome.localState) };
-    return applyGuard(system, next, outcome.sharedEffect, edgeLabels, refused);
-  });
+  apply(state, processIndex, transition, transition.edgeLabels, 0);
+  return steps;
 }
 
 /**
