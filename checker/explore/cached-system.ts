@@ -49,9 +49,6 @@ interface InternedGuardResult {
 export class CachedSystem<LocalState, Shared> {
   readonly actions = new NamedCounters();
   readonly boundHits = new NamedCounters();
-  readonly #system: TransitionSystem<LocalState, Shared>;
-  readonly #components: ComponentTable<LocalState, Shared>;
-  readonly #checkStep: (before: number, after: number) => number;
   readonly #messages = new Interner<unknown>(JSON.stringify);
   readonly #effects = new Interner<unknown>(JSON.stringify);
   /** The transitions of each local state, by ID, or null if they are not known yet. */
@@ -62,14 +59,10 @@ export class CachedSystem<LocalState, Shared> {
 
   /** @param checkStep - Returns the properties that a change of one local state violates. */
   constructor(
-    system: TransitionSystem<LocalState, Shared>,
-    components: ComponentTable<LocalState, Shared>,
-    checkStep: (before: number, after: number) => number,
-  ) {
-    this.#system = system;
-    this.#components = components;
-    this.#checkStep = checkStep;
-  }
+    private readonly system: TransitionSystem<LocalState, Shared>,
+    private readonly components: ComponentTable<LocalState, Shared>,
+    private readonly checkStep: (before: number, after: number) => number,
+  ) {}
 
   get bytes(): number {
     return this.#arrivals.bytes;
@@ -81,11 +74,11 @@ export class CachedSystem<LocalState, Shared> {
   }
 
   findAmpleProcess(state: Int32Array): number {
-    return this.#system.findAmpleProcess?.(this.#components.decode(state)) ?? -1;
+    return this.system.findAmpleProcess?.(this.components.decode(state)) ?? -1;
   }
 
   findExcludedLabels(state: Int32Array): number {
-    return this.#system.findExcludedLabels?.(this.#components.decode(state)) ?? 0;
+    return this.system.findExcludedLabels?.(this.components.decode(state)) ?? 0;
   }
 
   receive(localState: number, message: number): InternedArrival {
@@ -99,9 +92,9 @@ export class CachedSystem<LocalState, Shared> {
   }
 
   #computeTransitions(id: number): InternedEnabledTransitions {
-    const { transitions, ample, refused } = this.#system.transitions(
-      this.#components.positionOf(id),
-      this.#components.localStateOf(id),
+    const { transitions, ample, refused } = this.system.transitions(
+      this.components.positionOf(id),
+      this.components.localStateOf(id),
     );
     const interned = transitions.map((transition) => this.#internTransition(id, transition));
     return {
@@ -112,9 +105,9 @@ export class CachedSystem<LocalState, Shared> {
   }
 
   #computeArrival(id: number, message: number): InternedArrival {
-    const { outcomes, refusedBy } = this.#system.receive(
-      this.#components.positionOf(id),
-      this.#components.localStateOf(id),
+    const { outcomes, refusedBy } = this.system.receive(
+      this.components.positionOf(id),
+      this.components.localStateOf(id),
       this.#messages.valueOf(message),
     );
     if (outcomes.length > 0) {
@@ -127,10 +120,10 @@ export class CachedSystem<LocalState, Shared> {
   }
 
   #computeGuardResult(id: number, effect: number): InternedGuardResult {
-    const result = this.#system.guard(this.#components.sharedOf(id), this.#effects.valueOf(effect));
+    const result = this.system.guard(this.components.sharedOf(id), this.#effects.valueOf(effect));
     if (result.refusedBy !== null)
       return { shared: id, edgeLabels: 0, refusedBy: this.boundHits.counterOf(result.refusedBy) };
-    const shared = this.#components.internShared(result.shared);
+    const shared = this.components.internShared(result.shared);
     return { shared, edgeLabels: result.edgeLabels, refusedBy: null };
   }
 
@@ -152,7 +145,7 @@ export class CachedSystem<LocalState, Shared> {
   }
 
   #internOutcome(before: number, outcome: Outcome<LocalState>): InternedOutcome {
-    const components = this.#components;
+    const components = this.components;
     const after =
       outcome.localState === components.localStateOf(before)
         ? before
@@ -161,7 +154,7 @@ export class CachedSystem<LocalState, Shared> {
       localState: after,
       sharedEffect:
         outcome.sharedEffect === null ? noEffect : this.#effects.idOf(outcome.sharedEffect),
-      violated: this.#checkStep(before, after),
+      violated: this.checkStep(before, after),
     };
   }
 }

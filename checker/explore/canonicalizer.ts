@@ -17,8 +17,6 @@ const noRelabeling = -1;
 
 /** Applies a system's {@link StateCanonicalizer} to interned states, and caches its results. */
 export class CachedCanonicalizer<LocalState, Shared> {
-  readonly #components: ComponentTable<LocalState, Shared>;
-  readonly #boundHits: NamedCounters;
   readonly #relabelings = new Interner<StateRelabeling<LocalState, Shared>>(({ key }) => key);
   readonly #internedRelabelings: InternedRelabeling[] = [];
   readonly #choices: ProjectionCache;
@@ -29,11 +27,9 @@ export class CachedCanonicalizer<LocalState, Shared> {
 
   constructor(
     canonical: StateCanonicalizer<LocalState, Shared>,
-    components: ComponentTable<LocalState, Shared>,
-    boundHits: NamedCounters,
+    private readonly components: ComponentTable<LocalState, Shared>,
+    private readonly boundHits: NamedCounters,
   ) {
-    this.#components = components;
-    this.#boundHits = boundHits;
     this.#relabeledState = new Int32Array(components.width);
     const signatures = new Interner<string>(String);
     const internSignature = (id: number): number =>
@@ -72,8 +68,8 @@ export class CachedCanonicalizer<LocalState, Shared> {
     const id = this.#relabelings.idOf(relabeling);
     return (this.#internedRelabelings[id] ??= {
       id,
-      positions: Array.from({ length: this.#components.width }, (_, i) => processIndexes?.[i] ?? i),
-      boundHit: boundHit === null ? null : this.#boundHits.counterOf(boundHit),
+      positions: Array.from({ length: this.components.width }, (_, i) => processIndexes?.[i] ?? i),
+      boundHit: boundHit === null ? null : this.boundHits.counterOf(boundHit),
       alternative: alternative === undefined ? null : this.#intern(alternative),
     });
   }
@@ -82,7 +78,7 @@ export class CachedCanonicalizer<LocalState, Shared> {
     { apply, applyShared, processIndexes }: StateRelabeling<LocalState, Shared>,
     id: number,
   ): number {
-    const components = this.#components;
+    const components = this.components;
     if (components.isShared(id))
       return applyShared ? components.internShared(applyShared(components.sharedOf(id))) : id;
     const processIndex = components.positionOf(id);

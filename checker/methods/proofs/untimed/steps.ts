@@ -121,10 +121,6 @@ type TimerRange = "any" | "beforeQuorumCheck" | "atQuorumCheck" | "atTimeout";
 /** The steps of the members of one cluster. Every method may throw {@link ProofFailure}. */
 export class UntimedSteps {
   readonly isModule: boolean;
-  readonly #memberRules: readonly RaftRules[];
-  readonly #onStep: (before: NodeState, after: NodeState, wasUp?: boolean) => void;
-  readonly #rules: UntimedRules;
-  readonly #isSymmetric: boolean;
   /** The combinations of a node's shape and an input's shape that have been tested for symmetry. */
   readonly #symmetricKinds = new Set<string>();
   readonly #quietNodes = new Set<UntimedNode>();
@@ -138,16 +134,12 @@ export class UntimedSteps {
    * @param isSymmetric - Whether nodes that differ only in member IDs get the same shape.
    */
   constructor(
-    memberRules: readonly RaftRules[],
-    onStep: (before: NodeState, after: NodeState, wasUp?: boolean) => void,
-    rules: UntimedRules = { step: stepBuiltIn },
-    isSymmetric = true,
+    private readonly memberRules: readonly RaftRules[],
+    private readonly onStep: (before: NodeState, after: NodeState, wasUp?: boolean) => void,
+    private readonly rules: UntimedRules = { step: stepBuiltIn },
+    private readonly isSymmetric = true,
   ) {
     this.isModule = rules.audit !== undefined;
-    this.#rules = rules;
-    this.#isSymmetric = isSymmetric;
-    this.#memberRules = memberRules;
-    this.#onStep = onStep;
     this.#nodeRows = new RowTable(memberRules.length + 1);
   }
 
@@ -156,7 +148,7 @@ export class UntimedSteps {
     const rules = this.#rulesOf(timed);
     const timer = { electionElapsed: 0, timeout: rules.electionTick, timeoutOpen: true };
     const state = copyNode(timed, timer);
-    const kind = this.#isSymmetric ? this.#memberRules.indexOf(rules) : state.id;
+    const kind = this.isSymmetric ? this.memberRules.indexOf(rules) : state.id;
     const anonymous = copyNode(state, withoutMemberIds);
     const relations = rules.members.map((id) => this.#identify(describeRelation(state, id)));
     return this.#find(this.#identify(`${kind} ${nodeStateKey(anonymous)}`), relations, () => state);
@@ -217,7 +209,7 @@ export class UntimedSteps {
 
   readonly crash = memoizeByObject((node: UntimedNode): UntimedNode => {
     const crashed = this.intern(crashMember(createMember(node.state)).node);
-    this.#onStep(node.state, crashed.state);
+    this.onStep(node.state, crashed.state);
     // A module's restart step may read the state from before the crash, which is discarded here.
     const isForgotten = (step: UntimedStep): boolean =>
       this.restart(crashed).some((known) => hasSameEffect(known, { ...step, edgeLabels: 0 }));
@@ -245,11 +237,11 @@ export class UntimedSteps {
   #assertQuietTicks({ state }: UntimedNode): void {
     const rules = this.#rulesOf(state);
     const tick = { kind: "tick", fires: false } as const;
-    this.#rules.audit?.(state, tick, rules);
+    this.rules.audit?.(state, tick, rules);
     for (const electionElapsed of range(computeMaxElectionTimeout(rules) - 1)) {
       const timeout = Math.max(rules.electionTick, electionElapsed + 2);
       const before = { ...state, electionElapsed, timeout, timeoutOpen: false };
-      const { node, sent } = this.#rules.step(before, tick, rules);
+      const { node, sent } = this.rules.step(before, tick, rules);
       const expected = { ...before, electionElapsed: electionElapsed + 1 };
       if (sent.length > 0 || nodeStateKey(node) !== nodeStateKey(expected))
         throw new ProofFailure(
@@ -263,13 +255,13 @@ export class UntimedSteps {
    * once. Only the first step of each kind is checked, because module.ts checks a module's steps.
    */
   #assertSymmetric(kind: string, before: NodeState, input: InputWithoutTimeoutDraws): void {
-    if (!this.#isSymmetric || this.isModule || this.#symmetricKinds.has(kind)) return;
+    if (!this.isSymmetric || this.isModule || this.#symmetricKinds.has(kind)) return;
     this.#symmetricKinds.add(kind);
     const rules = this.#rulesOf(before);
     const members = range(rules.members.length);
     const results = members.map((by) => {
       const rotation = members.map((i) => (i + by) % members.length);
-      return stepResultKey(stepRenamed(this.#rules.step, rotation, before, input, rules));
+      return stepResultKey(stepRenamed(this.rules.step, rotation, before, input, rules));
     });
     if (uniq(results).length > 1) throw new SymmetryBroken("a step depends on member IDs");
   }
@@ -291,8 +283,8 @@ export class UntimedSteps {
     const order = [...front, ...others.sort((a, b) => relations[a]! - relations[b]!)];
     let steps: readonly UntimedStep[];
     if (
-      !this.#isSymmetric ||
-      uniq(this.#memberRules).length > 1 ||
+      !this.isSymmetric ||
+      uniq(this.memberRules).length > 1 ||
       order.every((i, rank) => i === rank)
     ) {
       steps = this.#runAtEachTimerValue(node, key, input, timers);
@@ -340,8 +332,8 @@ export class UntimedSteps {
         (known) => known.resetsTimer === step.resetsTimer && hasSameEffect(known, step),
       );
       if (position === -1) {
-        this.#onStep(before, step.node.state, input.kind !== "restart");
-        this.#rules.audit?.(before, input, rules);
+        this.onStep(before, step.node.state, input.kind !== "restart");
+        this.rules.audit?.(before, input, rules);
         this.#assertSymmetric(kind, before, input);
         steps.push(step);
       } else {
@@ -356,7 +348,7 @@ export class UntimedSteps {
 
   #run(before: NodeState, input: InputWithoutTimeoutDraws): UntimedStep {
     const rules = this.#rulesOf(before);
-    const result = this.#rules.step(before, input, rules);
+    const result = this.rules.step(before, input, rules);
     const effects = extractRaftStepEffects(before, result, this.isModule);
     const { node: after, campaigns, isElected, isDeposed } = effects;
     if (after === null || campaigns > 1)
@@ -423,7 +415,7 @@ export class UntimedSteps {
   }
 
   #rulesOf({ id }: NodeState): RaftRules {
-    return this.#memberRules[id - 1]!;
+    return this.memberRules[id - 1]!;
   }
 }
 
