@@ -7,9 +7,9 @@ import {
   flagStatesWithEdge,
   findSccsCached,
   unionOfLabelsByComponent,
-  type SccDecomposition,
 } from "./scc.ts";
 import {
+  assertReachable,
   BfsPathFinder,
   findShortLasso,
   findShortestPath,
@@ -68,9 +68,17 @@ export function checkAlwaysEventually(
   options: AlwaysEventuallyOptions,
 ): AlwaysEventuallyResult {
   if (!good.includes(0)) return { kind: "holds" };
-  const components = findSccs(graph, { excludedLabels: options.faults, excludedStates: good });
-  const lasso = findTimeDivergentLasso(graph, components, options);
-  return lasso === null ? checkNeverStuck(graph, good, options) : { kind: "violated", lasso };
+  const { time, faults, isPreferred } = options;
+  const components = findSccs(graph, { excludedLabels: faults, excludedStates: good });
+  const labelsWithin = unionOfLabelsByComponent(graph, components, faults);
+  if (labelsWithin.every((labels) => (labels & time) === 0))
+    return checkNeverStuck(graph, good, options);
+  const lasso = findShortLasso(graph, components.componentOf, {
+    excludedLabels: faults,
+    isRequiredEdge: (edge) => (graph.edgeLabels[edge]! & time) !== 0,
+    isPreferred,
+  });
+  return { kind: "violated", lasso: assertReachable(lasso) };
 }
 
 /**
@@ -104,9 +112,8 @@ export function checkEventuallyAlways(
   const lasso =
     findLasso((edge, source) => good[source] === 0 && hasLabel(edge, time)) ??
     findLasso((edge, source) => isFair(source) && (good[source] === 0 || hasLabel(edge, changes)));
-  if (lasso === null)
-    throw new Error("the graph contains a state that is unreachable from the initial state");
-  return { kind: "violated", lasso: ensureTimePasses(graph, componentOf, lasso, options) };
+  const fairLasso = ensureTimePasses(graph, componentOf, assertReachable(lasso), options);
+  return { kind: "violated", lasso: fairLasso };
 }
 
 /** If no time passes on the cycle, appends a detour through a time edge of the same component. */
@@ -142,16 +149,9 @@ function checkNeverStuck(
   { time, faults, repairs = 0 }: AlwaysEventuallyOptions,
 ): AlwaysEventuallyResult {
   const excludedLabels = faults & ~repairs;
-  const canMove = flagStatesWithEdge(
-    graph,
-    excludedLabels,
-    (labels, target) => (labels & time) !== 0 || target >= graph.states,
-  );
-  for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) canMove[state] = 1;
-  const components = findSccsCached(graph, excludedLabels);
-  propagateFlagsToPredecessors(graph, components, excludedLabels, canMove);
-  const stuck = findUnflagged(graph, canMove);
-  return stuck === null ? { kind: "holds" } : { kind: "stuck", ...stuck };
+  const result = checkAlwaysReachable(graph, good, { excludedLabels, goodLabels: time });
+  if (result.kind === "holds") return result;
+  return { kind: "stuck", states: result.states, path: result.path };
 }
 
 /**
@@ -165,56 +165,28 @@ type AlwaysReachableResult =
 /**
  * Checks that a good state is reachable from every reachable state (AG EF good), ignoring edges
  * that have any of the label bits in `excludedLabels`. Unexpanded states count as good, so a
- * violation is real even if the search was incomplete.
+ * violation is real even if the search was incomplete. So does a state that has an edge with any of
+ * the label bits in `goodLabels`.
  */
 export function checkAlwaysReachable(
   graph: StateGraph,
   good: Uint8Array,
-  { excludedLabels }: { readonly excludedLabels: number },
+  { excludedLabels, goodLabels = 0 }: { excludedLabels: number; goodLabels?: number },
 ): AlwaysReachableResult {
   if (!good.includes(0)) return { kind: "holds" };
   const components = findSccsCached(graph, excludedLabels);
   const flags = flagStatesWithEdge(
     graph,
     excludedLabels,
-    (_labels, target) => target >= graph.states,
+    (labels, target) => (labels & goodLabels) !== 0 || target >= graph.states,
   );
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) flags[state] = 1;
   propagateFlagsToPredecessors(graph, components, excludedLabels, flags);
-  const trapped = findUnflagged(graph, flags);
-  return trapped === null ? { kind: "holds" } : { kind: "violated", canReach: flags, ...trapped };
-}
-
-function findTimeDivergentLasso(
-  graph: StateGraph,
-  components: SccDecomposition,
-  { time, faults, isPreferred }: AlwaysEventuallyOptions,
-): Lasso | null {
-  const labelsWithin = unionOfLabelsByComponent(graph, components, faults);
-  if (labelsWithin.every((labels) => (labels & time) === 0)) return null;
-  const isRequiredEdge = (edge: number): boolean => (graph.edgeLabels[edge]! & time) !== 0;
-  const lasso = findShortLasso(graph, components.componentOf, {
-    excludedLabels: faults,
-    isRequiredEdge,
-    isPreferred,
-  });
-  if (lasso === null)
-    throw new Error("the graph contains a state that is unreachable from the initial state");
-  return lasso;
-}
-
-/**
- * Counts the unflagged states and finds the shortest path to one of them. Returns null if there are
- * none.
- */
-function findUnflagged(graph: StateGraph, flags: Uint8Array): StateSet | null {
   let states = 0;
   for (const flag of flags) if (flag === 0) states += 1;
-  if (states === 0) return null;
-  const path = findShortestPath(graph, (state) => flags[state] === 0);
-  if (path === null)
-    throw new Error("the graph contains a state that is unreachable from the initial state");
-  return { states, path };
+  if (states === 0) return { kind: "holds" };
+  const path = assertReachable(findShortestPath(graph, (state) => flags[state] === 0));
+  return { kind: "violated", canReach: flags, states, path };
 }
 
 interface StableStateOptions {

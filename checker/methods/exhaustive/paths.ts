@@ -41,6 +41,13 @@ export function findShortestPath(
   return pathFinder.find(0, visitor);
 }
 
+/** Returns a path or a lasso that must exist, because a search stores only reachable states. */
+export function assertReachable<Found>(found: Found | null): Found {
+  if (found === null)
+    throw new Error("the graph contains a state that is unreachable from the initial state");
+  return found;
+}
+
 /** The path that stays in the initial state. */
 export const emptyGraphPath: GraphPath = { states: [0], edges: [] };
 
@@ -187,6 +194,21 @@ export function findShortLasso(
     if (target >= graph.states || (graph.edgeLabels[edge]! & excludedLabels) !== 0) return false;
     return componentOf[source] !== -1 && componentOf[source] === componentOf[target];
   };
+
+  /** Returns the shortest cycle that starts with an edge, or null if it is longer than `maxLength`. */
+  function findCycleThroughEdge(edge: number, maxLength: number): GraphPath | null {
+    if (maxLength < 1) return null;
+    const source = findEdgeSource(graph, edge);
+    const target = graph.targets[edge]!;
+    const first = { states: [source, target], edges: [edge] };
+    if (source === target) return first;
+    const returnPath = pathFinder.find(target, (next, from, to, length) => {
+      if (length >= maxLength || !isWithinComponent(next, from, to)) return "ignore";
+      return to === source ? "accept" : "follow";
+    });
+    return returnPath === null ? null : joinPaths(first, returnPath);
+  }
+
   const candidates: { readonly edge: number; readonly length: number }[] = [];
   pathFinder.find(0, (edge, source, target, length) => {
     if (isWithinComponent(edge, source, target) && isRequiredEdge(edge, source))
@@ -196,13 +218,7 @@ export function findShortLasso(
   let cycle: GraphPath | null = null;
   let bestLength = Infinity;
   for (const { edge, length } of candidates) {
-    const candidateCycle = findCycleThroughEdge(
-      graph,
-      edge,
-      isWithinComponent,
-      pathFinder,
-      bestLength - 1 - length,
-    );
+    const candidateCycle = findCycleThroughEdge(edge, bestLength - 1 - length);
     if (candidateCycle !== null)
       [cycle, bestLength] = [candidateCycle, length + candidateCycle.edges.length];
   }
@@ -210,30 +226,6 @@ export function findShortLasso(
   const onCycle = new Set(cycle.states);
   const stem = findShortestPath(graph, (state) => onCycle.has(state), pathFinder);
   return stem === null ? null : { stem, cycle: rotateCycle(cycle, stem.states.at(-1) ?? 0) };
-}
-
-/**
- * Returns the shortest cycle that starts with the given edge, or null if it is longer than
- * `maxLength`.
- */
-function findCycleThroughEdge(
-  graph: StateGraph,
-  edge: number,
-  isWithinComponent: (edge: number, source: number, target: number) => boolean,
-  pathFinder: BfsPathFinder,
-  maxLength: number,
-): GraphPath | null {
-  if (maxLength < 1) return null;
-  const source = findEdgeSource(graph, edge);
-  const target = graph.targets[edge]!;
-  if (source === target) return { states: [source, source], edges: [edge] };
-  const returnPath = pathFinder.find(target, (next, from, to, length) => {
-    if (length >= maxLength || !isWithinComponent(next, from, to)) return "ignore";
-    return to === source ? "accept" : "follow";
-  });
-  return returnPath === null
-    ? null
-    : { states: [source, ...returnPath.states], edges: [edge, ...returnPath.edges] };
 }
 
 /** Rotates a cycle so that it starts at `first`. */

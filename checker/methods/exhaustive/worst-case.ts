@@ -6,6 +6,7 @@
 import type { StateGraph } from "../../explore/graph.ts";
 import { findSccsCached, unionOfEdgeLabels, type SccDecomposition } from "./scc.ts";
 import {
+  assertReachable,
   BfsPathFinder,
   emptyGraphPath,
   findShortLasso,
@@ -103,9 +104,7 @@ export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions):
       isRequiredEdge: (edge, source) => weigh(edge, source) > 0,
       isPreferred,
     });
-    if (lasso === null)
-      throw new Error("the graph contains a state that is unreachable from the initial state");
-    return { kind: "unbounded", lasso };
+    return { kind: "unbounded", lasso: assertReachable(lasso) };
   }
 
   const pathFinder = new BfsPathFinder(graph);
