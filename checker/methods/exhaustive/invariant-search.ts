@@ -63,11 +63,8 @@ export const invariantSearch: Method<ClusterInvariant> = {
     const isUnbounded =
       isUserProperty(properties[0]!) && setup.searchConfig.bounds.maxCampaigns === null;
     const search = isUnbounded ? searchWithGrowingBound : searchInvariants;
-    return searchWithModuleSafeguards(
-      (...args) => search(...args, announce),
-      { ...setup, searchConfig },
-      properties,
-      budget,
+    return searchWithModuleSafeguards({ ...setup, searchConfig }, (model) =>
+      search(model, properties, budget, announce),
     );
   },
 };

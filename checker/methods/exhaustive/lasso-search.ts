@@ -49,10 +49,8 @@ function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> 
 
     run: ({ setup, properties }, budget) =>
       searchWithModuleSafeguards(
-        (...args) => searchForLassos(hasFaults, ...args),
         { ...setup, searchConfig: withProgressReductions(setup.searchConfig) },
-        properties,
-        budget,
+        (model) => searchForLassos(hasFaults, model, properties, budget),
       ),
   };
 }

@@ -1,7 +1,6 @@
 /** Ensures that searches remain sound when the variant is a user-supplied module. */
 
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { Budget } from "../../explore/budget.ts";
 import { TermNormalizationError } from "../../variants/normalization-audit.ts";
 import type { MethodOutcome } from "../method.ts";
 import { withoutTermNormalization } from "./reductions.ts";
@@ -11,18 +10,16 @@ import { withoutTermNormalization } from "./reductions.ts";
  * that renumbers terms and log indexes), `search` is called again with normalization disabled and
  * with a bound on campaigns.
  */
-export async function searchWithModuleSafeguards<Properties>(
-  search: (setup: ModelSetup, properties: Properties, budget: Budget) => Promise<MethodOutcome>,
+export async function searchWithModuleSafeguards(
   setup: ModelSetup,
-  properties: Properties,
-  budget: Budget,
+  search: (setup: ModelSetup) => Promise<MethodOutcome>,
 ): Promise<MethodOutcome> {
   try {
-    return await search(setup, properties, budget);
+    return await search(setup);
   } catch (error) {
     if (!(error instanceof TermNormalizationError)) throw error;
     const searchConfig = withoutTermNormalization(setup.searchConfig);
-    const { findings, searches } = await search({ ...setup, searchConfig }, properties, budget);
+    const { findings, searches } = await search({ ...setup, searchConfig });
     const note =
       `term normalization is disabled and campaigns are limited to ${searchConfig.bounds.maxCampaigns}, ` +
       `because ${error.reason}`;

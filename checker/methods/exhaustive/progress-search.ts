@@ -62,11 +62,8 @@ export const progressSearch: Method<ProgressProperty> = {
 
   run({ setup, properties, collisions }, budget, announce) {
     const searchConfig = withProgressReductions(setup.searchConfig);
-    return searchWithModuleSafeguards(
-      (...args) => searchProgress(...args, collisions, announce),
-      { ...setup, searchConfig },
-      properties,
-      budget,
+    return searchWithModuleSafeguards({ ...setup, searchConfig }, (model) =>
+      searchProgress(model, properties, budget, collisions, announce),
     );
   },
 };

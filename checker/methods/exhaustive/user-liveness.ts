@@ -38,16 +38,13 @@ export const userLivenessSearch: Method<UserLivenessProperty> = {
     if (setup.searchConfig.reductions.termNormalization) {
       const searchConfig = overrideSearchConfig(concrete, { termNormalization: true });
       const share = budget.share(1 / 2);
-      const outcome = await searchWithModuleSafeguards(
-        search,
-        { ...setup, searchConfig },
-        property!,
-        share,
+      const outcome = await searchWithModuleSafeguards({ ...setup, searchConfig }, (model) =>
+        search(model, property!, share),
       );
       if (outcome.findings[0]!.violation !== null) return outcome;
     }
     const searchConfig = withoutTermNormalization(concrete);
-    return searchWithModuleSafeguards(search, { ...setup, searchConfig }, property!, budget);
+    return search({ ...setup, searchConfig }, property!, budget);
   },
 };
 

@@ -37,11 +37,8 @@ for (const mutant of mutantVariants) {
       const run = new Budget({
         maxStates,
       });
-      const { findings, searches } = await searchWithModuleSafeguards(
-        searchInvariants,
-        setup,
-        [property],
-        run,
+      const { findings, searches } = await searchWithModuleSafeguards(setup, (model) =>
+        searchInvariants(model, [property], run),
       );
       const label = `${JSON.stringify(searchConfig)}: ${searches[0]!.states} states`;
       assert.notEqual(deriveVerdict(findings[0]!), "holds", label);
