@@ -63,12 +63,10 @@ test("isWithinLargeGap is set if a gap is slightly shorter than largeGap, but no
 
 test("mayBeSmall is set only if exactly one gap of length largeGap has shrunk, and by only one entry", () => {
   const renumber = (positions: readonly number[], isNear: boolean) => {
-    const numbering = computeTermIndexRenumbering(
-      [buildSignature(5, positions)],
-      true,
-      false,
-      isNear,
-    );
+    const numbering = computeTermIndexRenumbering([buildSignature(5, positions)], {
+      abstractsTerms: true,
+      isSmall: isNear,
+    });
     return [
       numbering?.mayBeSmall,
       (numbering?.indexOf(largeGap) ?? 0) - (numbering?.indexOf(1) ?? 0),

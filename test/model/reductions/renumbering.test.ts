@@ -38,12 +38,11 @@ const renumber = (
   fields: Partial<TermIndexSignature>,
   { abstractsTerms = false, termsMayDiverge = false, isSmall = false } = {},
 ) =>
-  computeTermIndexRenumbering(
-    [serialize(fields, termsMayDiverge), emptyTermIndexSignature],
+  computeTermIndexRenumbering([serialize(fields, termsMayDiverge), emptyTermIndexSignature], {
     abstractsTerms,
     termsMayDiverge,
     isSmall,
-  )!;
+  })!;
 const extent = (term: number, first: number, last: number) => ({ term, first, last });
 
 function readSignature(
@@ -64,7 +63,7 @@ test("a canonical state needs no renumbering, unless the scenario has client rea
   assert.equal(renumber({ liveTerms: [0, 7] }, { termsMayDiverge: true }), null);
   assert.equal(renumber({ liveTerms: [1, 3] }, { termsMayDiverge: true }), null);
   assert.equal(computeTermIndexRenumbering([serialize({ liveTerms: [1, 9] }, true)]), null);
-  assert.notEqual(computeTermIndexRenumbering([serialize({})], false, false, false, true), null);
+  assert.notEqual(computeTermIndexRenumbering([serialize({})], { hasClients: true }), null);
   assert.equal(serialize({ liveTerms: [] }, true), emptyTermIndexSignature);
 });
 
