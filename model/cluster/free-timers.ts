@@ -15,11 +15,11 @@
  * merged state stands for. Timers outside etcd's ranges are not merged, and are counted exactly.
  */
 
-import { range, uniqBy } from "es-toolkit";
+import { cartesianProduct, range, uniqBy } from "es-toolkit";
 
 import { computeMaxElectionTimeout, createTimeoutWithLowerBound } from "../raft/election.ts";
 import type { InputWithoutTimeoutDraws } from "../raft/inputs.ts";
-import type { NodeState, PeerProgress } from "../raft/node.ts";
+import type { NodeState } from "../raft/node.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import { memoizeByObject } from "../memoize.ts";
 import type { BudgetKind } from "./environment.ts";
@@ -103,11 +103,10 @@ const hasOrdinaryTimers = (node: NodeState, rules: RaftRules): boolean =>
 /** Lists the nodes that are merged with `node`. Its open timeout already stands for every value. */
 function listTimerValues(node: NodeState, rules: RaftRules): NodeState[] {
   if (!hasOrdinaryTimers(node, rules)) return [node];
-  let progresses: PeerProgress[][] = [[]];
-  for (const peer of node.progress) {
-    const peers = [true, false].map((recentActive) => ({ ...peer, recentActive }));
-    progresses = progresses.flatMap((others) => peers.map((next) => [...others, next]));
-  }
+  const choicesByPeer = node.progress.map((peer) =>
+    [true, false].map((recentActive) => ({ ...peer, recentActive })),
+  );
+  const progresses = cartesianProduct(...choicesByPeer);
   return range(countElapsedValues(node, rules)).flatMap((electionElapsed) =>
     range(rules.heartbeatTick).flatMap((heartbeatElapsed) =>
       progresses.map((progress) => ({ ...node, electionElapsed, heartbeatElapsed, progress })),
@@ -131,11 +130,9 @@ export function withAllTimerValues(
   const outcomeKey = ({ step: { node, sent, panic, readStates } }: StepOutcomeWithProbability) =>
     JSON.stringify([nodeStateKey(normalize(node)), sent.map(messageKey), panic, readStates]);
   const listOutcomes = (node: NodeState, input: InputWithoutTimeoutDraws) => {
-    const inputs =
+    const inputs: InputWithoutTimeoutDraws[] =
       input.kind === "tick" ? [false, true].map((fires) => ({ ...input, fires })) : [input];
-    const calls = listTimerValues(node, memberRules[node.id - 1]!).flatMap((timed) =>
-      inputs.map((each) => [timed, each] as const),
-    );
+    const calls = cartesianProduct(listTimerValues(node, memberRules[node.id - 1]!), inputs);
     const distinct = uniqBy(calls, (call) =>
       screening
         .outcomes(...call)

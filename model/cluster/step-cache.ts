@@ -1,5 +1,7 @@
 /** Memoizes a member's steps by node state and input. */
 
+import { cartesianProduct, range } from "es-toolkit";
+
 import { extractRaftStepEffects, type RaftStepEffects } from "./member-transition.ts";
 import type { StateInterners } from "./member.ts";
 import {
@@ -57,8 +59,6 @@ export function createStepCache(
   /** The cached outcomes, indexed by interned node ID and then by input. */
   const outcomesByNode: Map<number | string, readonly StepOutcomeWithProbability[]>[] = [];
   const rulesOf = ({ id }: NodeState): RaftRules => memberRules[id - 1]!;
-  const run: RunStep = (node, input, draws) =>
-    stepNode(node, withTimeoutDraws(input, draws), rulesOf(node));
   const module = getVariantModuleTransitions(memberRules[0]!);
   const options = { timeouts, normalizedFromTerm };
   const expiryByNode: number[] = [];
@@ -67,13 +67,10 @@ export function createStepCache(
     input: InputWithoutTimeoutDraws,
   ): readonly TimeoutDrawOutcome[] {
     if (module === null) {
-      const choices =
-        timeouts === "lazy" ? openDraws : listAllDraws(node, input, rulesOf(node), run);
-      return choices.map((draws) => ({
-        draws,
-        step: run(node, input, draws),
-        probability: 1 / choices.length,
-      }));
+      const rules = rulesOf(node);
+      const run = (draws: TimeoutDraws) => stepNode(node, withTimeoutDraws(input, draws), rules);
+      const choices = timeouts === "lazy" ? openDraws : listAllDraws(run, rules);
+      return choices.map((draws) => ({ draws, step: run(draws), probability: 1 / choices.length }));
     }
     const branches = module.branches(node, input, rulesOf(node), options);
     return input.kind === "tick"
@@ -106,12 +103,6 @@ export function createStepCache(
   };
 }
 
-type RunStep = (
-  node: NodeState,
-  input: InputWithoutTimeoutDraws,
-  draws: TimeoutDraws,
-) => RaftStepResult;
-
 const openDraws: readonly TimeoutDraws[] = ["open"];
 
 /**
@@ -121,23 +112,11 @@ const openDraws: readonly TimeoutDraws[] = ["open"];
 export const maxDraws = 4;
 
 function listAllDraws(
-  node: NodeState,
-  input: InputWithoutTimeoutDraws,
-  rules: RaftRules,
-  run: RunStep,
+  run: (draws: TimeoutDraws) => RaftStepResult,
+  { electionTick }: RaftRules,
 ): readonly TimeoutDraws[] {
-  const first = rules.electionTick;
-  const { drawn } = run(
-    node,
-    input,
-    Array.from({ length: maxDraws }, () => first),
-  );
-  const timeouts = Array.from({ length: first }, (_, i) => first + i);
-  let choices: readonly (readonly number[])[] = [[]];
-  for (let i = 0; i < drawn; i += 1) {
-    choices = choices.flatMap((chosen) => timeouts.map((timeout) => [...chosen, timeout]));
-  }
-  return choices;
+  const { drawn } = run(range(maxDraws).map(() => electionTick));
+  return cartesianProduct(...range(drawn).map(() => range(electionTick, 2 * electionTick)));
 }
 
 /** Returns the cache key of an input other than a message. */
