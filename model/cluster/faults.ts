@@ -2,7 +2,7 @@
 
 import { noIndex } from "../raft/ids.ts";
 import { compactNode, pauseApply } from "../raft/membership.ts";
-import { countImmediateRestartTicks } from "../raft/restart.ts";
+import { countDeferredRestartTicks, countImmediateRestartTicks } from "../raft/restart.ts";
 import type { ClusterAction } from "./actions.ts";
 import { edgeLabelFlags } from "./edge-labels.ts";
 import {
@@ -108,8 +108,7 @@ export function listRestarts(member: Member, context: TransitionContext): ModelM
   if (!isFirstStart && !(context.isTarget(member) && context.hasBudget("restarts"))) return [];
   const rules = context.rulesOf(member);
   const advance = countImmediateRestartTicks(rules);
-  const pendingAdvanceTicks =
-    rules.restartTicks === "electionTickLess2OncePeersConnect" ? rules.electionTick - 2 : 0;
+  const pendingAdvanceTicks = countDeferredRestartTicks(rules);
   const up = { ...member, up: true, panic: null, pendingAdvanceTicks };
   const action = { kind: "restart", member: member.node.id, advance } as const;
   const effects = { clock: "starts", spends: isFirstStart ? null : "restarts" } as const;

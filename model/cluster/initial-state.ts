@@ -1,7 +1,12 @@
 /** Builds the initial state of a cluster from the plain data of its scenario. */
 
 import { createInitialEnvironment, type ClusterEnvironment } from "./environment.ts";
-import { countImmediateRestartTicks, createNode, type PersistentState } from "../raft/restart.ts";
+import {
+  countDeferredRestartTicks,
+  countImmediateRestartTicks,
+  createNode,
+  type PersistentState,
+} from "../raft/restart.ts";
 import {
   asLogIndex,
   noIndex,
@@ -10,7 +15,6 @@ import {
   asTerm,
   type LogIndex,
   type NodeId,
-  type Term,
 } from "../raft/ids.ts";
 import type { RaftLog, Membership, NodeState, PeerProgress } from "../raft/node.ts";
 import { createMember, setLinkBroken, type Member } from "./member.ts";
@@ -42,7 +46,11 @@ export function createInitialState(
   searchConfig: SearchConfig,
 ): InitialClusterState {
   const memberRules = resolveMemberRules(rules, scenario);
-  const localStates = initialMembers(memberRules, rules, scenario).map((member) => {
+  const builtIn = initialStatesByScenario[scenario.start];
+  const specs =
+    scenario.cluster ?? rules.members.map((id) => builtIn.member(id, scenario.term, rules));
+  const membership = findInitialMembership(scenario, rules);
+  const localStates = createMembers(specs, memberRules, membership).map((member) => {
     const brokenLinks = (scenario.broken ?? []).filter(({ from }) => from === member.node.id);
     return brokenLinks.reduce(
       (updated, { to, oneWay }) => setLinkBroken(updated, { to, oneWay }, true),
@@ -55,20 +63,6 @@ export function createInitialState(
     localStates,
     shared: createInitialEnvironment(up, scenario.budgets, searchConfig, committed),
   };
-}
-
-function initialMembers(
-  memberRules: readonly RaftRules[],
-  rules: RaftRules,
-  scenario: Scenario,
-): readonly Member[] {
-  const { members } = rules;
-  const membership = findInitialMembership(scenario, rules);
-  if (scenario.cluster !== undefined)
-    return createMembers(scenario.cluster, memberRules, membership);
-  const { member } = initialStatesByScenario[scenario.start];
-  const specs = members.map((id) => member(id, scenario.term, rules));
-  return createMembers(specs, memberRules, membership);
 }
 
 /** Returns the membership before the first entry, or undefined if all members are always voters. */
@@ -100,13 +94,14 @@ function createMembers(
       log: spec.compacted === undefined ? log : compactLog(log, asLogIndex(spec.compacted)),
     };
     const id = asNodeId(processIndex + 1);
-    if (spec.condition === "restarted") return createRestartedMember(id, disk, rules);
+    const follower = createNode(id, disk, rules, "open");
+    if (spec.condition === "restarted") return createRestartedMember(follower, rules);
     const progress = (peer: NodeId): PeerProgress =>
       createInitialProgress(spec, specs, peer, id, rules);
     const node =
       spec.role === "leader"
-        ? createLeaderNode(id, disk.term, disk.log, disk.commit, progress, rules)
-        : { ...createNode(id, disk, rules, "open"), lead: asNodeId(spec.lead) };
+        ? createLeaderNode(id, disk, progress, rules)
+        : { ...follower, lead: asNodeId(spec.lead) };
     const { electionElapsed = 0 } = spec;
     const member = {
       ...createMember({ ...node, electionElapsed }),
@@ -168,24 +163,17 @@ function findCommonPrefixEnd(a: RaftLog, b: RaftLog): LogIndex {
  * Creates a member that has just restarted. Depending on `rules.restartTicks`, its election timer
  * is advanced immediately, once peers connect, or not at all.
  */
-function createRestartedMember(id: NodeId, disk: PersistentState, rules: RaftRules): Member {
-  const { restartTicks, electionTick } = rules;
-  const advancesLater = restartTicks === "electionTickLess2OncePeersConnect";
-  const node = {
-    ...createNode(id, disk, rules, "open"),
-    electionElapsed: countImmediateRestartTicks(rules),
-  };
+function createRestartedMember(follower: NodeState, rules: RaftRules): Member {
+  const node = { ...follower, electionElapsed: countImmediateRestartTicks(rules) };
   const restarted =
     getVariantModuleTransitions(rules)?.restart(node, node.electionElapsed, rules) ?? node;
-  return { ...createMember(restarted), pendingAdvanceTicks: advancesLater ? electionTick - 2 : 0 };
+  return { ...createMember(restarted), pendingAdvanceTicks: countDeferredRestartTicks(rules) };
 }
 
 /** Creates a leader with the given progress for each member of its configuration. */
 function createLeaderNode(
   id: NodeId,
-  term: Term,
-  log: RaftLog,
-  commit: LogIndex,
+  { term, log, commit }: PersistentState,
   progress: (peer: NodeId) => PeerProgress,
   rules: RaftRules,
 ): NodeState {

@@ -59,6 +59,7 @@ import { memoizeByObject } from "../../../../model/memoize.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
 import { lastIndex } from "../../../../model/raft/log.ts";
 import { isResponseType } from "../../../../model/raft/message.ts";
+import { countDeferredRestartTicks } from "../../../../model/raft/restart.ts";
 import { ProofFailure } from "../../method.ts";
 import {
   assertTimerInRange,
@@ -136,21 +137,15 @@ const maxStepsPerEdge = 100;
 /** The transition relation. Its methods may throw {@link ProofFailure}. */
 export class UntimedModel {
   readonly initial: UntimedState;
-  readonly #cluster: ClusterTransitionSystem;
-  readonly #steps: UntimedSteps;
   readonly #silenceLimit: number;
-  readonly #renumber: ((state: UntimedState) => readonly UntimedState[]) | null;
 
   /** @param renumber - Lists the canonical forms of a state (renumber.ts), if terms are normalized. */
   constructor(
     setup: ModelSetup,
-    cluster: ClusterTransitionSystem,
-    steps: UntimedSteps,
-    renumber: ((state: UntimedState) => readonly UntimedState[]) | null = null,
+    private readonly cluster: ClusterTransitionSystem,
+    private readonly steps: UntimedSteps,
+    private readonly renumber: ((state: UntimedState) => readonly UntimedState[]) | null = null,
   ) {
-    this.#cluster = cluster;
-    this.#steps = steps;
-    this.#renumber = renumber;
     const { loss, skew } = setup.searchConfig.network;
     const shortestTimeout = Math.min(...cluster.memberRules.map((rules) => rules.electionTick));
     const certainLease = Math.max(0, shortestTimeout - Math.max(1, 2 * Number(skew)));
@@ -207,7 +202,7 @@ export class UntimedModel {
     // A restart of the hub discards only an early response, so that one must not matter to a follower.
     const hubTerm = members[hub]!.node.term;
     const mayRestart = budget.restarts > 0 && (budget.crashes > 0 || !members[hub]!.up);
-    if (this.#steps.isModule && mayRestart) return null;
+    if (this.steps.isModule && mayRestart) return null;
     const isHarmless = ({ isMonotonic, sent }: UntimedStep): boolean =>
       isMonotonic && !(mayRestart && sent.some((response) => raisesTerm(response, hubTerm)));
     let receivers = 1 << hub;
@@ -239,7 +234,7 @@ export class UntimedModel {
 
   #awaitsOnlyResponses({ messages, budget }: UntimedState): boolean {
     return (
-      !this.#steps.isModule &&
+      !this.steps.isModule &&
       budget.proposals === 0 &&
       messages.every(({ type }) => isResponseType(type))
     );
@@ -256,7 +251,7 @@ export class UntimedModel {
     if (budget.proposals === 0 && messages.every(({ type }) => type !== "MsgProp")) return hub;
     // A write that goes to another leader would make that leader send requests.
     const mayLeave = members.some(({ node }) => node.lead !== noNode && node.lead !== hub + 1);
-    return mayLeave || this.#steps.isModule ? null : hub;
+    return mayLeave || this.steps.isModule ? null : hub;
   }
 
   /** Tests whether the first message is a response that the hub may as well handle first. */
@@ -272,7 +267,7 @@ export class UntimedModel {
     if (!node.isLeader) {
       const isTally = (step: UntimedStep): boolean =>
         !step.resetsTimer &&
-        this.#steps.endElection(step.node, id) === this.#steps.endElection(node, id);
+        this.steps.endElection(step.node, id) === this.steps.endElection(node, id);
       return !mayIntervene || steps.every(isTally);
     }
     return (
@@ -284,10 +279,10 @@ export class UntimedModel {
   }
 
   #renumberTargets(edges: UntimedEdge[]): UntimedEdge[] {
-    if (this.#renumber === null) return edges;
+    if (this.renumber === null) return edges;
     const renumbered: UntimedEdge[] = [];
     for (const { target, edgeLabels, resets } of edges)
-      for (const form of this.#renumber(target))
+      for (const form of this.renumber(target))
         renumbered.push({ target: form, edgeLabels, resets });
     return renumbered;
   }
@@ -313,7 +308,7 @@ export class UntimedModel {
       if (messages.length === 0) edges.push(...this.#listTicks(i, state));
       if (advance !== "none") edges.push(...this.#listAdvances(i, state));
       if (budget.proposals > 0 && node.lead !== noNode) {
-        for (const step of this.#steps.propose(node))
+        for (const step of this.steps.propose(node))
           edges.push(this.#apply(i, spend(state, "proposals"), step));
       }
       if (isTarget && budget.crashes + budget.partitions + budget.heals > 0)
@@ -334,7 +329,7 @@ export class UntimedModel {
   }
 
   #deliver(member: UntimedMember, message: UntimedMessage): readonly UntimedStep[] {
-    const steps = this.#steps.deliver(member.node, message);
+    const steps = this.steps.deliver(member.node, message);
     if (steps.length === 1) return steps;
     if (member.isLeaseExpired) return steps.filter((step) => step.isPossibleAfterLease);
     return steps.filter((step) => step.isPossibleInLease || member.silence === this.#silenceLimit);
@@ -345,18 +340,18 @@ export class UntimedModel {
     if (advance !== "none" && !isolated) return [];
     const isAtLimit = silence === this.#silenceLimit;
     if (!node.isLeader) {
-      const timeouts = isAtLimit ? this.#steps.timeOut(node) : [];
+      const timeouts = isAtLimit ? this.steps.timeOut(node) : [];
       return timeouts.map((step) => this.#apply(i, state, step, edgeLabelFlags.time));
     }
-    const reports = this.#steps.reportSnapshots(node);
+    const reports = this.steps.reportSnapshots(node);
     if (reports.length > 0) return reports.map((step) => this.#apply(i, state, step));
     const members = state.members.map((member) =>
       member.node.lead === i + 1 && member.silence < this.#silenceLimit
         ? changeMember(member, { silence: member.silence + 1 })
         : member,
     );
-    const quorumChecks = isAtLimit ? this.#steps.tickLeader(node, true) : [];
-    return [...this.#steps.tickLeader(node, false), ...quorumChecks].map((step) =>
+    const quorumChecks = isAtLimit ? this.steps.tickLeader(node, true) : [];
+    return [...this.steps.tickLeader(node, false), ...quorumChecks].map((step) =>
       this.#apply(i, { members, messages: [], budget: state.budget }, step, edgeLabelFlags.time),
     );
   }
@@ -370,7 +365,7 @@ export class UntimedModel {
         "it does not cover a member that is elected before the tick advance after its restart",
       );
     const advanced = update(i, state, { advance: "none", silence: this.#silenceLimit });
-    const timeouts = advance === "late" ? this.#steps.timeOut(node) : [];
+    const timeouts = advance === "late" ? this.steps.timeOut(node) : [];
     return [
       this.#toEdge(advanced),
       // The remaining ticks of the advance follow the timeout.
@@ -390,7 +385,7 @@ export class UntimedModel {
     const withoutInbox = { members: state.members, messages, budget: state.budget };
     const targets: UntimedState[] = [];
     if (crashes > 0) {
-      const down = this.#steps.crash(node);
+      const down = this.steps.crash(node);
       const crashed = { node: down, up: false, isLeaseExpired: false, advance: "none" } as const;
       targets.push(update(i, spend(withoutInbox, "crashes"), crashed));
     }
@@ -405,11 +400,10 @@ export class UntimedModel {
   #listRestarts(i: number, state: UntimedState): UntimedEdge[] {
     const { node, isTarget, isolated } = state.members[i]!;
     if (!isTarget || state.budget.restarts === 0) return [];
-    const { restartTicks, electionTick } = this.#cluster.memberRules[i]!;
-    const isPending = restartTicks === "electionTickLess2OncePeersConnect" && electionTick > 2;
+    const isPending = countDeferredRestartTicks(this.cluster.memberRules[i]!) > 0;
     const advance = selectAdvance(isPending, isolated);
     const restarted = update(i, spend(state, "restarts"), { advance });
-    return this.#steps.restart(node).map((step) => this.#apply(i, restarted, step));
+    return this.steps.restart(node).map((step) => this.#apply(i, restarted, step));
   }
 
   /** Applies a Raft step of a member, and sends its messages. */
@@ -465,7 +459,7 @@ export class UntimedModel {
     const live: UntimedMessage[] = [];
     for (const message of messages)
       if (!this.#isObsolete(message, members[message.to]!)) live.push(message);
-    const forgetsVotes = live.length === 0 && !this.#steps.isModule;
+    const forgetsVotes = live.length === 0 && !this.steps.isModule;
     const normalized = members.slice();
     for (let i = 0; i < members.length; i += 1) {
       const member = members[i]!;
@@ -485,7 +479,7 @@ export class UntimedModel {
       vote === noNode
         ? members.every((other) => other.node.term >= term)
         : members[vote - 1]!.node.term >= term;
-    return this.#steps.endElection(node, isUnread ? id : vote);
+    return this.steps.endElection(node, isUnread ? id : vote);
   }
 
   /**
@@ -493,7 +487,7 @@ export class UntimedModel {
    * later campaign has a higher term, and only a tick starts a pre-vote.
    */
   #isObsolete(response: UntimedMessage, receiver: UntimedMember): boolean {
-    if (this.#steps.isModule) return false;
+    if (this.steps.isModule) return false;
     const { type, term } = response;
     const { role, term: receiverTerm } = receiver.node;
     if (!isResponseType(type) || raisesTerm(response, receiverTerm)) return false;
