@@ -36,6 +36,8 @@ export type ElectionEvent = { readonly member: string } &
         /** Whether the candidate's log is known to be stale. */
         readonly hasStaleLog: boolean;
         readonly isPreVote: boolean;
+        /** Whether the member's state lacks the vote that it has just granted. */
+        readonly isUnrecorded?: boolean;
       }
     | { readonly kind: "follows"; readonly term: number; readonly lead: string | null }
     /** The member follows a leader that was never elected, which is possible before etcd 3.3. */

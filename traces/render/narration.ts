@@ -85,7 +85,7 @@ function isImplied(event: TimelineEvent, events: readonly TimelineEvent[]): bool
       return findEvent(events, "elected")?.member === event.candidate;
     case "granted":
       if (findEvent(own, "granted") !== event && event.isPreVote) return true;
-      return !event.hasStaleLog && isCounted(event.member, event.isPreVote);
+      return !event.hasStaleLog && !event.isUnrecorded && isCounted(event.member, event.isPreVote);
     case "preCampaign":
       return findEvent(own, "campaign")?.by === "wonPreVotes";
     case "reconfigured":
@@ -224,9 +224,11 @@ function describeVote(event: VoteResponse, candidate: string, voters: number): s
   const s = voters === 1 ? "s" : "";
   const possessive = candidate === "it" ? "its" : `${candidate}'s`;
   const request = event.isPreVote ? `${possessive} pre-vote` : candidate;
-  const grants = event.isPreVote ? `grant${s} ${request}` : `vote${s} for ${request}`;
+  let granted = event.isPreVote ? `grant${s} ${request}` : `vote${s} for ${request}`;
+  if (event.hasStaleLog) granted += " despite its stale log";
+  if (event.isUnrecorded) granted += " without recording the vote";
   return {
-    granted: `${grants}${event.hasStaleLog ? " despite its stale log" : ""}`,
+    granted,
     rejected: `reject${s} ${request}${event.hasStaleLog ? " (stale log)" : ""}`,
     ignored: `ignore${s} ${request}`,
     ignoredInLease: `ignore${s} ${request} (lease)`,

@@ -145,7 +145,9 @@ function* deriveResponse(transition: Transition, electionTick: number): Events {
   const request = { member, candidate: from, term, hasStaleLog, isPreVote: type === "MsgPreVote" };
   const response = replies.find(isVoteResponse);
   const hasLease = before.lead !== null && before.electionElapsed < electionTick;
-  if (response !== undefined) yield { kind: response.reject ? "rejected" : "granted", ...request };
+  const isUnrecorded = !request.isPreVote && after.term <= term && after.vote !== from;
+  if (response?.reject) yield { kind: "rejected", ...request };
+  else if (response !== undefined) yield { kind: "granted", ...request, isUnrecorded };
   else if (term < before.term) yield { kind: "ignoredLowerTerm", ...request };
   else if (hasLease && term > after.term && !differs?.includes("sent"))
     yield { kind: "ignoredInLease", ...request };

@@ -1,11 +1,15 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 
+import { omit } from "es-toolkit";
 import { test } from "vitest";
 
 import { readTraceFile, runReplayCommand } from "../../../checker/cli/commands/replay.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
+import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 import { renderTracePage } from "../../../traces/render/html/page.tsx";
+import { summarizeStepRanges } from "../../../traces/render/summarize.ts";
 import { formatLog, formatValue } from "../../../traces/render/values.ts";
 
 const path = "traces/examples/livelock.trace.json";
@@ -33,6 +37,20 @@ test.for([
   assert.ok(formatCounterexample(trace).join("\n").includes(expected));
   const [rows, panel] = (await renderTracePage(trace)).split('class="panel"');
   assert.deepEqual([rows!.includes(expected), panel!.includes(expected)], [false, true]);
+});
+
+test("a row says so if a member grants a vote that its state does not record", () => {
+  const step = livelock.steps.find(({ sent }) =>
+    sent.some(({ type, reject }) => type === "MsgVoteResp" && !reject),
+  )!;
+  const members = { [step.member]: omit(step.changes.members[step.member]!, ["vote"]) };
+  const steps = livelock.steps.with(step.index, { ...step, changes: { ...step.changes, members } });
+  const tell = (trace: Trace) =>
+    summarizeStepRanges(buildTraceTimeline(trace))
+      .map(({ description }) => description)
+      .join();
+  assert.match(tell({ ...livelock, steps }), /votes for \S+ without recording the vote/);
+  assert.doesNotMatch(tell(livelock), /without recording/);
 });
 
 test("a log shows its snapshot, its changes and its commit index", () => {
