@@ -22,6 +22,12 @@ test("a cycle appears once, without its earlier repetitions", () => {
   assert.equal(lines.filter((line) => line.includes("is elected")).length, 2);
 });
 
+test("the legend says what a cell holds", () => {
+  const claim = { ...livelock.claim, property: "ElectionSafety" };
+  assert.match(formatCounterexample(livelock).join(), /Each cell is role.* and term/);
+  assert.match(formatCounterexample({ ...livelock, claim }).join(), /role.*, term and vote/);
+});
+
 test("replay prints the table", () => {
   const lines: string[] = [];
   runReplayCommand(path, (line) => lines.push(line));
