@@ -329,6 +329,7 @@ const maxLinesToCause = 20;
  */
 function interpretOtherLine(line: ParsedRaftLine, member: string): ElectionEvent | null {
   const isPreVote = "type" in line.fields && line.fields.type === "MsgPreVote";
+  const request = { member, isPreVote, hasStaleLog: false };
   switch (line.kind) {
     case "castVote":
     case "rejectedVote": {
@@ -336,29 +337,13 @@ function interpretOtherLine(line: ParsedRaftLine, member: string): ElectionEvent
       const kind = line.kind === "castVote" ? "granted" : "rejected";
       const hasStaleLog = kind === "rejected" && isCandidateLogStale(line.fields);
       // For a pre-vote, the line contains the voter's term and not the candidate's.
-      return {
-        kind,
-        member,
-        candidate,
-        term: isPreVote ? null : term,
-        hasStaleLog,
-        isPreVote,
-      };
+      return { kind, ...request, candidate, term: isPreVote ? null : term, hasStaleLog };
     }
     case "leaseNotExpired":
-      return {
-        kind: "ignoredInLease",
-        member,
-        candidate: line.fields.from,
-        term: null,
-        hasStaleLog: false,
-        isPreVote,
-      };
+      return { kind: "ignoredInLease", ...request, candidate: line.fields.from, term: null };
     case "lowerTerm": {
       const { type, from: candidate, messageTerm: term } = line.fields;
-      return /Vote$/.test(type)
-        ? { kind: "ignoredLowerTerm", member, candidate, term, hasStaleLog: false, isPreVote }
-        : null;
+      return /Vote$/.test(type) ? { kind: "ignoredLowerTerm", ...request, candidate, term } : null;
     }
     case "restoredSnapshot":
       return {

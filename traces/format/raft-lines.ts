@@ -67,7 +67,6 @@ const snapshot = "[index: {index:dec}, term: {term:dec}]";
 const followerLog =
   "{node:hex} [commit: {commit:dec}, lastindex: {lastIndex:dec}, lastterm: {lastTerm:dec}]";
 const leaderLog = "{node:hex} [firstindex: {firstIndex:dec}, commit: {commit:dec}]";
-const sendsSnapshot = `${leaderLog} sent snapshot${snapshot} to {peer:hex}` as const;
 const resumes = "resumed sending replication messages to {peer:hex}";
 /** The following fragments format a peer's `Progress`, in the wording of 3.1 and of 3.4. */
 const flags31 = "waiting = {waiting:bool}, pendingSnapshot = {pendingSnapshot:dec}";
@@ -78,6 +77,12 @@ const flags34 =
 const window34 = "{inflights:orInflight}{windowFull:orFull}";
 const progress34 =
   `{state:progress34} match={match:dec} next={next:dec}${flags34}${window34}` as const;
+
+/** Returns the templates of a debug line that ends with a peer's `Progress`. */
+const withProgress = <const Text extends string>(text: Text) => ({
+  "3.1": debug(text, ` [${progress31}]`),
+  "3.4": debug(text, ` [${progress34}]`),
+});
 
 /**
  * The template of the log line for each Raft event. Lines that begin with "raft.node" come from
@@ -169,31 +174,16 @@ export const raftLineTemplates = {
       "from {from:hex} for index {index:dec}",
     ),
   },
-  decreasedProgress: {
-    "3.1": debug(`{node:hex} decreased progress of {peer:hex} to [${progress31}]`),
-    "3.4": debug(`{node:hex} decreased progress of {peer:hex} to [${progress34}]`),
-  },
-  sentSnapshot: {
-    "3.1": debug(`${sendsSnapshot} [${progress31}]`),
-    "3.4": debug(`${sendsSnapshot} [${progress34}]`),
-  },
+  decreasedProgress: withProgress("{node:hex} decreased progress of {peer:hex} to"),
+  sentSnapshot: withProgress(`${leaderLog} sent snapshot${snapshot} to {peer:hex}`),
   heldBackSnapshot: debug("ignore sending snapshot to {to:hex} since it is not recently active"),
-  pausedForSnapshot: {
-    "3.1": debug(`{node:hex} paused sending replication messages to {peer:hex} [${progress31}]`),
-    "3.4": debug(`{node:hex} paused sending replication messages to {peer:hex} [${progress34}]`),
-  },
+  pausedForSnapshot: withProgress("{node:hex} paused sending replication messages to {peer:hex}"),
   recoveredFromSnapshot: {
     "3.1": debug(`{node:hex} snapshot aborted, ${resumes} [${progress31}]`),
     "3.4": debug(`{node:hex} recovered from needing snapshot, ${resumes} [${progress34}]`),
   },
-  snapshotSucceeded: {
-    "3.1": debug(`{node:hex} snapshot succeeded, ${resumes} [${progress31}]`),
-    "3.4": debug(`{node:hex} snapshot succeeded, ${resumes} [${progress34}]`),
-  },
-  snapshotFailed: {
-    "3.1": debug(`{node:hex} snapshot failed, ${resumes} [${progress31}]`),
-    "3.4": debug(`{node:hex} snapshot failed, ${resumes} [${progress34}]`),
-  },
+  snapshotSucceeded: withProgress(`{node:hex} snapshot succeeded, ${resumes}`),
+  snapshotFailed: withProgress(`{node:hex} snapshot failed, ${resumes}`),
   restoringSnapshot: {
     "3.1": info(`${followerLog} starts to restore snapshot ${snapshot}`),
     "3.4": info(
@@ -327,32 +317,20 @@ interface TemplateEntry {
 }
 
 const listTemplateEntries = (table: object): readonly TemplateEntry[] =>
-  Object.entries(table).flatMap(([name, versioned]) => {
-    const kind = name as keyof Templates;
-    const toEntry = (
-      template: LogLineTemplate<string>,
-      wordings: readonly LogWordingVersion[],
-    ): TemplateEntry => ({
-      kind,
-      wordings,
-      source: template.text.startsWith("raft.node: ") ? "node" : "raft",
-      template,
-    });
-    if ("text" in versioned)
-      return [toEntry(versioned as LogLineTemplate<string>, wordingVersions)];
-    const versions = versioned as {
-      readonly [Version in LogWordingVersion]?: LogLineTemplate<string>;
-    };
+  Object.entries(table).flatMap(([name, line]: [string, Versioned<LogLineTemplate<string>>]) => {
+    const versions = "text" in line ? { "3.1": line } : line;
     return wordingVersions.flatMap((version, i) => {
       const template = versions[version];
       if (template === undefined) return [];
       const next = wordingVersions.findIndex((later, j) => j > i && versions[later] !== undefined);
-      return [toEntry(template, wordingVersions.slice(i, next < 0 ? undefined : next))];
+      const wordings = wordingVersions.slice(i, next < 0 ? undefined : next);
+      const source = template.text.startsWith("raft.node: ") ? "node" : "raft";
+      return [{ kind: name as keyof Templates, wordings, source, template }];
     });
   });
 
 const printedEntries = listTemplateEntries(raftLineTemplates);
-const parseOnlyEntries = listTemplateEntries(parseOnlyTemplates);
+const allEntries = [...printedEntries, ...listTemplateEntries(parseOnlyTemplates)];
 
 /**
  * Formats an event as the given etcd version would log it. Returns null if that version logs
@@ -393,11 +371,9 @@ function matchTemplate(
  */
 export function parseRaftLine(text: string): ParsedRaftLine | null {
   if (!raftLinePrefilter.test(text)) return null;
-  for (const entries of [printedEntries, parseOnlyEntries]) {
-    for (const entry of entries) {
-      const parsed = matchTemplate(text, entry);
-      if (parsed !== null) return parsed;
-    }
+  for (const entry of allEntries) {
+    const parsed = matchTemplate(text, entry);
+    if (parsed !== null) return parsed;
   }
   return null;
 }
