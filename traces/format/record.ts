@@ -3,7 +3,7 @@
  * `RecordableClusterModel`.
  */
 
-import { maxBy, omit, pickBy } from "es-toolkit";
+import { isEmptyObject, maxBy, omit, omitBy, pickBy, union } from "es-toolkit";
 
 import { overrideSearchConfig, type SearchConfig } from "../../model/cluster/config.ts";
 import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
@@ -199,11 +199,8 @@ export function diffStates(
     return diffFields(toTraceMemberState(previous, members), toTraceMemberState(member, members));
   });
   const leader = [findLeader(before, members), findLeader(after, members)] as const;
-  const changed = Object.entries(keyByName(changes, members)).filter(
-    ([, fields]) => Object.keys(fields).length > 0,
-  );
   return {
-    members: Object.fromEntries(changed),
+    members: omitBy(keyByName(changes, members), isEmptyObject) as TraceStateChanges["members"],
     environment: diffFields(
       toEnvironmentFields(before.shared, members),
       toEnvironmentFields(after.shared, members),
@@ -213,7 +210,7 @@ export function diffStates(
 }
 
 function diffFields<Fields extends object>(before: Fields, after: Fields): FieldChanges<Fields> {
-  const names = [...new Set([...Object.keys(before), ...Object.keys(after)])] as (keyof Fields)[];
+  const names = union(Object.keys(before), Object.keys(after)) as (keyof Fields)[];
   const changed = names.filter((name) => !isJsonEqual(before[name], after[name]));
   const pairs: Readonly<Record<string, unknown>> = Object.fromEntries(
     changed.map((name) => [name, [before[name] ?? null, after[name] ?? null]]),

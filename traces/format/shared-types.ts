@@ -14,10 +14,13 @@ type DeepReadonly<Value> = Value extends Primitive
   ? Value
   : { readonly [Key in keyof Value]: DeepReadonly<Value[Key]> };
 
-export const noAdditionalProperties = { additionalProperties: false } as const;
+const noAdditionalProperties = { additionalProperties: false } as const;
 /** Creates an object schema that rejects unknown fields. */
 export const strictObject = <Fields extends TProperties>(fields: Fields) =>
   Type.Object(fields, noAdditionalProperties);
+/** Like {@link strictObject}, but every field is optional. */
+export const partialObject = <Fields extends TProperties>(fields: Fields) =>
+  Type.Partial(Type.Object(fields), noAdditionalProperties);
 
 /** Creates the schema of a versioned document, which is published as traces/schema/FILE.json. */
 export const createDocumentSchema = <

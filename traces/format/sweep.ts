@@ -3,6 +3,7 @@
  * configurations. Each combination of parameter values in the matrix is called a cell.
  */
 
+import { mapValues } from "es-toolkit";
 import Type, { type TSchema } from "typebox";
 
 import {
@@ -12,7 +13,7 @@ import {
 } from "./options.ts";
 import { checkReportSchema } from "./documents.ts";
 import {
-  noAdditionalProperties,
+  partialObject,
   createDocumentSchema,
   nameSchema,
   runTimingsSchema,
@@ -42,7 +43,7 @@ const cellParameters = Type.Unsafe<
     Record<SweepParameterName, SweepParameterValue> &
       Record<"variant" | "scenario" | "property" | "noReduction", string>
   >
->(Type.Partial(Type.Object(parameterSchemas), noAdditionalProperties));
+>(partialObject(parameterSchemas));
 export type SweepParameters = InferReadonly<typeof cellParameters>;
 
 const range = Type.String({ pattern: "^\\d{1,9}\\.\\.\\d{1,9}$" });
@@ -56,14 +57,7 @@ const allowRanges = (field: TSchema): TSchema => {
 };
 
 const mapParameters = (schemaOf: (field: TSchema) => TSchema) =>
-  Type.Partial(
-    Type.Object(
-      Object.fromEntries(
-        Object.entries(parameterSchemas).map(([key, field]) => [key, schemaOf(field)]),
-      ),
-    ),
-    noAdditionalProperties,
-  );
+  partialObject(mapValues(parameterSchemas, (field) => schemaOf(field!)));
 
 const axes = Type.Unsafe<Partial<Record<SweepParameterName, SweepParameterValue[]>>>(
   mapParameters((field) =>
@@ -83,9 +77,7 @@ const cellFilter = Type.Unsafe<
 );
 export type SweepCellFilter = InferReadonly<typeof cellFilter>;
 
-const limits = Type.Unsafe<SearchLimitOptions>(
-  Type.Partial(Type.Object(searchLimitOptionSchemas), noAdditionalProperties),
-);
+const limits = Type.Unsafe<SearchLimitOptions>(partialObject(searchLimitOptionSchemas));
 
 export const sweepPlanSchema = createDocumentSchema(
   "quorate-sweep-plan",

@@ -76,12 +76,16 @@ export const toUnicodeEscape = (character: string): string =>
 export const escapeUntrustedText = (text: string): string =>
   text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|(?<!\S):(?=:[a-z])|#(?=#\[)/giu, toUnicodeEscape);
 
+/** Keeps the first `length` characters of a longer text, and adds an ellipsis. */
+export const truncate = (text: string, length: number): string =>
+  text.length > length ? `${text.slice(0, length)}…` : text;
+
 const maxPlainLineLength = 1000;
 
 /** Turns any text into one line that is safe to print, and short enough for a trace. */
 export function toPlainLine(text: string): string {
   const line = escapeUntrustedText(text.replaceAll(/\s+/g, " ").trim());
-  return line.length > maxPlainLineLength ? `${line.slice(0, maxPlainLineLength)}…` : line;
+  return truncate(line, maxPlainLineLength);
 }
 
 /** Returns the message of a system error without the trailing system call and path. */
