@@ -15,7 +15,6 @@ import { narrate } from "./narration.ts";
 import type {
   ExecutionTimeline,
   MemberStatesByName,
-  SequenceDiagramMessage,
   TimelineEvent,
   TimelineStep,
 } from "./timeline.ts";
@@ -96,23 +95,9 @@ export function buildLogTimeline(analysis: LogObservations, focusMs = 0): Execut
       traceStep: null,
     };
   });
-  const arrows = ordered.flatMap(({ group, received }, index): SequenceDiagramMessage[] => {
-    if (received === null) return [];
-    return [
-      {
-        from: nameOf(received.from),
-        to: nameOf(group[0].member.id),
-        type: received.type,
-        term: received.term ?? 0,
-        reject: false,
-        sendStep: received.sendStep ?? index,
-        isSendInferred: received.isSendInferred,
-        endStep: index,
-        outcome: received.isIgnored ? "ignored" : "delivered",
-        isRoutine: false,
-      },
-    ];
-  });
+  const arrows = ordered.flatMap(({ received }) =>
+    received ? { ...received, from: nameOf(received.from), to: nameOf(received.to) } : [],
+  );
   return {
     members,
     initial,
@@ -139,9 +124,8 @@ function selectLines(
 ): readonly HistoryEvent[] {
   if (all.length <= maxLines) return all;
   const shown = new Set<HistoryEvent>();
-  for (const { position } of sliceByTime(electionEvents, focusMs, Infinity).map(
-    ({ event }) => event,
-  )) {
+  for (const { event } of sliceByTime(electionEvents, focusMs, Infinity)) {
+    const { position } = event;
     const context = all.slice(Math.max(0, position - contextLines), position + contextLines);
     for (const event of context.slice(0, maxLines - shown.size)) shown.add(event);
   }

@@ -14,29 +14,18 @@ import {
   type HistoryEvent,
   type CausallyOrderedEvents,
 } from "../logs/history/causal-order.ts";
+import type { SequenceDiagramMessage } from "./timeline.ts";
 
 /** The log lines that a member printed while handling one tick or message. */
 export type LogLinesOfStep = readonly [HistoryEvent, ...HistoryEvent[]];
 
-interface LoggedMessage {
-  readonly from: string;
-  readonly type: string;
-  /** The message's term, or null if the log line does not contain it. */
-  readonly term: number | null;
-  readonly isIgnored: boolean;
-}
-
-/** A received message, with the step that sent it. */
-interface LoggedMessageReceipt extends LoggedMessage {
-  /** The index of the sending step, or null if no step can be identified. */
-  readonly sendStep: number | null;
-  /** True if no line records the send. etcd logs a send only for vote requests and responses. */
-  readonly isSendInferred: boolean;
-}
+/** What the receiver's line says about a message. */
+type LoggedMessage = Pick<SequenceDiagramMessage, "from" | "type" | "term" | "outcome">;
 
 interface OrderedStep {
   readonly group: LogLinesOfStep;
-  readonly received: LoggedMessageReceipt | null;
+  /** The message that the step receives, with member IDs in place of names. */
+  readonly received: SequenceDiagramMessage | null;
 }
 
 interface PendingStep {
@@ -116,19 +105,21 @@ export function orderStepsCausally(
     const step = enabled.find((head) => findSender(head)?.index !== null) ?? enabled[0] ?? heads[0];
     if (step === undefined) return ordered;
 
-    let received: LoggedMessageReceipt | null = null;
+    let received: SequenceDiagramMessage | null = null;
     if (step.receipt !== null) {
-      const { from, type, term, isIgnored } = step.receipt;
+      const { line, ...message } = step.receipt;
       const sendStep = findSender(step)?.index ?? null;
       received = {
-        from,
-        type,
-        term,
-        isIgnored,
-        sendStep,
-        isSendInferred: sendStep === null || !type.includes("Vote"),
+        ...message,
+        to: step.member,
+        reject: false,
+        isRoutine: false,
+        sendStep: sendStep ?? ordered.length,
+        endStep: ordered.length,
+        // etcd logs a send only for vote requests and responses.
+        isSendInferred: sendStep === null || !message.type.includes("Vote"),
       };
-      inFlight.delete(`${from} ${type} ${step.member}`);
+      inFlight.delete(`${message.from} ${message.type} ${step.member}`);
     }
     for (const key of step.sends) {
       inFlight.set(`${step.member} ${key}`, step);
@@ -151,7 +142,8 @@ function toPendingStep(group: LogLinesOfStep): PendingStep {
     return message === null || message.from === member ? [] : [{ ...message, line }];
   });
   const sends = lines.flatMap((line) => parseSend(line.parsed) ?? []);
-  if (receipt?.type === "MsgApp" && !receipt.isIgnored) sends.push(`MsgAppResp ${receipt.from}`);
+  if (receipt?.type === "MsgApp" && receipt.outcome === "delivered")
+    sends.push(`MsgAppResp ${receipt.from}`);
   return { group, member, receipt, sends, index: null };
 }
 
@@ -174,10 +166,10 @@ function parseReceipt({ kind, fields }: ParsedRaftLine): LoggedMessage | null {
     case "higherTerm":
     case "lowerTerm": {
       const { from, type, messageTerm: term } = fields;
-      return { from, type, term, isIgnored: kind === "lowerTerm" };
+      return { from, type, term, outcome: kind === "lowerTerm" ? "ignored" : "delivered" };
     }
     case "leaseNotExpired":
-      return { from: fields.from, type: fields.type, term: null, isIgnored: true };
+      return { from: fields.from, type: fields.type, term: 0, outcome: "ignored" };
     case "castVote":
     case "rejectedVote":
     case "receivedVote":
@@ -186,16 +178,16 @@ function parseReceipt({ kind, fields }: ParsedRaftLine): LoggedMessage | null {
       return {
         from: fields.from,
         type: fields.type,
-        term: fields.type.includes("Pre") ? null : fields.term,
-        isIgnored: false,
+        term: fields.type.includes("Pre") ? 0 : fields.term,
+        outcome: "delivered",
       };
     case "startedElectionForTransfer":
-      return { from: fields.from, type: "MsgTimeoutNow", term: fields.term, isIgnored: false };
+      return { from: fields.from, type: "MsgTimeoutNow", term: fields.term, outcome: "delivered" };
     // These lines do not include the message type. Assume MsgApp, which is the first message that a
     // new leader sends.
     case "electedLeader":
     case "changedLeader":
-      return { from: fields.lead, type: "MsgApp", term: fields.term, isIgnored: false };
+      return { from: fields.lead, type: "MsgApp", term: fields.term, outcome: "delivered" };
     default:
       return null;
   }

@@ -212,7 +212,6 @@ function describeEvent(event: TimelineEvent, events: readonly TimelineEvent[], i
     case "panicked":
       return isBrief ? "panics" : `panics: ${event.text}`;
     case "note":
-    case "read":
     case "starts":
       return event.text;
     default:

@@ -50,14 +50,14 @@ export function createEventDeriver(trace: Trace) {
     if (after.role === "leader") won.add(`${after.term} ${member}`);
     for (const { id, term = after.term } of sent) sendTerms.set(id!, term);
     const read = describeReadStep(step, before, after, requests);
-    yield read.input ? { kind: "read", member, text: read.input } : deriveInput(transition);
+    yield read.input ? { kind: "note", member, text: read.input } : deriveInput(transition);
     yield* deriveStepDown(transition);
     yield* deriveResponse(transition, scenarioSettings.electionTick);
     yield* deriveCampaign(transition);
     yield* deriveLogChanges(transition);
     yield* deriveLeader(transition, won);
     yield* deriveOtherEffects(transition);
-    for (const text of read.effects) yield { kind: "read", member, text };
+    for (const text of read.effects) yield { kind: "note", member, text };
     if (message?.id !== undefined) {
       const term = sendTerms.get(message.id)!;
       const isLate = timeMs === null && term < Math.max(before.term, members[message.from]!.term);
