@@ -1,7 +1,5 @@
 /** Defines the event icons, the term colors and the legend that explains them. */
 
-import type { ComponentChildren } from "preact";
-
 import type { ExecutionTimeline, TimelineEvent, TimelineEventKind } from "../timeline.ts";
 
 interface Icon {
@@ -114,16 +112,16 @@ export const buildTermColorCss = (): string =>
     )
     .join("");
 
-/** Shows a term number, or `children`, in the color of the term. */
-export function TermBadge({
-  term,
-  children,
-}: {
-  term: number | undefined;
-  children?: ComponentChildren;
-}) {
-  return <span class={`term-chip ${termCssClassOf(term)}`}>{children ?? term ?? "?"}</span>;
+/** Shows a text in the color of a term. */
+export function TermBadge({ term, text }: { term: number | undefined; text: string }) {
+  return <span class={`term-chip ${termCssClassOf(term)}`}>{text}</span>;
 }
+
+export const renderIconLegendItem = (kind: TimelineEventKind) => (
+  <li key={kind}>
+    <EventIcon kind={kind} /> {getEventIconLabel(kind)}
+  </li>
+);
 
 /** Explains the shapes and icons that occur in the drawings of a timeline. */
 export function DiagramLegend({ timeline }: { readonly timeline: ExecutionTimeline }) {
@@ -173,11 +171,7 @@ export function DiagramLegend({ timeline }: { readonly timeline: ExecutionTimeli
             {meaning}
           </li>
         ))}
-      {kinds.map((kind) => (
-        <li key={kind}>
-          <EventIcon kind={kind} /> {getEventIconLabel(kind)}
-        </li>
-      ))}
+      {kinds.map(renderIconLegendItem)}
     </ul>
   );
 }

@@ -22,8 +22,8 @@ import {
   type LogPageData,
   type PageLink,
 } from "./page-data.ts";
-import { EventIcon, getEventIconLabel } from "./icons.tsx";
-import { Prose, formatStepUrlHash } from "./page-helpers.tsx";
+import { renderIconLegendItem } from "./icons.tsx";
+import { Prose, formatStepUrlHash, renderLink } from "./page-helpers.tsx";
 import { roundUpToNiceNumber, type TimeAxisLabel } from "./time-scale.ts";
 
 export interface IncidentReportTrace {
@@ -52,6 +52,7 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
   );
   const linked = traces.filter(({ isDrawn }) => !isDrawn);
   const cite = (statement: LogStatement) => <Cited {...{ statement, report, logs }} />;
+  const citeInParagraph = (statement: LogStatement, i: number) => <p key={i}>{cite(statement)}</p>;
   return (
     <main class="report">
       <h1>
@@ -86,9 +87,7 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
             </>
           )}
           <p>{cite(end)}</p>
-          {[...violations, ...troubles, ...advice].map((statement, i) => (
-            <p key={i}>{cite(statement)}</p>
-          ))}
+          {[...violations, ...troubles, ...advice].map(citeInParagraph)}
         </section>
         {improvement !== undefined && (
           <section>
@@ -113,9 +112,7 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
         </p>
       )}
       {warnings.length > 0 && <h2>etcd's warnings and errors</h2>}
-      {warnings.map((warning, i) => (
-        <p key={i}>{cite(warning)}</p>
-      ))}
+      {warnings.map(citeInParagraph)}
       {outages.length > 1 && (
         <>
           <h2>All outages</h2>
@@ -129,13 +126,9 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
         </>
       )}
       {report.lapses.length > 0 && <h2>Members that lost the leader</h2>}
-      {report.lapses.map((lapse, i) => (
-        <p key={i}>{cite(lapse)}</p>
-      ))}
+      {report.lapses.map(citeInParagraph)}
       {downtimes.length > 0 && <h2>Stops and starts</h2>}
-      {downtimes.map((downtime, i) => (
-        <p key={i}>{cite(downtime)}</p>
-      ))}
+      {downtimes.map(citeInParagraph)}
       {linked.length > 0 && <h2>More traces</h2>}
       {linked.map(({ name, title }) => (
         <p key={name} class="track-head">
@@ -208,13 +201,7 @@ const linkToTrace = (name: string): readonly PageLink[] => [
 ];
 
 const Links = ({ links }: { readonly links: readonly PageLink[] }) => (
-  <span class="links">
-    {links.map(({ text, href }) => (
-      <a key={href} href={href}>
-        {text}
-      </a>
-    ))}
-  </span>
+  <span class="links">{links.map(renderLink)}</span>
 );
 
 /** One of the timelines that the front page draws on a shared time axis. */
@@ -316,11 +303,7 @@ function TimelineComparison(props: ReportProps) {
       </div>
       <figcaption>
         <ul class="legend">
-          {markedKinds.toReversed().map((kind) => (
-            <li key={kind}>
-              <EventIcon kind={kind} /> {getEventIconLabel(kind)}
-            </li>
-          ))}
+          {markedKinds.toReversed().map(renderIconLegendItem)}
           <li>
             <i class="swatch" /> no stable leader
           </li>

@@ -7,19 +7,18 @@ import {
   parsePageData,
   type ExecutionPageData,
   type PageHeaderData,
+  type PageLink,
 } from "./page-data.ts";
+
+export const renderLink = ({ text, href }: PageLink) => (
+  <a key={href} href={href}>
+    {escapeInvisibleCharacters(text)}
+  </a>
+);
 
 export const PageHeader = ({ title, paragraphs, subtitle, links, holdsModule }: PageHeaderData) => (
   <header class="titles">
-    {links.length > 0 && (
-      <nav>
-        {links.map(({ text, href }) => (
-          <a key={href} href={href}>
-            {escapeInvisibleCharacters(text)}
-          </a>
-        ))}
-      </nav>
-    )}
+    {links.length > 0 && <nav>{links.map(renderLink)}</nav>}
     <h1>
       <Prose text={title} />
     </h1>
@@ -74,10 +73,8 @@ export async function startPage(
   document.documentElement.dataset["ready"] = "yes";
 }
 
-/** Converts a step index to the 1-based number used in text and URLs. */
-export const toOneBasedStepNumber = (index: number): number => index + 1;
 /** Returns the URL fragment that selects a step, such as "#step=1" for index 0. */
-export const formatStepUrlHash = (index: number): string => `#step=${toOneBasedStepNumber(index)}`;
+export const formatStepUrlHash = (index: number): string => `#step=${index + 1}`;
 
 /** Returns the index of the step in the URL fragment, or null if there is none. */
 export const readStepFromUrl = (): number | null => {

@@ -3,7 +3,7 @@
  * message.
  */
 
-import { clamp, compact, lowerCase } from "es-toolkit";
+import { clamp, compact, lowerCase, pick } from "es-toolkit";
 
 import { isJsonEqual } from "../../util/json-diff.ts";
 import type { PartialMemberState } from "../../format/election-events.ts";
@@ -20,6 +20,7 @@ export interface DiagramGeometry {
   readonly lane: number;
   /** The width of the colored band in each lane. */
   readonly band: number;
+  readonly width: number;
 }
 
 /** Returns the dimensions of a diagram that leaves some of `width` pixels to the text beside it. */
@@ -29,11 +30,9 @@ export function computeDiagramGeometry(
   hasQuotes: boolean,
 ): DiagramGeometry {
   const lane = clamp(Math.min(520, 0.62 * width - 100) / members, 32, hasQuotes ? 84 : 124);
-  return { gutter: width < 600 ? 68 : 84, lane, band: lane < 60 ? 22 : 26 };
+  const gutter = width < 600 ? 68 : 84;
+  return { gutter, lane, band: lane < 60 ? 22 : 26, width: gutter + lane * members + 6 };
 }
-
-export const computeDiagramWidth = ({ gutter, lane }: DiagramGeometry, members: number): number =>
-  gutter + lane * members + 6;
 
 interface DrawingProps {
   readonly timeline: ExecutionTimeline;
@@ -66,15 +65,10 @@ export function SequenceDiagram(props: DrawingProps) {
   const labels = placeLabelsWithoutOverlap(
     [...labelTerms(props), ...labelArrows(arrows, geometry)],
     icons.map((icon): BoundingBox => ({ ...icon, width: 23, height: 23 })),
-    computeDiagramWidth(geometry, lanes.length),
+    geometry.width,
   );
   return (
-    <svg
-      class="drawing"
-      aria-hidden="true"
-      width={computeDiagramWidth(geometry, lanes.length)}
-      height={height}
-    >
+    <svg class="drawing" aria-hidden="true" width={geometry.width} height={height}>
       <defs>
         <pattern id="stripes" {...stripes}>
           <rect width="3" height="7" />
@@ -116,11 +110,10 @@ const stripes = {
 } as const;
 
 /** Draws a labeled horizontal line wherever the time changes. */
-function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
-  const { gutter } = geometry;
+function TimeLabels({ times, geometry: { gutter, width }, y }: DrawingProps) {
   return times.map(({ index, label }) => (
     <g key={index} class="time">
-      <path d={`M${gutter - 4} ${y(index)}H${computeDiagramWidth(geometry, lanes.length)}`} />
+      <path d={`M${gutter - 4} ${y(index)}H${width}`} />
       <text x={gutter - 8} y={y(index) + 4}>
         {label}
       </text>
@@ -162,9 +155,9 @@ function BandShape({
   geometry: { band },
   y,
 }: LaneShapeProps<RoleBand>) {
-  const { term, role, isUp, isCut } = value;
+  const { term, role, up, isolated } = value;
   const [top, bottom] = [y(from), y(to)];
-  if (!isUp) return <path class="down" d={`M${x} ${top}V${bottom}`} />;
+  if (!up) return <path class="down" d={`M${x} ${top}V${bottom}`} />;
   const height = Math.max(0, bottom - top);
   const box = { x: x - band / 2, y: top, width: band, height };
   const isCampaigning = role === "candidate" || role === "preCandidate";
@@ -173,7 +166,7 @@ function BandShape({
     <g class={termCssClassOf(term)}>
       <rect class={`band ${role ?? ""}`} {...box} />
       {isCampaigning ? <rect class="striped" {...box} /> : null}
-      {isCut ? (
+      {isolated ? (
         <path class="isolated" d={`M${left} ${top}V${bottom}M${right} ${top}V${bottom}`} />
       ) : null}
     </g>
@@ -256,8 +249,8 @@ function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
 /** Creates a term label near the top of each band that is tall enough. */
 function labelTerms({ lanes, geometry, y }: DrawingProps): readonly DiagramLabel[] {
   return lanes.flatMap(({ bands }, lane) =>
-    bands.flatMap(({ from, to, value: { term, role, isUp } }) => {
-      if (term === null || !isUp) return [];
+    bands.flatMap(({ from, to, value: { term, role, up } }) => {
+      if (term === undefined || !up) return [];
       const candidates = [9, 20, 44]
         .map((offset) => ({ x: computeLaneCenterX(geometry, lane), y: y(from) + offset }))
         .filter((point) => point.y + 6 <= y(to));
@@ -318,12 +311,7 @@ interface StepSpan<Value> {
   readonly value: Value;
 }
 
-interface RoleBand {
-  readonly term: number | null;
-  readonly role: NonNullable<PartialMemberState["role"]> | null;
-  readonly isUp: boolean;
-  readonly isCut: boolean;
-}
+type RoleBand = Pick<PartialMemberState, "term" | "role" | "up" | "isolated">;
 
 interface KnownLeader {
   /** The member that is believed to be the leader. */
@@ -361,9 +349,8 @@ export const buildSequenceDiagramLanes = (
     };
   });
 
-function bandOf({ term, role, up = true, isolated = false }: PartialMemberState): RoleBand {
-  return { term: term ?? null, role: role ?? null, isUp: up, isCut: isolated };
-}
+const bandOf = (state: PartialMemberState): RoleBand =>
+  pick({ up: true, isolated: false, ...state }, ["term", "role", "up", "isolated"]);
 
 function leadOf(
   fields: PartialMemberState,
