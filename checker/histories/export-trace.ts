@@ -86,13 +86,7 @@ export async function verifyAndExportTrace(
 ): Promise<string> {
   const exporter = traceExporters.find(({ name }) => name === format);
   if (exporter === undefined)
-    throw new UsageError(
-      formatUnknownNameError(
-        "format",
-        format,
-        traceExporters.map(({ name }) => name),
-      ),
-    );
+    throw new UsageError(formatUnknownNameError("format", format, traceExporters));
   const found = verifyTrace(trace, findInvariant(trace.claim.property));
   if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
   // The wording in the file is not verified, so it must not be shown as a result.

@@ -34,8 +34,9 @@ const maxListedNames = 8;
 export function formatUnknownNameError(
   noun: string,
   name: string,
-  known: readonly string[],
+  items: readonly (string | { readonly name: string })[],
 ): string {
+  const known = items.map((item) => (typeof item === "string" ? item : item.name));
   const similar = suggestSimilarNames(name, known);
   const first = known.slice(0, maxListedNames).join(", ");
   const end = known.length > maxListedNames ? ", …" : ".";

@@ -146,8 +146,16 @@ function toVariant(given: string | VariantFile | RaftVariant): RaftVariant {
 }
 
 /** Resolves the name of a built-in scenario, or the path or contents of a scenario file. */
-export const resolveScenario = (given: string | ScenarioFile): Scenario =>
-  typeof given === "string" ? findScenario(given) : parseScenarioDocument(given, "scenario");
+export function resolveScenario(given: string | ScenarioFile): Scenario {
+  if (typeof given !== "string") return parseScenarioDocument(given, "scenario");
+  const found = builtInScenarios.find((scenario) => scenario.name === given);
+  if (found !== undefined) return found;
+  if (isJsonFile(given)) return readScenarioFile(given);
+  const unknown = formatUnknownNameError("scenario", given, scenarioNames);
+  throw new UsageError(
+    `${unknown} Run "quorate list scenarios" to see the built-in scenarios. To use a custom scenario, specify a .json file.`,
+  );
+}
 
 /**
  * Resolves a variant or mutant name, an etcd version such as 3.5.9, a variant file or a variant
@@ -165,23 +173,9 @@ export function resolveVariant(name: string): RaftVariant {
     throw new UsageError(
       `${name}: unknown suffix for a variant module. Use --pre-vote or --no-pre-vote, or set variant.extends in the module.`,
     );
-  const unknown = formatUnknownNameError(
-    "variant",
-    name,
-    variantsAndMutants.map((variant) => variant.name),
-  );
+  const unknown = formatUnknownNameError("variant", name, variantsAndMutants);
   throw new UsageError(
     `${unknown} Run "quorate list variants" to see the built-in variants. To use a custom variant, specify a .json file or a .ts or .mjs module.`,
-  );
-}
-
-function findScenario(name: string): Scenario {
-  const found = builtInScenarios.find((scenario) => scenario.name === name);
-  if (found !== undefined) return found;
-  if (isJsonFile(name)) return readScenarioFile(name);
-  const unknown = formatUnknownNameError("scenario", name, scenarioNames);
-  throw new UsageError(
-    `${unknown} Run "quorate list scenarios" to see the built-in scenarios. To use a custom scenario, specify a .json file.`,
   );
 }
 
@@ -202,17 +196,14 @@ function validateScenarioOptions(
   given: ModelOptions,
   { members, electionTick }: Pick<Scenario, "members" | "electionTick">,
 ): void {
-  const reject = (message: string): never => {
-    throw new UsageError(message);
-  };
   const { minMembers } = initialStatesByScenario[scenario.start];
   if (scenario.cluster === undefined) {
     if (members < minMembers)
-      reject(
+      throw new UsageError(
         `--members ${members}: scenario ${scenario.name} requires ${minMembers} to 7 members.`,
       );
   } else if (members !== scenario.members) {
-    reject(
+    throw new UsageError(
       `--members: ${scenario.name} defines every member explicitly; edit its "cluster" field instead.`,
     );
   }
@@ -222,29 +213,29 @@ function validateScenarioOptions(
     (id) => id > members,
   );
   if (missing !== undefined)
-    reject(
+    throw new UsageError(
       `--members ${members}: scenario ${scenario.name} refers to member ${missing}, so it requires at least ${missing} members.`,
     );
   const replacesMember = scenario.steps !== undefined;
   if (given.changes !== undefined && !replacesMember) {
-    reject(
+    throw new UsageError(
       `--changes: scenario ${scenario.name} has no membership changes. Add --scenario replace-member.`,
     );
   }
   const steps = given.changes ?? scenario.steps ?? [];
   if (hasOwnNames(scenario.cluster) && steps.some((step) => typeof step === "string")) {
-    reject(
+    throw new UsageError(
       `scenario ${scenario.name} does not say which of its members is replaced; expected "changes" with a "kind" and a "member".`,
     );
   }
   if (electionTick < 2) {
     const { electionTimeout, heartbeatInterval: tickMs = scenario.tickMs } = given;
     if (given.electionTick === undefined && electionTimeout !== undefined) {
-      reject(
+      throw new UsageError(
         `--election-timeout ${electionTimeout}ms: expected at least two heartbeat intervals (${2 * tickMs}ms).`,
       );
     }
-    reject(
+    throw new UsageError(
       `--election-tick ${electionTick}: expected at least 2, because it must exceed the heartbeat interval of 1 tick.`,
     );
   }

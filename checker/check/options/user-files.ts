@@ -3,6 +3,8 @@
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 
+import { mapKeys } from "es-toolkit";
+
 import {
   etcdVariants,
   findReleaseVariant,
@@ -22,7 +24,6 @@ import {
   type InitialMemberSpec,
 } from "../../../model/cluster/scenarios.ts";
 import { asNodeId } from "../../../model/raft/ids.ts";
-import type { MemberRuleOverrides } from "../../../model/raft/rules.ts";
 import type {
   ScenarioFileMember,
   ScenarioFile,
@@ -133,7 +134,7 @@ function buildVariant(text: string, where: string): RaftVariant {
     rules,
   } = unwrapOrThrowUsageError(parseQuorateDocument("quorate-variant", text), where);
   const known = findBuiltInVariant(extended) ?? findBase(extended, etcdVariants, "variant", where);
-  rejectBuiltInName(name, findBuiltInVariant(name) === null ? [] : [{ name }], "variant", where);
+  if (findBuiltInVariant(name) !== null) rejectBuiltInName(name, "variant", where);
   return {
     name,
     description: description ?? `${extended}, changed by ${where}.`,
@@ -151,7 +152,8 @@ function buildScenario(text: string, where: string): Scenario {
       .replaceAll(/[^\w.-]/g, "_")
       .slice(0, 200),
   } = file;
-  rejectBuiltInName(name, builtInScenarios, "scenario", where);
+  if (builtInScenarios.some((known) => known.name === name))
+    rejectBuiltInName(name, "scenario", where);
   const size = file.members ?? file.cluster?.length ?? base.members;
   const names = listMemberNames(file.cluster, size, where);
   const cluster =
@@ -166,7 +168,7 @@ function buildScenario(text: string, where: string): Scenario {
   if (unknown !== undefined)
     throw new UsageError(`${where}: properties: "${unknown}" is not a built-in property or group.`);
 
-  const { description, term, electionTick, tickMs, budgets, targets, oneEntryPerAppend } = file;
+  const { description, term, budgets, targets } = file;
   const highest = cluster === null ? base.term : Math.max(...cluster.map((member) => member.term));
   const { properties, ...inherited } = base;
   return {
@@ -176,14 +178,11 @@ function buildScenario(text: string, where: string): Scenario {
     description: description ?? `${base.name}, changed by ${where}.`,
     members: size,
     term: term ?? highest,
-    electionTick: electionTick ?? base.electionTick,
-    tickMs: tickMs ?? base.tickMs,
     budgets: { ...base.budgets, ...budgets },
     targets:
       targets?.map((name, i) => findMemberNumber(name, names, `${where}: targets[${i}]`)) ??
       selectDefaultTargets(base, cluster),
-    oneEntryPerAppend: oneEntryPerAppend ?? base.oneEntryPerAppend,
-    ...pickDefined(file, ["maxInflight"]),
+    ...pickDefined(file, ["electionTick", "tickMs", "oneEntryPerAppend", "maxInflight"]),
     ...parseFaultFields(file, names, where),
     ...(cluster === null ? {} : { cluster }),
     ...parseMembershipFields(file, names, where),
@@ -299,24 +298,17 @@ function parseFaultFields(
   names: readonly string[],
   where: string,
 ): Partial<Scenario> {
-  const overrides = Object.entries(memberOverrides ?? {}).map(
-    ([name, rules]): readonly [number, MemberRuleOverrides] => [
-      findMemberNumber(name, names, `${where}: memberOverrides`),
-      rules,
-    ],
+  const parseLinks = (links: readonly string[], field: string) =>
+    links.map((text) => parseNetworkLink(text, names, `${where}: ${field}`));
+  const overrides = mapKeys(memberOverrides ?? {}, (_, name) =>
+    findMemberNumber(name, names, `${where}: memberOverrides`),
   );
   return {
-    ...(broken && {
-      broken: broken.map((text) => parseNetworkLink(text, names, `${where}: broken`)),
-    }),
-    ...(flappingLinks && {
-      flappingLinks: flappingLinks.map((text) =>
-        parseNetworkLink(text, names, `${where}: flappingLinks`),
-      ),
-    }),
+    ...(broken && { broken: parseLinks(broken, "broken") }),
+    ...(flappingLinks && { flappingLinks: parseLinks(flappingLinks, "flappingLinks") }),
     ...(pauseTicks !== undefined && { pauseTicks }),
     ...(unlimitedFaults && { unlimitedFaults }),
-    ...(memberOverrides && { memberOverrides: Object.fromEntries(overrides) }),
+    ...(memberOverrides && { memberOverrides: overrides }),
   };
 }
 
@@ -351,14 +343,13 @@ export function parseNetworkLink(
       `${where}: "${text}" is not a link; expected a form such as ${example}, or ${names[0] ?? "1"}->${names[1] ?? "2"} for a one-way link.`,
     );
   }
-  const [fromNumber, toNumber] = [from, to].map((name) =>
-    parseMemberNameOrNumber(name, names, where),
-  );
+  const fromNumber = parseMemberNameOrNumber(from, names, where);
+  const toNumber = parseMemberNameOrNumber(to, names, where);
   if (fromNumber === toNumber)
     throw new UsageError(
       `${where}: "${text}" links a member to itself; expected a form such as ${example}.`,
     );
-  return { from: asNodeId(fromNumber ?? 0), to: asNodeId(toNumber ?? 0), oneWay: arrow === "->" };
+  return { from: asNodeId(fromNumber), to: asNodeId(toNumber), oneWay: arrow === "->" };
 }
 
 /** Sorts the members by member number and fills in their defaults. */
@@ -399,11 +390,7 @@ function parseInitialMembers(
       ...(progress && { progress: peers }),
     };
   });
-  const invalid = findInitialClusterStateError(
-    cluster,
-    names.map((name) => ({ name })),
-    "cluster",
-  );
+  const invalid = findInitialClusterStateError(cluster, names, "cluster");
   if (invalid !== null) throw new UsageError(`${where}: ${invalid}`);
   return cluster;
 }
@@ -424,23 +411,11 @@ function findBase<Item extends { readonly name: string }>(
 ): Item {
   const found = items.find((item) => item.name === name);
   if (found !== undefined) return found;
-  throw new UsageError(
-    `${where}: extends: ${formatUnknownNameError(
-      noun,
-      name,
-      items.map((item) => item.name),
-    )}`,
-  );
+  throw new UsageError(`${where}: extends: ${formatUnknownNameError(noun, name, items)}`);
 }
 
 /** Rejects a built-in name, which would be ambiguous in traces and reports. */
-function rejectBuiltInName(
-  name: string,
-  known: readonly { readonly name: string }[],
-  noun: DocumentKind,
-  where: string,
-): void {
-  if (!known.some((item) => item.name === name)) return;
+function rejectBuiltInName(name: string, noun: DocumentKind, where: string): never {
   throw new UsageError(`${where}: name: "${name}" is a built-in ${noun}. Choose another name.`);
 }
 
@@ -492,7 +467,7 @@ export function resolveProperties(given: readonly string[]): Property[] {
       throw new UsageError(
         `${name}: expected a positive duration with a unit, as in RecoveryTime:3s.`,
       );
-    const known = [...propertyGroups.keys(), ...propertyCatalog.map((entry) => entry.name)];
+    const known = [...propertyGroups.keys(), ...propertyCatalog];
     throw new UsageError(
       `${formatUnknownNameError("property", name, known)} Run "quorate list properties" to see the built-in properties. To use a custom property, specify a .ts or .mjs file.`,
     );

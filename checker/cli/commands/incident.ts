@@ -34,7 +34,7 @@ import {
   addQuietOption,
   createFormatOption,
   createIntegerParser,
-  createMillisecondsParser,
+  parseWholeMilliseconds,
   parseDurationSeconds,
   type CommandContext,
 } from "./options.ts";
@@ -70,7 +70,7 @@ export function addIncidentCommand(program: Command, { out, setExitCode }: Comma
     .option(
       "--heartbeat-interval <time>",
       "the heartbeat interval, such as 100ms, if the logs do not state it",
-      createMillisecondsParser(1),
+      parseWholeMilliseconds,
     )
     .option(
       "--max-seconds <time>",

@@ -32,19 +32,12 @@ export function parseDurationSeconds(text: string): number {
   throw new InvalidArgumentError("Expected a positive duration, such as 90s, 2m or 500ms.");
 }
 
-/**
- * Creates a parser for durations such as 300ms or 1.5s. As in etcd, a bare number is in
- * milliseconds.
- */
-export const createMillisecondsParser =
-  (minimum: number) =>
-  (text: string): number => {
-    const ms = parseDurationMs(text, "ms");
-    if (ms !== null && Number.isInteger(ms) && ms >= minimum) return ms;
-    throw new InvalidArgumentError(
-      `Expected a duration of at least ${minimum}ms, such as 300ms or 1.5s.`,
-    );
-  };
+/** Parses a duration such as 300ms or 1.5s. As in etcd, a bare number is in milliseconds. */
+export function parseWholeMilliseconds(text: string): number {
+  const ms = parseDurationMs(text, "ms");
+  if (ms !== null && Number.isInteger(ms)) return ms;
+  throw new InvalidArgumentError("Expected a duration of at least 1ms, such as 300ms or 1.5s.");
+}
 
 /** Accumulates the comma-separated values of a repeatable option. */
 export const collectRepeatedOption = (
@@ -92,7 +85,7 @@ function addFlags(command: Command, flag: string, { syntax, help }: OptionDefini
       return command.addOption(option);
     }
     case "milliseconds":
-      return command.option(`--${flag} <time>`, help, createMillisecondsParser(1));
+      return command.option(`--${flag} <time>`, help, parseWholeMilliseconds);
     case "duration":
       return command.option(`--${flag} <time>`, help, (text) =>
         /^0(\.0+)?(m?s)?$/.test(text) ? 0 : (parseDurationMs(text, "ms") ?? text),
