@@ -18,11 +18,9 @@ import {
 import { findCycleError } from "../../traces/format/replay.ts";
 import { listStates, readSetup } from "../methods/exhaustive/concretize.ts";
 import { searchWayOut } from "../methods/recovery/trap.ts";
-import type { ClusterInvariant } from "../properties/invariants.ts";
 import { findProgressProperty } from "../properties/properties.ts";
 import { isGoalApplicable } from "../properties/recovery.ts";
-import type { UserLivenessProperty } from "../properties/user-property.ts";
-import { canStabilize, createReplayModel, deriveClaim } from "./replay.ts";
+import { canStabilize, createReplayModel, deriveClaim, type TraceProperty } from "./replay.ts";
 
 /** What became of a trace on another variant. */
 export interface RepeatedTrace {
@@ -43,7 +41,7 @@ const maxAddedDeliveries = 50;
 export function repeatTrace(
   original: Trace,
   { name, rules }: RaftVariant,
-  property: ClusterInvariant | UserLivenessProperty | null,
+  property: TraceProperty,
 ): RepeatedTrace {
   const { claim, steps, bounds, reductions } = original;
   // Neither a reduction nor a full channel may disable an action.

@@ -63,6 +63,9 @@ type Verification =
   | (Extract<TraceReplayResult, { ok: true }> & Pick<Trace, "reason" | "variant">)
   | Extract<TraceReplayResult, { ok: false }>;
 
+/** The property of a trace, or null if it is a built-in one about progress, or is not loaded. */
+export type TraceProperty = ClusterInvariant | UserLivenessProperty | null;
+
 /** What the steps of a trace demonstrate, or why they cannot demonstrate its kind of claim. */
 type Demonstration = Pick<Trace, "claim" | "reason"> | { readonly problem: string };
 
@@ -73,10 +76,7 @@ type Demonstration = Pick<Trace, "claim" | "reason"> | { readonly problem: strin
  * @param property - The invariant that a counterexample violates. Pass null if the invariant is a
  *   user-defined property that has not been loaded, in which case the violation is not verified.
  */
-export function verifyTrace(
-  trace: Trace,
-  property: ClusterInvariant | UserLivenessProperty | null,
-): Verification {
+export function verifyTrace(trace: Trace, property: TraceProperty): Verification {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
   const misuse = findMisusedName(trace);
   if (misuse !== null) return { ok: false, step: -1, error: misuse };
@@ -96,10 +96,7 @@ export function verifyTrace(
 }
 
 /** Creates the model in which the steps of a trace are taken. Only a trap has a `goal`. */
-export function createReplayModel(
-  trace: Trace,
-  property: ClusterInvariant | UserLivenessProperty | null,
-) {
+export function createReplayModel(trace: Trace, property: TraceProperty) {
   const cluster = createClusterForTrace(trace);
   const system =
     property?.kind === "user" ? withFullStateObservation(cluster, cluster.members) : cluster;
@@ -129,7 +126,7 @@ export function deriveClaim(
   trace: Trace,
   cluster: ClusterTransitionSystem,
   states: readonly ModelClusterState[],
-  property: ClusterInvariant | UserLivenessProperty | null,
+  property: TraceProperty,
 ): Demonstration {
   const { kind, property: name, cycle, propertyFile } = trace.claim;
   if (kind === "walk")
@@ -150,7 +147,7 @@ export function deriveClaim(
     return { problem: `a ${kind} cannot violate ${name}` };
   const start = cycle?.start ?? trace.steps.length;
   const stepLabels = computeEdgeLabels(trace, cluster, states);
-  if (hasLabel(edgeLabelFlags.collision)(stepLabels.slice(start))) return unfairCycle;
+  if (hasLabel(stepLabels.slice(start), edgeLabelFlags.collision)) return unfairCycle;
   const claim = { kind, property: name, ...(cycle && { cycle }) };
   if (property === null) return { claim, reason: unverified };
   const isRefuted =
@@ -208,7 +205,7 @@ function deriveProgressClaim(
     return { problem: `a counterexample for ${name} must end in a cycle or a deadlock` };
   const { start, end } = trace.claim.cycle!;
   const [cycle, cycleStates] = [stepLabels.slice(start, end), states.slice(start, end + 1)];
-  if (isFair && hasLabel(edgeLabelFlags.collision)(cycle)) return unfairCycle;
+  if (isFair && hasLabel(cycle, edgeLabelFlags.collision)) return unfairCycle;
   const isRefuted =
     isRefutedByCycle(property, cycle, cycleStates, canChange) ||
     (submitsWrite(property) && dropsLastWrite(trace, stepLabels, states));
@@ -259,7 +256,7 @@ function dropsLastWrite(
   states: readonly ModelClusterState[],
 ): boolean {
   const write = steps.findLastIndex(({ action }) => action.kind === "propose");
-  if (write === -1 || hasLabel(faultOrRepairLabels)(stepLabels.slice(write))) return false;
+  if (write === -1 || hasLabel(stepLabels.slice(write), faultOrRepairLabels)) return false;
   const linked = listMembersLinkedToLeader(states[write]!.localStates).map(({ node }) => node);
   const leader = linked.find(({ role }) => role === "leader");
   const writer = linked.find(({ id }) => members[id - 1]!.name === steps[write]!.member);
@@ -303,10 +300,8 @@ function computeEdgeLabels(
 const isCollision = ({ localStates }: ModelClusterState, edgeLabels: number): boolean =>
   (edgeLabels & edgeLabelFlags.timeout) !== 0 && localStates.some(awaitsElectionMessage);
 
-const hasLabel =
-  (label: number) =>
-  (stepLabels: readonly number[]): boolean =>
-    stepLabels.some((labels) => (labels & label) !== 0);
+const hasLabel = (stepLabels: readonly number[], label: number): boolean =>
+  stepLabels.some((labels) => (labels & label) !== 0);
 
 /** The maximum number of states that a search from a state of a trace explores. */
 const maxStates = 20_000;
@@ -363,10 +358,10 @@ function isRefutedByCycle(
   canChange: (state: ModelClusterState) => boolean,
 ): boolean {
   const isUnstable = (goal: typeof hasLeaderWithQuorum): boolean =>
-    hasLabel(leaderChangeLabels)(cycle) || states.some(({ localStates }) => !goal(localStates));
+    hasLabel(cycle, leaderChangeLabels) || states.some(({ localStates }) => !goal(localStates));
   switch (property.expectation) {
     case "boundedCount":
-      return hasLabel(property.label)(cycle);
+      return hasLabel(cycle, property.label);
     case "alwaysEventually":
       return !states.some(({ localStates }) => property.goal(localStates));
     case "eventuallyAlways":
