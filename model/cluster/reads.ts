@@ -13,7 +13,6 @@
 import type { ClientReadEffect } from "./environment.ts";
 import { createSharedEffect, type ModelMemberTransition } from "./member-transition.ts";
 import { knowsLeader, type Member, type ReadIndexLoopState } from "./member.ts";
-import type { EnabledMemberTransitions } from "./system.ts";
 import { noNode, type LogIndex } from "../raft/ids.ts";
 import type { RaftRules } from "../raft/rules.ts";
 
@@ -52,23 +51,6 @@ export function createNextReadIndexRequest(
 }
 
 /**
- * Adds to each transition its effect on the server's read state and on clients.
- *
- * @param alwaysAttachesEffect - Attaches a shared effect even to transitions that clients cannot
- *   observe, so that the environment can disable every step once all reads have finished.
- */
-export const attachClientReadEffects = (
-  enabled: EnabledMemberTransitions,
-  before: Member,
-  alwaysAttachesEffect: boolean,
-): EnabledMemberTransitions => ({
-  ...enabled,
-  transitions: enabled.transitions.map((transition) =>
-    applyReadResult(transition, before, alwaysAttachesEffect),
-  ),
-});
-
-/**
  * Advances a server's read loop after a step.
  *
  * @returns The member's new state, and what clients observe of the step.
@@ -103,7 +85,13 @@ export function advanceReadLoop(
   return { next, read };
 }
 
-function applyReadResult(
+/**
+ * Adds to a transition its effect on the server's read state and on clients.
+ *
+ * @param alwaysAttachesEffect - Attaches a shared effect even to transitions that clients cannot
+ *   observe, so that the environment can disable every step once all reads have finished.
+ */
+export function attachClientReadEffect(
   transition: ModelMemberTransition,
   before: Member,
   alwaysAttachesEffect: boolean,

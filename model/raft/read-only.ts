@@ -9,8 +9,9 @@ import type { NodeId } from "./ids.ts";
 import { membershipOf } from "./membership.ts";
 import { hasQuorum } from "./quorum.ts";
 import type { RaftRules } from "./rules.ts";
+import type { Writable } from "./update.ts";
 
-type WritableNode = { -readonly [Field in keyof NodeState]: NodeState[Field] };
+type WritableNode = Writable<NodeState>;
 
 const emptyQueue: ReadIndexQueue = { pending: [], postponed: [], count: 0 };
 

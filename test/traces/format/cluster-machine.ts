@@ -31,7 +31,7 @@ export function adaptClusterToStateMachine(
       ];
     });
   return {
-    members: defaultMemberIdentities(cluster.processCount),
+    members: defaultMemberIdentities(cluster.members.length),
     initial: cluster.initial[0],
     successors: (state) =>
       outcomes(state).flatMap((outcome) => ("step" in outcome ? [outcome.step] : [])),
