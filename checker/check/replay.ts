@@ -175,7 +175,8 @@ function deriveProgressClaim(
   const claim: TraceClaim = { kind, property: name };
   const stepLabels = computeEdgeLabels(trace, cluster, states);
   const isFair = assumesFairTimeouts(trace.network) && dependsOnFairTimeouts(property);
-  const canChange = (state: ModelClusterState): boolean => canLeaderChange(cluster, state, isFair);
+  const canChange = (state: ModelClusterState): boolean =>
+    canLeaderChange(cluster, state, isFair) === true;
   const isStable = (state: ModelClusterState): boolean =>
     hasLeaderWithQuorum(state.localStates) && !canChange(state);
   const { expectation, violation } = property;
@@ -309,12 +310,14 @@ const maxStates = 20_000;
 /**
  * Tests whether the leader can change or lose its quorum without a fault, restart or heal, and, if
  * timeouts are fair, without a collision. This runs a search, so it is expensive.
+ *
+ * @returns null if the search is too large.
  */
 function canLeaderChange(
   cluster: ClusterTransitionSystem,
   from: ModelClusterState,
   hasFairTimeouts: boolean,
-): boolean {
+): boolean | null {
   const visited = new Set<string>();
   const queue = [canonicalizeState(cluster, from)];
   for (let i = 0; i < queue.length && i < maxStates; i += 1) {
@@ -329,7 +332,7 @@ function canLeaderChange(
       visited.add(key);
     }
   }
-  return false;
+  return queue.length > maxStates ? null : false;
 }
 
 /** Tests whether any execution leads from a state to a stable leader. Returns null if undecided. */
@@ -339,9 +342,10 @@ export function canStabilize(trace: Trace, from: ModelClusterState): boolean | n
   const isFair = assumesFairTimeouts(trace.network);
   const queue = new Map([["", canonicalizeState(cluster, from)]]);
   for (const state of queue.values()) {
-    if (hasLeaderWithQuorum(state.localStates) && !canLeaderChange(cluster, state, isFair))
-      return true;
-    if (queue.size > maxStates) return null;
+    const isUnstable =
+      !hasLeaderWithQuorum(state.localStates) || canLeaderChange(cluster, state, isFair);
+    if (isUnstable === false) return true;
+    if (isUnstable === null || queue.size > maxStates) return null;
     for (const { step } of listEnabledSteps(cluster, state)) {
       const next = canonicalizeState(cluster, step.after);
       queue.set(clusterStateKey(next), next);
