@@ -1,6 +1,6 @@
 /** Tells client histories from other files by their content, and reads them. */
 
-import { createReadStream, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { Readable } from "node:stream";
 
@@ -12,7 +12,12 @@ import {
   type HistoryReadingOptions,
 } from "./client-history.ts";
 import { decompress, type FileChunks } from "../logs/ingest/lines.ts";
-import { listFilesRecursively, type LogSource } from "../logs/ingest/read-files.ts";
+import {
+  describeUnreadablePath,
+  nameOfSource,
+  openSource,
+  type LogSource,
+} from "../logs/ingest/read-files.ts";
 import type { StreamedLogFile } from "../logs/ingest/read-logs.ts";
 import { describeSystemError } from "../util/format.ts";
 
@@ -41,9 +46,12 @@ export async function classifyFiles(
 ): Promise<Result<ClassifiedFile[]>> {
   const files: ClassifiedFile[] = [];
   for (const source of sources) {
-    const sourceName = typeof source === "string" ? source : source.name;
+    const sourceName = nameOfSource(source);
     try {
-      for await (const { name, head, chunks } of openSource(source)) {
+      for (const { name, chunks: stream } of openSource(source)) {
+        const isRereadable =
+          typeof source === "string" && source !== "-" && statSync(name).isFile();
+        const [head, chunks] = isRereadable ? [stream, stream] : await bufferHead(stream);
         const text = await decodeHead(head);
         const isHistory = selectEventParser(text) !== null;
         const otherFormat = otherFormats.find(([pattern]) => pattern.test(text))?.[1];
@@ -51,8 +59,7 @@ export async function classifyFiles(
       }
     } catch (error) {
       const { path = sourceName } = error as NodeJS.ErrnoException;
-      const reason = describeSystemError(error);
-      return err(`${path}: cannot be read (${reason}). Check the path and its permissions.`);
+      return err(describeUnreadablePath(path, error));
     }
   }
   return { ok: true, value: files.map((file) => ({ ...file, isCopy: isCopy(file, files) })) };
@@ -69,24 +76,8 @@ function isCopy(file: ClassifiedFile, all: readonly ClassifiedFile[]): boolean {
   return siblings.some((other) => rank(other) >= 0 && rank(other) < rank(file));
 }
 
-/** Yields each file of a source, with one stream for its beginning and one for all of it. */
-async function* openSource(
-  source: LogSource,
-): AsyncGenerator<StreamedLogFile & { readonly head: FileChunks }> {
-  if (typeof source !== "string") {
-    yield await bufferHead(source.name, "text" in source ? [source.text] : source.chunks);
-  } else if (source === "-") {
-    yield await bufferHead(source, process.stdin);
-  } else {
-    for (const name of listFilesRecursively(source)) {
-      const chunks = { [Symbol.asyncIterator]: () => createReadStream(name).iterator() };
-      yield statSync(name).isFile() ? { name, head: chunks, chunks } : bufferHead(name, chunks);
-    }
-  }
-}
-
-/** Reads the beginning of a stream that can be read only once, such as a pipe. */
-async function bufferHead(name: string, stream: FileChunks) {
+/** Returns the beginning and the whole of a stream that can be read only once, such as a pipe. */
+async function bufferHead(stream: FileChunks): Promise<[head: FileChunks, whole: FileChunks]> {
   const rest = Readable.from(stream).iterator() as AsyncIterableIterator<Uint8Array | string>;
   const head: (Uint8Array | string)[] = [];
   for (let bytes = 0; bytes < headBytes; bytes += head.at(-1)!.length) {
@@ -98,7 +89,7 @@ async function bufferHead(name: string, stream: FileChunks) {
     yield* head;
     yield* rest;
   }
-  return { name, head, chunks: replay() };
+  return [head, replay()];
 }
 
 /** Decodes the first bytes of a file. Errors in its content are left for whoever reads all of it. */

@@ -20,25 +20,30 @@ export async function readHistoryFromFiles(
 ): Promise<Result<LogHistory>> {
   const files: StreamedLogFile[] = [];
   for (const source of sources) {
-    if (typeof source !== "string") {
-      files.push("text" in source ? { name: source.name, chunks: [source.text] } : source);
-      continue;
-    }
-    if (source === "-") {
-      files.push({ name: source, chunks: process.stdin });
-      continue;
-    }
     try {
-      for (const path of listFilesRecursively(source)) {
-        files.push({ name: path, chunks: streamFile(path) });
-      }
+      for (const file of openSource(source)) files.push(file);
     } catch (error) {
-      return err(
-        `${source}: cannot be read (${describeSystemError(error)}). Check the path and its permissions.`,
-      );
+      return err(describeUnreadablePath(nameOfSource(source), error));
     }
   }
   return readHistoryFromStreams(files, options);
+}
+
+export const nameOfSource = (source: LogSource): string =>
+  typeof source === "string" ? source : source.name;
+
+export const describeUnreadablePath = (path: string, error: unknown): string =>
+  `${path}: cannot be read (${describeSystemError(error)}). Check the path and its permissions.`;
+
+/** Lists the files of a source. They are opened lazily, because a directory can contain thousands. */
+export function openSource(source: LogSource): StreamedLogFile[] {
+  if (typeof source !== "string")
+    return ["text" in source ? { name: source.name, chunks: [source.text] } : source];
+  if (source === "-") return [{ name: source, chunks: process.stdin }];
+  return listFilesRecursively(source).map((name) => ({
+    name,
+    chunks: { [Symbol.asyncIterator]: () => createReadStream(name).iterator() },
+  }));
 }
 
 /**
@@ -46,7 +51,7 @@ export async function readHistoryFromFiles(
  * log directories, are followed and deduplicated. Symlinks to directories are skipped, because they
  * can form cycles. An entry that cannot be inspected is listed, so that its reader reports why.
  */
-export function listFilesRecursively(root: string): readonly string[] {
+function listFilesRecursively(root: string): readonly string[] {
   if (!statSync(root).isDirectory()) return [root];
   const filesByRealPath = new Map<string, string>();
   function addEntries(directory: string): void {
@@ -65,9 +70,4 @@ export function listFilesRecursively(root: string): readonly string[] {
   }
   addEntries(root);
   return [...filesByRealPath.values()].toSorted();
-}
-
-/** Streams a file. It is opened lazily, because a directory can contain thousands of files. */
-async function* streamFile(path: string): AsyncGenerator<Uint8Array> {
-  yield* createReadStream(path) as AsyncIterable<Uint8Array>;
 }
