@@ -32,6 +32,8 @@ export interface ExtractedLogMessage {
   readonly warning?: ParsedWarning;
 }
 
+type Messages = readonly ExtractedLogMessage[];
+
 /** Tests whether a message was parsed. An unparsed message is a Raft line in an unknown format. */
 export const isRecognizedLogMessage = ({ parsed, events }: ExtractedLogMessage): boolean =>
   parsed !== null || events.length > 0;
@@ -43,23 +45,13 @@ const maxDepth = 12;
  * Returns the messages in a line, in order. A line that contains several JSON objects can yield
  * several messages.
  */
-export function extractLogMessages(line: string): readonly ExtractedLogMessage[] {
-  const results: ExtractedLogMessage[] = [];
-  if (relevantText.test(line)) searchText(line, [], results, 0);
-  return results;
+export function extractLogMessages(line: string): Messages {
+  return relevantText.test(line) ? searchText(line, [], 0) : [];
 }
 
-/**
- * Appends the messages in `text` to `results`, and returns true if there were any. The other search
- * functions follow the same convention.
- */
-function searchText(
-  text: string,
-  wrappers: LogMessageWrappers,
-  results: ExtractedLogMessage[],
-  depth: number,
-): boolean {
-  const count = results.length;
+/** Returns the messages in the JSON objects of a text or, if those have none, in the text itself. */
+function searchText(text: string, wrappers: LogMessageWrappers, depth: number): Messages {
+  const results: ExtractedLogMessage[] = [];
   let from = 0;
   let offset = depth > maxDepth ? -1 : findJsonObjectStart(text, 0);
   for (
@@ -75,19 +67,22 @@ function searchText(
     }
     const prefix = text.slice(from, offset);
     from = object.end;
-    if (searchValue(object.value, [...wrappers, prefix], results, depth + 1)) continue;
+    let found = searchValue(object.value, [...wrappers, prefix], depth + 1);
     // In zap's console format, the message precedes an object that holds only its fields.
-    if (prefix !== "") searchPlainText(prefix, [...wrappers, object.value], results);
+    if (found.length === 0 && prefix !== "")
+      found = searchPlainText(prefix, [...wrappers, object.value]);
+    for (const message of found) results.push(message);
   }
-  if (results.length > count) return true;
+  if (results.length > 0) return results;
   // The entire line was a JSON object without a known message, so do not search it as plain text.
-  if (from === text.length && findJsonObjectStart(text, 0) === 0) return false;
+  if (from === text.length && findJsonObjectStart(text, 0) === 0) return [];
   const pairs = parseKeyValueLine(text);
   if (pairs !== null) {
     const innerWrappers = [...wrappers, text.slice(0, pairs.offset), pairs.fields];
-    if (searchPlainText(pairs.message, innerWrappers, results)) return true;
+    const found = searchPlainText(pairs.message, innerWrappers);
+    if (found.length > 0) return found;
   }
-  return searchPlainText(stripBrackets(text), wrappers, results);
+  return searchPlainText(stripBrackets(text), wrappers);
 }
 
 /** Removes the brackets that some loggers put around the message, after the level and package. */
@@ -100,59 +95,43 @@ const maxJsonFailures = 4;
 /** The keys that usually hold the message. If an object has none, all its values are searched. */
 const messageKeys = ["msg", "message", "MESSAGE", "log", "@message", "textPayload"];
 
-function searchValue(
-  value: unknown,
-  wrappers: LogMessageWrappers,
-  results: ExtractedLogMessage[],
-  depth: number,
-): boolean {
+function searchValue(value: unknown, wrappers: LogMessageWrappers, depth: number): Messages {
   if (typeof value === "string") {
     const lines = value.trimEnd().split("\n");
-    return lines.map((line) => searchText(line, wrappers, results, depth + 1)).includes(true);
+    return lines.flatMap((line) => searchText(line, wrappers, depth + 1));
   }
-  if (typeof value !== "object" || value === null || depth > maxDepth) return false;
+  if (typeof value !== "object" || value === null || depth > maxDepth) return [];
   const fields = value as StructuredLogFields;
   const key = messageKeys.find((name) => typeof fields[name] === "string");
   const children = key === undefined ? Object.values(fields) : [fields[key]];
   const inner = Array.isArray(value) ? wrappers : [...wrappers, fields];
-  return children.map((child) => searchValue(child, inner, results, depth + 1)).includes(true);
+  return children.flatMap((child) => searchValue(child, inner, depth + 1));
 }
 
-function searchPlainText(
-  text: string,
-  wrappers: LogMessageWrappers,
-  results: ExtractedLogMessage[],
-): boolean {
-  const fields =
-    wrappers.findLast((wrapper): wrapper is StructuredLogFields => typeof wrapper !== "string") ??
-    null;
-  const warning = parseServerWarning(text, fields);
-  const prefixes = wrappers.filter((wrapper) => typeof wrapper === "string").join("");
-  const isWarning = warning !== null && !otherProgramPattern.test(prefixes + warning.prefix);
-  if (isWarning) {
-    const before = [...wrappers, warning.prefix];
-    results.push({ wrappers: before, text, parsed: null, events: [], suffix: "", warning });
-  }
-  const raft = findRaftMessage(text);
-  const addRaftMessage = (): boolean => {
-    if (raft === null) return false;
-    const { prefix, ...content } = raft;
-    results.push({ ...content, wrappers: [...wrappers, prefix], events: [] });
-    return true;
-  };
-  if (raft?.parsed != null) return addRaftMessage();
-  return searchServerEvents(text, wrappers, fields, results) || addRaftMessage() || isWarning;
+function searchPlainText(text: string, wrappers: LogMessageWrappers): Messages {
+  const raft = findRaftMessage(text, wrappers);
+  const message = raft?.parsed != null ? raft : (findServerMessage(text, wrappers) ?? raft);
+  return [findWarning(text, wrappers), message].filter((found) => found !== null);
+}
+
+/** Returns the object that directly encloses a message, or null if the line is plain text. */
+export const findInnermostFields = (wrappers: LogMessageWrappers): StructuredLogFields | null =>
+  wrappers.findLast((wrapper) => typeof wrapper !== "string") ?? null;
+
+function findWarning(text: string, wrappers: LogMessageWrappers): ExtractedLogMessage | null {
+  const warning = parseServerWarning(text, findInnermostFields(wrappers));
+  if (warning === null) return null;
+  const before = [...wrappers, warning.prefix];
+  const prefixes = before.filter((wrapper) => typeof wrapper === "string").join("");
+  if (otherProgramPattern.test(prefixes)) return null;
+  return { wrappers: before, text, parsed: null, events: [], suffix: "", warning };
 }
 
 /** Searches the text for a message that reports etcd server events. */
-function searchServerEvents(
-  text: string,
-  wrappers: LogMessageWrappers,
-  fields: StructuredLogFields | null,
-  results: ExtractedLogMessage[],
-): boolean {
+function findServerMessage(text: string, wrappers: LogMessageWrappers): ExtractedLogMessage | null {
+  const fields = findInnermostFields(wrappers);
   const isFatal = fatalLevel.test(text.slice(0, maxPrefixLength));
-  if (fields === null && !isFatal && !mayContainEtcdServerEvent(text)) return false;
+  if (fields === null && !isFatal && !mayContainEtcdServerEvent(text)) return null;
   // A structured message has no prefix, except in zap's tab-separated console format.
   const hasNoPrefix = fields !== null && !text.includes("\t");
   for (const offset of hasNoPrefix ? [findCapnslogPrefixEnd(text) ?? 0] : listStartOffsets(text)) {
@@ -160,10 +139,9 @@ function searchServerEvents(
     const events = parseEtcdServerEvents(body, fields, isFatal);
     if (events.length === 0 || (fields === null && isFromOtherProgram(text, events))) continue;
     const before = [...wrappers, text.slice(0, offset)];
-    results.push({ wrappers: before, text: body, parsed: null, events, suffix: "" });
-    return true;
+    return { wrappers: before, text: body, parsed: null, events, suffix: "" };
   }
-  return false;
+  return null;
 }
 
 /** Only this many characters of a server message are parsed, to bound the cost of long lines. */
@@ -194,21 +172,18 @@ const relevantText = new RegExp(
   String.raw`raft\.node: |newRaft |${raftOpenings}|${raftPredicates}|${serverLineMarkers}|${warningMarkers}|C \\?\| |FATAL|PANIC`,
 );
 
-type RaftMessageMatch = Pick<ExtractedLogMessage, "text" | "parsed" | "suffix"> & {
-  readonly prefix: string;
-};
-
 /** Finds a Raft message in text, or returns null. */
-function findRaftMessage(text: string): RaftMessageMatch | null {
+function findRaftMessage(text: string, outer: LogMessageWrappers): ExtractedLogMessage | null {
   const offset = text.search(raftMessageStart);
   if (offset === -1) return null;
-  const prefix = text.slice(0, offset);
+  const wrappers = [...outer, text.slice(0, offset)];
   const remainder = text.slice(offset).trimEnd();
   const parsed = parseRaftLine(remainder);
-  if (parsed !== null) return { prefix, text: remainder, parsed, suffix: "" };
+  if (parsed !== null) return { wrappers, text: remainder, parsed, events: [], suffix: "" };
   const end = remainder.search(suffixStart);
   const body = end === -1 ? remainder : remainder.slice(0, end);
-  return { prefix, text: body, parsed: parseRaftLine(body), suffix: remainder.slice(body.length) };
+  const suffix = remainder.slice(body.length);
+  return { wrappers, text: body, parsed: parseRaftLine(body), events: [], suffix };
 }
 
 /** Matches text that follows a Raft message, such as a table border, a quote or extra fields. */

@@ -14,6 +14,7 @@ import type { LogRecord, ParsedLogFile } from "./record.ts";
 import { readLines, type FileChunks } from "./lines.ts";
 import {
   extractLogMessages,
+  findInnermostFields,
   isRecognizedLogMessage,
   type ExtractedLogMessage,
 } from "./extract-message.ts";
@@ -260,7 +261,7 @@ function createRecords(
 ): readonly LogRecord[] {
   const { text, parsed, events, suffix, wrappers } = message;
   const { name, timestamp, outer, pid, family } = parseLogLineMetadata(wrappers);
-  const fields = wrappers.findLast((part) => typeof part !== "string") ?? null;
+  const fields = findInnermostFields(wrappers);
   const start =
     parsed?.kind === "newRaft"
       ? startupStages.length
@@ -275,10 +276,7 @@ function createRecords(
     parsed,
     event: null,
     origin: name ?? heading,
-    owner:
-      parsed === null
-        ? parseLocalMemberId(text, typeof fields === "string" ? null : fields)
-        : loggingMemberIdOf(parsed),
+    owner: parsed === null ? parseLocalMemberId(text, fields) : loggingMemberIdOf(parsed),
     group: /\b(?:channel|group|shard|range)(?:_?id)?=([\w.-]+)/i.exec(suffix)?.[1] ?? null,
     stage: start === -1 ? null : start,
   };
