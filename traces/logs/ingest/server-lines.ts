@@ -57,16 +57,10 @@ const tickAdvanceEvent =
 const timerEvent =
   (name: "heartbeatMs" | "electionMs"): EventFactory =>
   ({ duration = "" }) => ({ kind: "setting", settings: { [name]: parseGoDurationMs(duration) } });
-const memberUrlsEvent: EventFactory = ({ peer, urls = "" }) => ({
-  kind: "memberMap",
-  names:
-    peer === undefined
-      ? []
-      : urls
-          .replace(/^\[|\]$/g, "")
-          .split(" ")
-          .map((name) => ({ id: peer, name })),
-});
+const memberUrlsEvent: EventFactory = ({ peer: id, urls = "" }) => {
+  const list = urls.replace(/^\[|\]$/g, "").split(" ");
+  return { kind: "memberMap", names: id === undefined ? [] : list.map((name) => ({ id, name })) };
+};
 
 const snapshotEvent =
   (isSent: boolean): EventFactory =>
@@ -245,15 +239,13 @@ export const mayContainEtcdServerEvent = (line: string): boolean => serverLinePr
 export function parseEtcdServerEvents(
   text: string,
   fields: StructuredLogFields | null,
-  isFatal = false,
+  isFatal: boolean,
 ): readonly ServerLogEvent[] {
   if (isFatal) return [{ kind: "panic", message: appendError(text, fields) }];
   const structuredEvent = fields === null ? null : parseStructuredEvent(text, fields);
   const event = structuredEvent ?? parseTextEvent(text);
-  return [
-    ...(event === null ? [] : [event]),
-    ...(fields === null ? [] : parseStartupEvents(text, fields)),
-  ];
+  const startup = fields === null ? [] : parseStartupEvents(text, fields);
+  return event === null ? startup : [event, ...startup];
 }
 
 function parseTextEvent(text: string): ServerLogEvent | null {
@@ -273,9 +265,9 @@ function parseTextEvent(text: string): ServerLogEvent | null {
 }
 
 function parseStructuredEvent(message: string, fields: StructuredLogFields): ServerLogEvent | null {
-  const why = appendError(message, fields);
   const event = factoriesByMessage.get(message);
-  if (event !== undefined) return event(extractValues(fields, why));
+  if (event !== undefined) return event(extractValues(fields));
+  const why = appendError(message, fields);
   if (why.includes("member has been permanently removed")) return { kind: "removed", member: null };
   const isFatal = fields["level"] === "panic" || fields["level"] === "fatal";
   return isFatal ? { kind: "panic", message: why } : null;
@@ -292,28 +284,18 @@ const stringOrNull = (value: unknown): string | null => (typeof value === "strin
 /** Tests whether text is a member ID in Raft's hexadecimal format. */
 const isHexMemberId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
 
-/**
- * Maps each zap field to the value that it provides. If several fields provide the same value, the
- * one with the lowest rank wins.
- */
-const valueByField = new Map<string, { value: ValueName; rank: number }>(
-  Object.entries(zapFieldsByValue).flatMap(([value, names]) =>
-    names.map((name, rank) => [name, { value: value as ValueName, rank }] as const),
-  ),
-);
+const valueNames = Object.keys(zapFieldsByValue) as ValueName[];
 
-function extractValues(fields: StructuredLogFields, why: string): LineValues {
-  const values: Partial<Record<ValueName, string>> = { why };
-  const ranks: Partial<Record<ValueName, number>> = {};
-  for (const name in fields) {
-    const target = valueByField.get(name);
-    if (target === undefined || target.rank > (ranks[target.value] ?? Infinity)) continue;
-    const field = fields[name];
-    const content = Array.isArray(field) ? field.join(" ") : field;
-    if (typeof content !== "string" && typeof content !== "number") continue;
-    if (target.value === "peer" && !isHexMemberId(String(content))) continue;
-    values[target.value] = String(content);
-    ranks[target.value] = target.rank;
+/** If several fields provide the same value, the first one in `zapFieldsByValue` wins. */
+function extractValues(fields: StructuredLogFields): LineValues {
+  const values: Partial<Record<ValueName, string>> = {};
+  for (const value of valueNames) {
+    for (const name of zapFieldsByValue[value]) {
+      const field = fields[name];
+      const content = Array.isArray(field) ? field.join(" ") : field;
+      if (typeof content !== "string" && typeof content !== "number") continue;
+      if (value !== "peer" || isHexMemberId(String(content))) values[value] ??= String(content);
+    }
   }
   return values;
 }
