@@ -82,9 +82,11 @@ export async function parseLogFiles(
       const line = state.count.lines;
       if (line % linesBetweenReports === 0) onProgress?.({ file, line });
     };
-    await readLines(chunks, onLine, state.warnings).catch((error: unknown) =>
-      readErrors.set(file, describeSystemError(error)),
-    );
+    await readLines(chunks, onLine, state.warnings).catch((error: unknown) => {
+      const reason = describeSystemError(error);
+      readErrors.set(file, reason);
+      state.warnings.unshift(`reading stopped before the end of the file (${reason})`);
+    });
   }
   return { logs: budget.files.map(finishFile), readErrors };
 }

@@ -5,6 +5,7 @@
 import { partition, sum } from "es-toolkit";
 
 import type {
+  MemberHistory,
   ProcessLifetime,
   RaftLogLine,
   ServerLogLine,
@@ -15,30 +16,20 @@ import type { LogRecord } from "./record.ts";
 import type { MemberLogRecords } from "./members.ts";
 import { closingMessage } from "./server-lines.ts";
 
-interface MergedMemberLog {
-  readonly raft: readonly RaftLogLine[];
-  readonly server: readonly ServerLogLine[];
-  readonly processes: readonly ProcessLifetime[];
-  /** Warnings about dropped duplicates and reordered lines. */
-  readonly warnings: readonly FileWarning[];
-}
+type MergedMemberLog = Pick<MemberHistory, "raft" | "server" | "processes">;
 
-interface FileWarning {
-  readonly file: string;
-  readonly message: string;
-}
+/** Receives the warnings about dropped duplicates and reordered lines. */
+type Warn = (file: string, message: string) => void;
 
 /** Merges the files of one member in chronological order, and drops duplicate files. */
-export function mergeMemberLogFiles(memberLogs: readonly MemberLogRecords[]): MergedMemberLog {
-  const warnings: FileWarning[] = [];
-  const kept = dropDuplicateLogs(memberLogs, warnings);
-  const sorted = kept
-    .map((log) => restoreOrder({ ...log, records: [...alignTimestamps(log.records)] }, warnings))
+export function mergeMemberLogFiles(
+  memberLogs: readonly MemberLogRecords[],
+  warn: Warn,
+): MergedMemberLog {
+  const parts = dropDuplicateLogs(memberLogs, warn)
+    .map(({ file, records }) => restoreOrder(alignTimestamps(records), file, warn))
     .toSorted(compareStartTimes);
-  return {
-    ...numberProcesses(dropOverlappingRecords(sorted.map(({ records }) => records)).flat()),
-    warnings,
-  };
+  return numberProcesses(dropOverlappingRecords(parts).flat());
 }
 
 /**
@@ -71,7 +62,7 @@ function dropOverlappingRecords(
  */
 function dropDuplicateLogs(
   memberLogs: readonly MemberLogRecords[],
-  warnings: FileWarning[],
+  warn: Warn,
 ): readonly MemberLogRecords[] {
   const finestFirst = memberLogs.toSorted(
     (a, b) => resolutionOf(a) - resolutionOf(b) || b.records.length - a.records.length,
@@ -80,11 +71,7 @@ function dropDuplicateLogs(
   for (const memberLog of finestFirst) {
     const original = kept.find((log) => containsAllLines(log, memberLog));
     if (original === undefined) kept.push(memberLog);
-    else
-      warnings.push({
-        file: memberLog.file,
-        message: `ignored lines that duplicate ${original.file}`,
-      });
+    else warn(memberLog.file, `ignored lines that duplicate ${original.file}`);
   }
   return memberLogs.filter((memberLog) => kept.includes(memberLog));
 }
@@ -135,17 +122,16 @@ const minLinesWithoutTimeCheck = 4;
  * Restores chronological order. A newest-first log is reversed. Any other log is sorted only if it
  * has sub-second timestamps and sorting reduces the number of times that the term decreases.
  */
-function restoreOrder(memberLog: MemberLogRecords, warnings: FileWarning[]): MemberLogRecords {
-  const { file, records } = memberLog;
+function restoreOrder(records: readonly LogRecord[], file: string, warn: Warn) {
   const isReverse = isLogNewestFirst(records);
   if (!isReverse && (countTermDecreases(records) === 0 || !hasSubsecondTimestamps(records)))
-    return memberLog;
+    return records;
   const sorted = isReverse
     ? records.toReversed()
     : records.toSorted((a, b) => (a.timestamp?.ms ?? 0) - (b.timestamp?.ms ?? 0));
-  if (!isReverse && countTermDecreases(sorted) >= countTermDecreases(records)) return memberLog;
-  warnings.push({ file, message: "lines were out of order and have been sorted by timestamp" });
-  return { ...memberLog, records: sorted };
+  if (!isReverse && countTermDecreases(sorted) >= countTermDecreases(records)) return records;
+  warn(file, "lines were out of order and have been sorted by timestamp");
+  return sorted;
 }
 
 /** Counts how often the term decreases, which it never does in a correctly ordered log. */
@@ -194,18 +180,18 @@ const hasSubsecondTimestamps = (records: readonly LogRecord[]): boolean =>
   );
 
 /** Compares logs by their first timestamps. Logs with incomparable timestamps keep their order. */
-function compareStartTimes(a: MemberLogRecords, b: MemberLogRecords): number {
+function compareStartTimes(a: readonly LogRecord[], b: readonly LogRecord[]): number {
   const hasTimestamp = ({ timestamp }: LogRecord): boolean => timestamp !== null;
-  const [startA, startB] = [a, b].map(({ records }) => records.find(hasTimestamp)?.timestamp);
+  const [startA, startB] = [a, b].map((records) => records.find(hasTimestamp)?.timestamp);
   if (startA == null || startB == null || startA.basis !== startB.basis) return 0;
   if (Math.abs(startA.ms - startB.ms) >= Math.max(startA.resolutionMs, startB.resolutionMs))
     return startA.ms - startB.ms;
   // The first timestamps are too coarse to order the files, so compare the last timestamps.
-  const [endA, endB] = [a, b].map(({ records }) => records.findLast(hasTimestamp)!.timestamp!);
+  const [endA, endB] = [a, b].map((records) => records.findLast(hasTimestamp)!.timestamp!);
   return endA!.ms - endB!.ms;
 }
 
-function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "warnings"> {
+function numberProcesses(records: readonly LogRecord[]): MergedMemberLog {
   const processes: (ProcessLifetime & { end: ProcessLifetime["end"]; pid: number | null })[] = [];
   const raft: RaftLogLine[] = [];
   const server: ServerLogLine[] = [];
@@ -322,10 +308,7 @@ function findFirstStartupRaftLine(records: readonly LogRecord[], newRaft: number
  * zone and year that the journal omits.
  */
 function alignTimestamps(records: readonly LogRecord[]): readonly LogRecord[] {
-  const shifts = new Map<
-    TimestampCompleteness,
-    { readonly basis: TimestampCompleteness; readonly ms: number }
-  >();
+  const shifts = new Map<TimestampCompleteness, Pick<LogTimestamp, "basis" | "ms">>();
   for (const { timestamp, outer } of records) {
     if (timestamp === null || outer === null || timestamp.basis === outer.basis) continue;
     const ms = Math.round((timestamp.ms - outer.ms) / minuteMs) * minuteMs;

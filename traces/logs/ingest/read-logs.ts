@@ -6,7 +6,6 @@ import { groupToMap } from "../../util/group.ts";
 import { err, type Result } from "../../util/result.ts";
 import { formatValueForError } from "../../format/read.ts";
 import type {
-  FileParseReport,
   LogHistory,
   MemberAlias,
   MemberHistory,
@@ -130,22 +129,20 @@ function buildHistory(
     ...listLoggedAliases(unattributed),
     ...(options.members ?? []),
   ]);
-  const warnings: { file: string; message: string }[] = [];
+  const warn = (file: string, message: string): void => {
+    for (const { report } of logs) if (report.file === file) report.warnings.push(message);
+  };
   const omitted = allMemberLogs.find(({ id }) => !ids.has(id));
   if (omitted !== undefined)
-    warnings.push({
-      file: omitted.file,
-      message: `the logs contain more than ${maxMembers} members; only the members with the most lines were analyzed`,
-    });
-  const members = [...ids].map((id) => {
+    warn(
+      omitted.file,
+      `the logs contain more than ${maxMembers} members; only the members with the most lines were analyzed`,
+    );
+  const members = [...ids].map((id): MemberHistory => {
     const ownLogs = memberLogs.filter((log) => log.id === id);
-    const { raft, server, processes, warnings: mergeWarnings } = mergeMemberLogFiles(ownLogs);
-    warnings.push(...mergeWarnings);
     return {
       ...identifyMember(id, ownLogs, names, unattributed),
-      processes,
-      raft,
-      server,
+      ...mergeMemberLogFiles(ownLogs, warn),
     };
   });
   const [cluster = [], ...others] = groupIntoClusters(
@@ -162,15 +159,7 @@ function buildHistory(
     unreadable: [...readErrors]
       .filter(([file]) => !logs.some(({ report }) => report.file === file))
       .map(([file, reason]) => ({ file, reason })),
-    sources: logs.map(({ report }): FileParseReport => {
-      const reason = readErrors.get(report.file);
-      const fileWarnings = [
-        ...(reason === undefined ? [] : [`reading stopped before the end of the file (${reason})`]),
-        ...report.warnings,
-        ...warnings.filter(({ file }) => file === report.file).map(({ message }) => message),
-      ];
-      return { ...report, warnings: fileWarnings };
-    }),
+    sources: logs.map(({ report }) => report),
   };
 }
 

@@ -35,7 +35,8 @@ export interface LogRecord {
 
 export interface ParsedLogFile {
   readonly records: readonly LogRecord[];
-  readonly report: FileParseReport;
+  /** Each later stage of reading adds its warnings. */
+  readonly report: FileParseReport & { readonly warnings: string[] };
   /** Whether the file has a line that only etcd writes. */
   readonly isEtcdLog: boolean;
 }
