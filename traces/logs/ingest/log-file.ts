@@ -171,7 +171,7 @@ function processLine(state: ParserState, budget: LogRecordBudget, text: string):
   const extracted = extractLogMessages(text).filter(({ parsed }) => !isFragment || parsed !== null);
   const [warnings, messages] = partition(extracted, (found) => "warning" in found);
   for (const { warning, wrappers } of warnings) {
-    const { name, timestamp } = parseLogLineMetadata(wrappers);
+    const { origin: name, timestamp } = parseLogLineMetadata(wrappers);
     const origin = name ?? state.heading ?? inferMemberNameFromPath(state.file);
     const isAboutPeer = messages.some(({ events }) => events.some((event) => "peer" in event));
     state.serverWarnings.add({ ...warning!, location, timestamp, origin, isAboutPeer });
@@ -262,7 +262,7 @@ function createRecords(
   heading: string | null,
 ): readonly LogRecord[] {
   const { text, parsed, events, suffix, wrappers } = message;
-  const { name, timestamp, outer, pid, family } = parseLogLineMetadata(wrappers);
+  const { origin, timestamp, outer, pid, family } = parseLogLineMetadata(wrappers);
   const fields = findInnermostFields(wrappers);
   const start =
     parsed?.kind === "newRaft"
@@ -277,7 +277,7 @@ function createRecords(
     text,
     parsed,
     event: null,
-    origin: name ?? heading,
+    origin: origin ?? heading,
     owner: parsed === null ? parseLocalMemberId(text, fields) : loggingMemberIdOf(parsed),
     group: /\b(?:channel|group|shard|range)(?:_?id)?=([\w.-]+)/i.exec(suffix)?.[1] ?? null,
     stage: start === -1 ? null : start,

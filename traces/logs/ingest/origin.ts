@@ -8,7 +8,7 @@ import type { LogTimestamp } from "../history/history.ts";
 import type { LogMessageWrappers } from "./extract-message.ts";
 import { parseTimestampField, extractTimestamps } from "../history/timestamps.ts";
 
-interface LogLineOrigin {
+export interface LogLineOrigin {
   /** The innermost timestamp, which is closest to the time at which the line was logged. */
   readonly timestamp: LogTimestamp | null;
   /**
@@ -19,7 +19,7 @@ interface LogLineOrigin {
   /** The PID of etcd itself, not of a container runtime. */
   readonly pid: number | null;
   /** The name of the pod, container or host, or null if the line has none. */
-  readonly name: string | null;
+  readonly origin: string | null;
   /** The etcd release that the caller field implies, such as "3.5", or null. */
   readonly family: string | null;
 }
@@ -53,7 +53,7 @@ export function parseLogLineMetadata(wrappers: LogMessageWrappers): LogLineOrigi
     }
   }
   const [timestamp = null, outer = null] = timestamps.toReversed();
-  return { timestamp, outer, pid, name: names.find((name) => name !== null) ?? null, family };
+  return { timestamp, outer, pid, origin: names.find((name) => name !== null) ?? null, family };
 }
 
 /** Matches container runtimes and shells. journald reports their PID instead of etcd's. */

@@ -13,15 +13,10 @@ import type {
   SourceLocation,
 } from "../history/history.ts";
 import { listLoggedVoters } from "../history/membership.ts";
-import type { LogRecord, ParsedLogFile } from "./record.ts";
+import type { ParsedLogFile } from "./record.ts";
 import type { FileChunks } from "./lines.ts";
 import { parseLogFiles } from "./log-file.ts";
-import {
-  assignMemberNames,
-  groupLogRecordsByMember,
-  listLoggedAliases,
-  type MemberLogRecords,
-} from "./members.ts";
+import { assignMemberNames, groupLogRecordsByMember, listLoggedAliases } from "./members.ts";
 import { mergeMemberLogFiles } from "./processes.ts";
 import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
 import { describeUnreadFile, isMostlyUnread } from "./unread.ts";
@@ -140,8 +135,14 @@ function buildHistory(
     );
   const members = [...ids].map((id): MemberHistory => {
     const ownLogs = memberLogs.filter((log) => log.id === id);
+    const records = ownLogs.flatMap((log) => log.records);
+    const files = new Set(ownLogs.map(({ file }) => file));
+    const fileRecords = unattributed.filter(({ location }) => files.has(location.file));
     return {
-      ...identifyMember(id, ownLogs, names, unattributed),
+      name: names.get(id) ?? id,
+      id,
+      ...detectEtcdVersion(records, fileRecords),
+      settings: detectEtcdSettings([...fileRecords, ...records]),
       ...mergeMemberLogFiles(ownLogs, warn),
     };
   });
@@ -168,30 +169,6 @@ function buildHistory(
  * clusters are far smaller.
  */
 const maxMembers = 200;
-
-type MemberMetadata = Pick<MemberHistory, "name" | "id" | "version" | "versionFrom" | "settings">;
-
-function identifyMember(
-  id: string,
-  memberLogs: readonly MemberLogRecords[],
-  names: ReadonlyMap<string, string>,
-  unattributed: readonly LogRecord[],
-): MemberMetadata {
-  const records = memberLogs.flatMap((log) => log.records);
-  const fromMember = detectEtcdVersion(records);
-  const files = new Set(memberLogs.map(({ file }) => file));
-  const fileRecords = unattributed.filter(({ location }) => files.has(location.file));
-  const fromFile = detectEtcdVersion(fileRecords);
-  const { version, from } =
-    fromMember.from !== "line" && fromFile.from === "line" ? fromFile : fromMember;
-  return {
-    name: names.get(id) ?? id,
-    id,
-    version,
-    versionFrom: from,
-    settings: detectEtcdSettings([...fileRecords, ...records]),
-  };
-}
 
 /**
  * Groups members into clusters, starting with the cluster that has the most Raft lines. Members

@@ -1,24 +1,14 @@
 /** Types for parsed log lines that have not yet been assigned to a member and a process. */
 
 import type { ParsedRaftLine } from "../../format/raft-lines.ts";
-import type {
-  FileParseReport,
-  ServerLogEvent,
-  SourceLocation,
-  LogTimestamp,
-} from "../history/history.ts";
+import type { FileParseReport, ServerLogEvent, SourceLocation } from "../history/history.ts";
+import type { LogLineOrigin } from "./origin.ts";
 
-export interface LogRecord {
+export interface LogRecord extends LogLineOrigin {
   readonly location: SourceLocation;
-  readonly timestamp: LogTimestamp | null;
-  /** The timestamp added by the journal or a log shipper, if the line has two timestamps. */
-  readonly outer: LogTimestamp | null;
   readonly text: string;
   readonly parsed: ParsedRaftLine | null;
   readonly event: ServerLogEvent | null;
-  readonly pid: number | null;
-  /** The pod, container or host that the line came from, or null if the line does not name it. */
-  readonly origin: string | null;
   /** The ID of the member that wrote the line, or null if the line does not identify it. */
   readonly owner: string | null;
   /** The line's Raft group, or null. Some databases run several groups in one process. */
@@ -28,8 +18,6 @@ export interface LogRecord {
    * a startup line. A stage that repeats or decreases indicates a restart.
    */
   readonly stage: number | null;
-  /** The etcd release, such as "3.5", or null if the line's format does not identify it. */
-  readonly family: string | null;
   readonly followsGap?: boolean;
 }
 

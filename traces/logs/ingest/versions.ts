@@ -1,45 +1,42 @@
 /** Detects a member's etcd version and settings from its log. */
 
-import type { LoggedServerSettings } from "../history/history.ts";
+import type { ParsedRaftLine } from "../../format/raft-lines.ts";
+import type { LoggedServerSettings, MemberHistory } from "../history/history.ts";
 import { maxElectionMs, namesResponder } from "../history/versions.ts";
 import type { LogRecord } from "./record.ts";
-
-interface DetectedVersion {
-  readonly version: string | null;
-  readonly from: "line" | "wording" | null;
-}
 
 /**
  * Detects the etcd version of a member. If the log states several versions, the last one is used,
  * because the member may have been upgraded. If it states none, a range of versions is inferred
  * from the wording of its lines.
+ *
+ * @param unattributed - The records in the member's files that name no writer. Its own take precedence.
  */
-export function detectEtcdVersion(records: readonly LogRecord[]): DetectedVersion {
+export function detectEtcdVersion(
+  records: readonly LogRecord[],
+  unattributed: readonly LogRecord[],
+): Pick<MemberHistory, "version" | "versionFrom"> {
   let logged: string | null = null;
-  for (const { event } of records) {
+  for (const { event } of [...unattributed, ...records]) {
     if (event?.kind === "version" && event.version !== "") logged = event.version;
   }
-  if (logged !== null) return { version: logged, from: "line" };
+  if (logged !== null) return { version: logged, versionFrom: "line" };
   const family = inferVersionRange(records);
-  return { version: family, from: family === null ? null : "wording" };
+  return { version: family, versionFrom: family === null ? null : "wording" };
 }
 
 /** Infers a version range from the wording of the lines. */
 function inferVersionRange(records: readonly LogRecord[]): string | null {
   const fromCaller = records.find((record) => record.family !== null)?.family;
   if (fromCaller != null) return fromCaller;
-  const has = (test: (record: LogRecord) => boolean): boolean => records.some(test);
-  if (has(({ parsed }) => parsed?.kind === "forgotLeader")) return "3.6";
-  const isAtLeast34 = has(
-    ({ parsed }) =>
-      parsed?.kind === "switchedConfiguration" ||
-      (parsed?.kind === "tally" && !parsed.wordings.includes("3.1")),
-  );
-  if (isAtLeast34) return "3.4-3.7";
   const lines = records.flatMap(({ parsed }) => parsed ?? []);
+  const hasKind = (wanted: ParsedRaftLine["kind"]) => lines.some(({ kind }) => kind === wanted);
+  const hasTallyUnlike = (wording: "3.1" | "3.4"): boolean =>
+    lines.some(({ kind, wordings }) => kind === "tally" && !wordings.includes(wording));
+  if (hasKind("forgotLeader")) return "3.6";
+  if (hasKind("switchedConfiguration") || hasTallyUnlike("3.1")) return "3.4-3.7";
   if (lines.some((line, i) => namesResponder(line, lines[i - 2]))) return "3.1-3.2";
-  if (has(({ parsed }) => parsed?.kind === "tally" && !parsed.wordings.includes("3.4")))
-    return "3.1-3.3";
+  if (hasTallyUnlike("3.4")) return "3.1-3.3";
   return null;
 }
 
