@@ -32,20 +32,18 @@ interface LogRecordBudget {
 const maxUnknownExamples = 20;
 
 /** The parser's state for one file. */
-interface ParserState {
-  readonly file: string;
-  records: LogRecord[];
-  readonly unknown: UnparsedLine[];
-  readonly warnings: string[];
-  readonly serverWarnings: ServerWarningCounter;
-  readonly count: Record<
-    "lines" | "raft" | "server" | "noise" | "unknownCount" | "dropped",
-    number
-  >;
+class ParserState {
+  records: LogRecord[] = [];
+  readonly unknown: UnparsedLine[] = [];
+  readonly warnings: string[] = [];
+  readonly serverWarnings = new ServerWarningCounter();
+  readonly count = { lines: 0, raft: 0, server: 0, noise: 0, unknownCount: 0, dropped: 0 };
   /** The member named by the latest section heading (such as `==> etcd-1.log <==`), or null. */
-  heading: string | null;
-  isEtcdLog: boolean;
-  lastInfoLine: string | null;
+  heading: string | null = null;
+  isEtcdLog = false;
+  lastInfoLine: string | null = null;
+
+  constructor(readonly file: string) {}
 }
 
 /** The level and the time of a line are within this many characters, unless a shipper wraps it. */
@@ -64,17 +62,7 @@ export async function parseLogFiles(
   const budget: LogRecordBudget = { remaining: maxRecords, files: [] };
   const readErrors = new Map<string, string>();
   for (const { name: file, chunks } of files) {
-    const state: ParserState = {
-      file,
-      records: [],
-      unknown: [],
-      warnings: [],
-      serverWarnings: new ServerWarningCounter(),
-      heading: null,
-      isEtcdLog: false,
-      lastInfoLine: null,
-      count: { lines: 0, raft: 0, server: 0, noise: 0, unknownCount: 0, dropped: 0 },
-    };
+    const state = new ParserState(file);
     budget.files.push(state);
     onProgress?.({ file, line: 0 });
     const onLine = (text: string): void => {
@@ -118,10 +106,11 @@ const persistentEventKinds: ReadonlySet<string> = new Set([
 const maxPersistentRecords = 1000;
 
 /**
- * Makes room for new records. Repetitions are dropped first, so that a long outage keeps its
+ * Makes room in the largest file. Repetitions are dropped first, so that a long outage keeps its
  * beginning. If that frees too little, the older half of the file is dropped.
  */
-function dropRecords(state: ParserState, budget: LogRecordBudget): void {
+function dropRecords(budget: LogRecordBudget): void {
+  const state = maxBy(budget.files, ({ records }) => records.length)!;
   const { length } = state.records;
   let kept = dropRepetitions(state.records);
   if (kept.length > 0.75 * length) {
@@ -189,11 +178,7 @@ function processLine(state: ParserState, budget: LogRecordBudget, text: string):
       const isFromLibrary = message.parsed !== null;
       count[isFromLibrary ? "raft" : "server"] += 1;
       for (const record of createRecords(message, location, state.heading)) {
-        if (budget.remaining <= 0)
-          dropRecords(
-            maxBy(budget.files, ({ records }) => records.length)!,
-            budget,
-          );
+        if (budget.remaining <= 0) dropRecords(budget);
         budget.remaining -= 1;
         state.records.push(record);
       }
