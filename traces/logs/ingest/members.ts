@@ -1,5 +1,7 @@
 /** Attributes log lines to members and names the members. */
 
+import { partition, sortBy } from "es-toolkit";
+
 import { err, type Result } from "../../util/result.ts";
 import type { MemberAlias } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
@@ -24,9 +26,7 @@ interface AttributedRecords {
  * line identifies a different member. The origin is the process or container that wrote the record,
  * or the file if neither is known. If no line contains a member's ID, its name is used as the ID.
  */
-export function groupLogRecordsByMember(
-  logs: readonly Pick<ParsedLogFile, "records" | "isEtcdLog">[],
-): AttributedRecords {
+export function groupLogRecordsByMember(logs: readonly ParsedLogFile[]): AttributedRecords {
   const memberLogs = new Map<string, MemberLogRecords>();
   const unattributed: LogRecord[] = [];
   const membersByLocation = new Map<string, Set<string>>();
@@ -44,29 +44,28 @@ export function groupLogRecordsByMember(
       dropTruncatedFirstRecord(records),
       ({ origin, pid }) => `${origin} ${pid}`,
     );
-    return [...byOrigin.values()].map((stream) => ({ stream, isEtcdLog }));
+    return [...byOrigin.values()].map((stream) => ({
+      stream,
+      isEtcdLog,
+      owners: inferWriters(stream),
+    }));
   });
-  for (const { stream } of streams) {
-    const owners = inferWriters(stream);
+  const [owned, unowned] = partition(streams, ({ owners }) => owners.length > 0);
+  for (const { stream, owners } of owned) {
     for (const [i, record] of stream.entries()) {
       const owner = owners[i];
       if (owner != null) attribute(owner, record);
-      else if (owners.length > 0) unattributed.push(record);
+      else unattributed.push(record);
     }
   }
   // Attribute the streams (the records of one origin) that never identify their writer. A stream
   // without an origin is handled last. If its file contains the records of only one member, the
   // stream is assigned to that member.
-  const unowned = streams.filter(({ stream }) => inferWriters(stream).length === 0);
-  for (const { stream, isEtcdLog } of unowned.toSorted(
-    (a, b) => originRankOf(a.stream) - originRankOf(b.stream),
-  )) {
-    const [first] = stream;
-    if (first === undefined) continue;
-    const locations =
-      first.origin === null
-        ? [first.location.file, ...listLocationKeys(first)]
-        : listLocationKeys(first);
+  const withOriginFirst = sortBy(unowned, [({ stream }) => (stream[0]!.origin === null ? 1 : 0)]);
+  for (const { stream, isEtcdLog } of withOriginFirst) {
+    const first = stream[0]!;
+    const { file } = first.location;
+    const locations = [...(first.origin === null ? [file] : []), ...listLocationKeys(first)];
     const known = locations
       .map((location) => membersByLocation.get(location))
       .find((ids) => ids !== undefined);
@@ -74,7 +73,8 @@ export function groupLogRecordsByMember(
     const isServerLog =
       isEtcdLog &&
       stream.some(({ event }) => !["memberMap", "version"].includes(event?.kind ?? ""));
-    const [id = null] = known ?? (isServerLog ? [inferFallbackId(stream)] : []);
+    const name = findLoggedName(stream) ?? first.origin ?? inferMemberNameFromPath(file) ?? file;
+    const [id = null] = known ?? (isServerLog ? [name] : []);
     if (id === null || (known?.size ?? 1) > 1) unattributed.push(...stream);
     else for (const record of stream) attribute(id, record);
   }
@@ -130,14 +130,6 @@ function inferWriters(records: readonly LogRecord[]): readonly (string | null)[]
   for (let i = owners.length - 1; i >= 0; i -= 1) next = owners[i] ??= next;
   return owners;
 }
-
-const originRankOf = ([first]: readonly LogRecord[]): number => (first?.origin == null ? 1 : 0);
-
-const inferFallbackId = (records: readonly LogRecord[]): string | null => {
-  const [first] = records;
-  const file = first?.location.file ?? "";
-  return findLoggedName(records) ?? first?.origin ?? inferMemberNameFromPath(file) ?? file;
-};
 
 /** Finds the member's name in lines such as `name = infra1` or `published {Name:infra1 …`. */
 function findLoggedName(records: readonly LogRecord[]): string | null {
