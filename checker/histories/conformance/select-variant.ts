@@ -7,13 +7,9 @@ import type { LogValidationReport } from "../../../traces/format/documents.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { listMembersSeenInLogs } from "./expected-lines.ts";
 import { findInvariantViolationsInLogs, serverLogInvariantDescriptions } from "./log-invariants.ts";
+import { inferElectionTick } from "../../../traces/logs/history/timers.ts";
 import { toComparableVersion } from "../../../traces/logs/history/versions.ts";
-import {
-  inferElectionTick,
-  validateHistory,
-  rankLikelyVariants,
-  type VariantValidation,
-} from "./validate.ts";
+import { validateHistory, rankLikelyVariants, type VariantValidation } from "./validate.ts";
 import { resolveVariant } from "../../check/options/setup.ts";
 import { noCheckQuorumSuffix } from "../../check/options/user-files.ts";
 import { UsageError } from "../../usage-error.ts";

@@ -29,11 +29,7 @@ import {
   type LogMatchContext,
   type MemberLogMatchResult,
 } from "./match-member.ts";
-import {
-  findLoggedTimerMs,
-  listLoggedRemainingLeaseTicks,
-  selectVariantForEtcdVersion,
-} from "../../../traces/logs/history/versions.ts";
+import { selectVariantForEtcdVersion } from "../../../traces/logs/history/versions.ts";
 import type { Budget } from "../../explore/budget.ts";
 
 interface ValidationTarget {
@@ -274,24 +270,6 @@ const describeClockErrors = (
       const name = members.find(({ id }) => id === member)?.name ?? member;
       return `the timestamps of ${name} are inconsistent: its clock was adjusted, or lines are out of order`;
     });
-
-/** etcd's defaults are an election timeout of 1000 ms and a heartbeat interval of 100 ms. */
-const defaultElectionTick = 10;
-const defaultTickMs = 100;
-
-/**
- * Returns the election timeout in ticks, from the logged settings or else etcd's default. A "lease
- * is not expired" line reports a number of remaining ticks, which never exceeds the timeout, so the
- * result is at least the largest number reported.
- */
-export function inferElectionTick({ members }: Pick<LogHistory, "members">): number {
-  const tickMs = findLoggedTimerMs(members, "heartbeatMs") ?? defaultTickMs;
-  const electionMs = findLoggedTimerMs(members, "electionMs") ?? defaultElectionTick * tickMs;
-  return listLoggedRemainingLeaseTicks(members).reduce(
-    (max, ticks) => Math.max(max, ticks),
-    Math.max(2, Math.floor(electionMs / tickMs)),
-  );
-}
 
 /**
  * Lists the variants that may have written these logs, most likely first. If a version is logged,

@@ -26,7 +26,7 @@ import { createOutageScenario } from "./outage-scenario.ts";
 import { OutageTraceFinder, type OutageReproduction } from "./outage-trace.ts";
 import { quoteWarnings } from "./warnings.ts";
 import { inferPreVote } from "../conformance/validate.ts";
-import { resolveTimers } from "../reproduction/timers.ts";
+import { resolveTimers } from "../../../traces/logs/history/timers.ts";
 import { adviseOnPreVote } from "./advice.ts";
 
 export interface IncidentOptions {
@@ -114,7 +114,7 @@ export async function checkIncident(
   const result = { ...described, reproductions, uncheckedAdvice };
   const totalMs = budget.remainingMs;
   budget.progress.note("Reproducing the logs");
-  const timers = resolveTimers(history, options);
+  const timers = resolveTimers(logs, options);
   const finder = new OutageTraceFinder(logs, timers);
   const periods = listReportedOutages(logs);
   const reproduction = await finder.find(

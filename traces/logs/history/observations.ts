@@ -23,7 +23,7 @@ import {
   type LoggedElectionEvent,
 } from "./member-summary.ts";
 import { createVoterLookup } from "./membership.ts";
-import { findLoggedTimerMs } from "./versions.ts";
+import { defaultElectionMs, findLoggedTimerMs } from "./timers.ts";
 import type { ElectionEvent } from "../../format/election-events.ts";
 
 export interface LogObservations {
@@ -58,8 +58,6 @@ export interface LogObservations {
 type RaftEventOfKind<Kind> = HistoryEvent & {
   readonly line: RaftLogLine & { readonly parsed: { readonly kind: Kind } };
 };
-
-const defaultElectionMs = 1000;
 
 /** Orders the lines of all members, summarizes each member's log, and indexes the results. */
 export function collectLogObservations(history: LogHistory): LogObservations {

@@ -2,32 +2,7 @@
 
 import { isMessageType, isResponseType } from "../../../model/raft/message.ts";
 import type { ParsedRaftLine } from "../../format/raft-lines.ts";
-import type { LoggedServerSettings, MemberHistory } from "./history.ts";
-
-/** The longest election timeout that etcd accepts (embed/config.go, `maxElectionMs`). */
-export const maxElectionMs = 50_000;
-
-/** Returns a timer of the first member that logs it at startup. */
-export const findLoggedTimerMs = (
-  members: readonly MemberHistory[],
-  name: "heartbeatMs" | "electionMs",
-): number | undefined => members.flatMap(({ settings }) => settings[name] ?? [])[0];
-
-/**
- * Returns the numbers of ticks remaining in the leader's lease, as logged by voters when they
- * ignored a vote request. Each value is a lower bound on the election timeout in ticks. Values that
- * no valid configuration allows are dropped.
- */
-export const listLoggedRemainingLeaseTicks = (
-  members: readonly Pick<MemberHistory, "raft">[],
-): readonly number[] =>
-  members
-    .flatMap(({ raft }) =>
-      raft.flatMap(({ parsed }) =>
-        parsed.kind === "leaseNotExpired" ? [parsed.fields.remaining] : [],
-      ),
-    )
-    .filter((ticks) => ticks <= maxElectionMs);
+import type { LoggedServerSettings } from "./history.ts";
 
 /**
  * Tests for a bug of etcd before 3.3: a line names as the leader a member that only sent a response

@@ -2,7 +2,8 @@
 
 import type { ParsedRaftLine } from "../../format/raft-lines.ts";
 import type { LoggedServerSettings, MemberHistory } from "../history/history.ts";
-import { maxElectionMs, namesResponder } from "../history/versions.ts";
+import { maxElectionMs } from "../history/timers.ts";
+import { namesResponder } from "../history/versions.ts";
 import type { LogRecord } from "./record.ts";
 
 /**

@@ -74,7 +74,7 @@ test("finds every leadership change and campaign in the logs of etcd#9464", asyn
 });
 
 test("estimates the timers that the logs of etcd#9464 do not state", async () => {
-  assert.deepEqual(estimateTimers(await readLogHistoryOrThrow(incident)), {
+  assert.deepEqual(estimateTimers(analyzeLogHistory(await readLogHistoryOrThrow(incident))), {
     electionTick: 5,
     heartbeatMs: 300,
   });

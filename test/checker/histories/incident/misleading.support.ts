@@ -9,7 +9,7 @@ import { Budget } from "../../../../checker/explore/budget.ts";
 import { listReportedOutages } from "../../../../checker/histories/incident/findings.ts";
 import { createOutageScenario } from "../../../../checker/histories/incident/outage-scenario.ts";
 import { OutageTraceFinder } from "../../../../checker/histories/incident/outage-trace.ts";
-import { resolveTimers } from "../../../../checker/histories/reproduction/timers.ts";
+import { resolveTimers } from "../../../../traces/logs/history/timers.ts";
 import { explain, type LogFiles } from "./causes.support.ts";
 import { readSamples } from "./samples.ts";
 
@@ -22,7 +22,7 @@ export const filterLines = (files: LogFiles, keeps: (line: string) => boolean): 
 export async function findTrace(files: LogFiles) {
   const { logs, analyzed, outage } = await explain(files);
   const period = listReportedOutages(logs)[analyzed!]!;
-  const finder = new OutageTraceFinder(logs, resolveTimers(logs.history, {}));
+  const finder = new OutageTraceFinder(logs, resolveTimers(logs, {}));
   const { trace, message } = await finder.find(period, new Budget());
   if (trace === null) return { message, down: null };
   assert.ok(replay(trace).ok, "the trace does not replay");

@@ -6,7 +6,7 @@ import { Budget } from "../../../../checker/explore/budget.ts";
 import { analyzeLogHistory } from "../../../../checker/histories/incident/analysis.ts";
 import { listReportedOutages } from "../../../../checker/histories/incident/findings.ts";
 import { OutageTraceFinder } from "../../../../checker/histories/incident/outage-trace.ts";
-import { resolveTimers } from "../../../../checker/histories/reproduction/timers.ts";
+import { resolveTimers } from "../../../../traces/logs/history/timers.ts";
 import { readRecordedClusterRuns } from "../../../support/recorded-clusters.ts";
 import { readIncidentCorpus, type RecordedLogFile } from "../../../tools/incidents/recording.ts";
 import { readLogHistoryOrThrow } from "../helpers.ts";
@@ -62,7 +62,7 @@ const withoutTrace: Readonly<Record<string, readonly number[]>> = {
 for (const { name, logs } of recordings) {
   test(`every outage of ${name} keeps its trace`, async () => {
     const analysis = analyzeLogHistory(await readLogHistoryOrThrow(...logs));
-    const finder = new OutageTraceFinder(analysis, resolveTimers(analysis.history, {}));
+    const finder = new OutageTraceFinder(analysis, resolveTimers(analysis, {}));
     for (const [i, outage] of listReportedOutages(analysis).entries()) {
       if (withoutTrace[name]?.includes(i + 1)) continue;
       const { trace, message } = await finder.find(outage, new Budget());
