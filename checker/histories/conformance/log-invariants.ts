@@ -3,10 +3,10 @@
  * by lines that are present, never by the absence of one, so the logs may be filtered or truncated.
  */
 
-import { uniqBy } from "es-toolkit";
+import { uniqBy, windowed } from "es-toolkit";
 
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
-import type { CitedLogLine } from "../../../traces/format/incident.ts";
+import type { LogStatement } from "../../../traces/format/incident.ts";
 import { isCandidateLogStale } from "../../../traces/format/raft-lines.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import type {
@@ -23,16 +23,14 @@ import {
   type VoteFact,
 } from "./logged-facts.ts";
 
-export interface InvariantViolationInLogs {
+export interface InvariantViolationInLogs extends LogStatement {
   readonly check: ServerLogInvariantName;
-  readonly message: string;
-  readonly evidence: readonly CitedLogLine[];
 }
 
-export type ServerLogInvariantName = keyof typeof serverLogInvariantDescriptions;
+type ServerLogInvariantName = keyof typeof serverLogInvariantDescriptions;
 
 /** A one-sentence description of each invariant, for use in reports. */
-export const serverLogInvariantDescriptions = {
+const serverLogInvariantDescriptions = {
   ElectionSafety: "At most one leader is elected in a given term (Raft §5.2).",
   VoteOncePerTerm: "A member votes for at most one candidate in a term (Raft §5.2).",
   TermMonotonic: "A member's term never decreases, even across a restart (Raft §5.1).",
@@ -46,18 +44,13 @@ export const serverLogInvariantDescriptions = {
   LogLost: "A member's log contains every entry that it has acknowledged (Raft §5.3).",
 };
 
-/** A value, such as a term or a vote, together with the log line that it was extracted from. */
-interface LineValue<Value> extends LoggedLine {
-  readonly value: Value;
-}
-
 const createViolation = (
   check: ServerLogInvariantName,
   message: string,
   ...lines: readonly LoggedLine[]
 ): InvariantViolationInLogs => ({
   check,
-  message,
+  message: `${message}. ${serverLogInvariantDescriptions[check]}`,
   evidence: lines.map(({ member, line: { location, text } }) => ({
     message: text,
     member: member.name,
@@ -90,32 +83,20 @@ export function findInvariantViolationsInLogs(
     ...findAlteredRequests(facts, nameOf),
     ...findUnsentVotes(lines, facts, nameOf),
     ...[...persisted].flatMap(([member, own]) => [
-      ...findDecreases(collectValues(member, own, extractCurrentTerm)).map(([first, second]) => {
-        const message = `the term of ${member.name} decreased from ${first.value} to ${second.value}`;
-        return createViolation("TermMonotonic", message, first, second);
+      ...findDecreases(member, own, extractCurrentTerm).map(({ from, to, lines }) => {
+        const message = `the term of ${member.name} decreased from ${from} to ${to}`;
+        return createViolation("TermMonotonic", message, ...lines);
       }),
-      ...findDecreases(collectValues(member, member.raft, extractCommitIndex)).map(
-        ([first, second]) => {
-          const message = `the commit index of ${member.name} decreased from ${first.value} to ${second.value} across a restart`;
-          return createViolation("CommitMonotonic", message, first, second);
-        },
-      ),
+      ...findDecreases(member, member.raft, extractCommitIndex).map(({ from, to, lines }) => {
+        const message = `the commit index of ${member.name} decreased from ${from} to ${to} across a restart`;
+        return createViolation("CommitMonotonic", message, ...lines);
+      }),
       ...member.raft.flatMap((line) => checkLine(member, line, nameOf)),
       ...findEntriesOfSkippedTerms(member),
     ]),
   ];
   return uniqBy(violations, ({ message }) => message);
 }
-
-const collectValues = <Value>(
-  member: MemberHistory,
-  lines: readonly RaftLogLine[],
-  valueOf: (line: RaftLogLine) => Value | null,
-): readonly LineValue<Value>[] =>
-  lines.flatMap((line) => {
-    const value = valueOf(line);
-    return value === null ? [] : [{ member, line, value }];
-  });
 
 /**
  * Pairs the first fact of each group with each later one that differs from it. A member's own lines
@@ -325,13 +306,17 @@ const hasRestartedSince = ({ member, line }: LoggedLine, term: number): boolean 
   );
 
 /** Returns each pair of consecutive lines in which the value decreases. */
-const findDecreases = (
-  counts: readonly LineValue<number>[],
-): readonly (readonly [LineValue<number>, LineValue<number>])[] =>
-  counts.flatMap((current, i) => {
-    const before = counts[i - 1];
-    return before === undefined || current.value >= before.value ? [] : [[before, current]];
+function findDecreases(
+  member: MemberHistory,
+  lines: readonly RaftLogLine[],
+  valueOf: (line: RaftLogLine) => number | null,
+) {
+  const withValue = lines.filter((line) => valueOf(line) !== null);
+  return windowed(withValue, 2).flatMap((pair) => {
+    const [from, to] = [valueOf(pair[0]!)!, valueOf(pair[1]!)!];
+    return to < from ? { from, to, lines: pair.map((line) => ({ member, line })) } : [];
   });
+}
 
 const extractCommitIndex = ({ parsed }: RaftLogLine): number | null =>
   parsed.kind === "newRaft" ? parsed.fields.commit : null;

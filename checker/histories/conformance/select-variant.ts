@@ -6,7 +6,7 @@ import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { LogValidationReport } from "../../../traces/format/documents.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import { listMembersSeenInLogs } from "./expected-lines.ts";
-import { findInvariantViolationsInLogs, serverLogInvariantDescriptions } from "./log-invariants.ts";
+import { findInvariantViolationsInLogs } from "./log-invariants.ts";
 import { inferElectionTick } from "../../../traces/logs/history/timers.ts";
 import { toComparableVersion } from "../../../traces/logs/history/versions.ts";
 import { validateHistory, rankLikelyVariants, type VariantValidation } from "./validate.ts";
@@ -99,7 +99,7 @@ export const hasLinesToValidate = (history: LogHistory): boolean =>
 const listViolations = (history: LogHistory): LogValidationReport["violations"] =>
   findInvariantViolationsInLogs(history).map(({ check, message, evidence }) => ({
     invariant: check,
-    message: `${message}. ${serverLogInvariantDescriptions[check]}`,
+    message,
     lines: evidence.map(({ message: text, ...place }) => ({ ...place, text })),
   }));
 

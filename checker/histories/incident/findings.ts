@@ -10,10 +10,7 @@ import { describeOutageCourse } from "./causes.ts";
 import { citeLine, describeDowntime, listDowntimeLines, replaceIdsWithNames } from "./citations.ts";
 import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
 import { containsTime, isIntervalOngoing } from "../../../traces/logs/history/intervals.ts";
-import {
-  findInvariantViolationsInLogs,
-  serverLogInvariantDescriptions,
-} from "../conformance/log-invariants.ts";
+import { findInvariantViolationsInLogs } from "../conformance/log-invariants.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { describeLapses, findLastStates } from "./member-states.ts";
 import { quoteWarnings } from "./warnings.ts";
@@ -46,7 +43,7 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
     })),
     violations: findInvariantViolationsInLogs(history).map(({ check, message, evidence }) => ({
       invariant: check,
-      message: `${check} is violated: ${message}. ${serverLogInvariantDescriptions[check]}`,
+      message: `${check} is violated: ${message}`,
       evidence: evidence.map((line) => ({
         ...line,
         message: replaceIdsWithNames(line.message, analysis),
