@@ -418,40 +418,30 @@ const memberIdFields = new Set(["node", "from", "to", "lead", "vote"]);
  * The log fields that are not compared with the model. They describe the server's applied and
  * stored state, and the peers in a "newRaft" line.
  */
-export const unmodelledLogFields: ReadonlySet<string> = new Set([
-  "peers",
-  "applied",
-  "offset",
-  "count",
-]);
+const unmodelledLogFields = new Set(["peers", "applied", "offset", "count"]);
 
 /** Tests whether an event of the model prints exactly this log line. */
-export function eventMatchesLogLine(
+export const eventMatchesLogLine = (
   event: RaftEvent,
-  { kind, fields }: LogLineToReproduce,
+  line: LogLineToReproduce,
   members: readonly MemberSeenInLogs[],
-): boolean {
-  if (event.kind !== kind) return false;
-  const idOf = (node: number): string => members[node - 1]?.id ?? "0";
-  return Object.entries(fields).every(
-    ([name, value]) =>
-      unmodelledLogFields.has(name) ||
-      getEventFieldAsLogged(event, name, idOf) === joinIfArray(value),
-  );
-}
+): boolean => event.kind === line.kind && listDifferingFields(event, line, members).length === 0;
 
-/**
- * Returns an event's field as it appears in a log: members as IDs, and lists separated by spaces.
- */
-export function getEventFieldAsLogged(
+/** Compares fields as they appear in a log: members as IDs, and lists separated by spaces. */
+export function listDifferingFields(
   event: RaftEvent,
-  name: string,
-  idOf: (node: number) => string,
-): unknown {
-  const value = (event as unknown as Readonly<Record<string, unknown>>)[name];
-  if (Array.isArray(value)) return value.map(idOf).join(" ");
-  return memberIdFields.has(name) ? idOf(value as number) : value;
+  { fields }: LogLineToReproduce,
+  members: readonly MemberSeenInLogs[],
+) {
+  const idOf = (node: number): string => members[node - 1]?.id ?? "0";
+  const differences = [];
+  for (const [name, value] of Object.entries(fields)) {
+    if (unmodelledLogFields.has(name)) continue;
+    const logged = Array.isArray(value) ? value.join(" ") : value;
+    let printed = (event as unknown as Readonly<Record<string, unknown>>)[name];
+    if (Array.isArray(printed)) printed = printed.map(idOf).join(" ");
+    else if (memberIdFields.has(name)) printed = idOf(printed as number);
+    if (printed !== logged) differences.push({ name, printed, logged });
+  }
+  return differences;
 }
-
-export const joinIfArray = (value: unknown): unknown =>
-  Array.isArray(value) ? value.join(" ") : value;

@@ -9,9 +9,7 @@ import { requiredRuleDefinitions, type VersionRules } from "../../../model/raft/
 import { formatRaftEventAsLogLine } from "../../../traces/format/raft-lines.ts";
 import {
   matchEventsToLines,
-  unmodelledLogFields,
-  joinIfArray,
-  getEventFieldAsLogged,
+  listDifferingFields,
   type RejectedCandidateStep,
   type LogMatchContext,
 } from "./match-member.ts";
@@ -56,7 +54,7 @@ function describeGuard(
     formatRaftEventAsLogLine(mismatchedEvent, context.rules.wording, idOf)?.text ??
     mismatchedEvent.kind;
   const rule = findBlockingRule(rejected, lines, context);
-  const explanation = rule ?? describeFieldDifferences(mismatchedEvent, lines[to], idOf);
+  const explanation = rule ?? describeFieldDifferences(mismatchedEvent, lines[to], context);
   return `${explanation === null ? "" : `${explanation}, so `}the member logs "${printed}" instead`;
 }
 
@@ -83,15 +81,13 @@ function findBlockingRule(
 function describeFieldDifferences(
   event: RaftEvent,
   line: LogLineToReproduce | undefined,
-  idOf: (node: number) => string,
+  { members }: LogMatchContext,
 ): string | null {
   if (line?.kind !== event.kind) return null;
-  const differences = Object.entries(line.fields).flatMap(([name, logged]) => {
-    const [value, expected] = [getEventFieldAsLogged(event, name, idOf), joinIfArray(logged)];
-    return value === expected || unmodelledLogFields.has(name)
-      ? []
-      : [`the field "${name}" is ${String(value)} in the model but ${String(expected)} in the log`];
-  });
+  const differences = listDifferingFields(event, line, members).map(
+    ({ name, printed, logged }) =>
+      `the field "${name}" is ${String(printed)} in the model but ${String(logged)} in the log`,
+  );
   return differences.length === 0 ? null : differences.join(", ");
 }
 
