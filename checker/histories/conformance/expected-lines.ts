@@ -83,14 +83,19 @@ export function listMembersSeenInLogs(history: LogHistory): readonly MemberSeenI
     id: "",
   }));
   return [...byId, ...unnamed].map((member, i) => {
-    const raft = history.members.find(({ id }) => id === member.id)?.raft ?? null;
-    const lines =
-      raft?.filter(({ parsed }) => validatedLineKinds.has(parsed.kind)).filter(isOwnLine) ?? null;
+    const raft = history.members.find(({ id }) => id === member.id)?.raft;
+    const lines = raft
+      ?.filter(({ parsed }) => validatedLineKinds.has(parsed.kind))
+      .filter(isOwnLine)
+      .map((line, j, all) => {
+        const { kind, fields } = line.parsed;
+        return { line, kind, fields, beginsProcess: all[j - 1]?.process !== line.process };
+      });
     return {
       node: (i + 1) as NodeId,
       name: member.name ?? member.id,
       id: member.id,
-      lines: lines?.map(toExpectedLine) ?? null,
+      lines: lines ?? null,
       ignored: (raft?.length ?? 0) - (lines?.length ?? 0),
     };
   });
@@ -105,17 +110,6 @@ const isOwnLine = ({ parsed }: RaftLogLine, i: number, all: readonly RaftLogLine
   all
     .slice(i + 1, i + 4)
     .some((later) => ["restoredSnapshot", "tookSnapshot"].includes(later.parsed.kind));
-
-const toExpectedLine = (
-  line: RaftLogLine,
-  lineIndex: number,
-  all: readonly RaftLogLine[],
-): LogLineToReproduce => ({
-  line,
-  kind: line.parsed.kind,
-  fields: line.parsed.fields,
-  beginsProcess: all[lineIndex - 1]?.process !== line.process,
-});
 
 /**
  * Moves each candidate's own vote and its tally to the end of the step that began the campaign, as

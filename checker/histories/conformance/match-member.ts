@@ -7,7 +7,7 @@
 import { stepNode } from "../../../model/raft/step.ts";
 import type { RaftEvent } from "../../../model/raft/events.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import type { NodeId, Term } from "../../../model/raft/ids.ts";
+import { noNode, type NodeId, type Term } from "../../../model/raft/ids.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import type { Budget } from "../../explore/budget.ts";
 import {
@@ -28,7 +28,6 @@ import {
   leaderChangeKinds,
   listCandidateStepsForLogLine,
   type CandidateStepInput,
-  type LogLineMatchContext,
   type CandidateStep,
 } from "./candidate-steps.ts";
 
@@ -61,12 +60,15 @@ export interface RejectedCandidateStep {
   readonly mismatchedEvent: RaftEvent | null;
 }
 
+export type MemberWithLog = MemberSeenInLogs & { readonly lines: readonly LogLineToReproduce[] };
+
 export interface MemberLogMatchResult {
+  readonly member: MemberWithLog;
   readonly outcome: "conforming" | "nonconforming" | "unknown";
   /** The length of the matching prefix, in lines. */
   readonly matchedLines: number;
   readonly lastStep: MatchedStep | null;
-  /** The steps that come closest to printing the first unmatched line. */
+  /** The steps that come closest to printing the first unmatched line, if there is one. */
   readonly closestRejections: readonly RejectedCandidateStep[];
   /** The number of candidate steps that were tried. */
   readonly steps: number;
@@ -102,13 +104,15 @@ interface SearchNode {
 
 /** Finds the longest prefix of a member's log that the model can produce. */
 export function matchMemberLogAgainstModel(
-  member: MemberSeenInLogs,
+  member: MemberWithLog,
   context: LogMatchContext,
 ): MemberLogMatchResult {
-  const lines = member.lines ?? [];
-  const stepContext = createStepContext(member, context);
+  const { lines } = member;
+  const byId = new Map(context.members.map(({ id, node }) => [id, node]));
+  const nodeOf = (id: string): NodeId => (id === "" ? undefined : byId.get(id)) ?? noNode;
+  const stepContext = { self: member.node, rules: context.rules, nodeOf };
   const frontier = new Map<number, SearchNode[]>();
-  const roots = listPossibleInitialMemberships(member, context.members, stepContext.nodeOf).map(
+  const roots = listPossibleInitialMemberships(member, context.members, nodeOf).map(
     (voters): SearchNode => ({
       state: createUnknownMemberState(member.node, context.rules, voters),
       lastStep: null,
@@ -121,8 +125,8 @@ export function matchMemberLogAgainstModel(
     matchedLines: number,
     [best]: readonly SearchNode[] = [],
   ): MemberLogMatchResult => {
-    const closestRejections = outcome === "nonconforming" ? closest : [];
-    return { outcome, matchedLines, lastStep: best?.lastStep ?? null, closestRejections, steps };
+    const lastStep = best?.lastStep ?? null;
+    return { member, outcome, matchedLines, lastStep, closestRejections: closest, steps };
   };
   for (let i = 0; i < lines.length; i += 1) {
     const current = frontier.get(i);
@@ -133,7 +137,7 @@ export function matchMemberLogAgainstModel(
     const candidates = (context.allowsAnyGap ? [Infinity, 1, 2, 3] : [Infinity]).flatMap((length) =>
       listCandidateStepsForLogLine(lines, i, stepContext, length),
     );
-    const voters = inferVotersFromCampaign(lines, i, member.node, stepContext.nodeOf);
+    const voters = inferVotersFromCampaign(lines, i, member.node, nodeOf);
     const alternatives = current.flatMap((node) => [
       ...undoLastStep(node),
       ...assumeMembershipChange(node, voters),
@@ -214,15 +218,6 @@ function keepClosest(
   const to = closest[0]?.to ?? 0;
   if (step.to > to) return [step];
   return step.to === to ? [...closest, step] : closest;
-}
-
-function createStepContext(
-  { node }: MemberSeenInLogs,
-  { rules, members }: LogMatchContext,
-): LogLineMatchContext {
-  const byId = new Map(members.map((member) => [member.id, member.node]));
-  const nodeOf = (id: string): NodeId => (id === "" ? undefined : byId.get(id)) ?? (0 as NodeId);
-  return { self: node, rules, nodeOf };
 }
 
 /**
@@ -340,7 +335,7 @@ const resetVolatileState = ({
   knowledge,
   missing,
 }: InferredMemberState): InferredMemberState => ({
-  node: { ...node, role: "follower", lead: 0 as NodeId, votes: [], progress: [] },
+  node: { ...node, role: "follower", lead: noNode, votes: [], progress: [] },
   knowledge: knowledge === "complete" ? "sinceLogStart" : knowledge,
   missing,
 });

@@ -12,6 +12,7 @@ import {
   listDifferingFields,
   type RejectedCandidateStep,
   type LogMatchContext,
+  type MemberLogMatchResult,
 } from "./match-member.ts";
 import type { LogLineToReproduce, MemberSeenInLogs } from "./expected-lines.ts";
 import type { CandidateStepInput } from "./candidate-steps.ts";
@@ -28,8 +29,7 @@ const maxNearMisses = 6;
 
 /** Describes rejected steps, starting with those that are possible but print a different line. */
 export function describeRejectedCandidateSteps(
-  rejected: readonly RejectedCandidateStep[],
-  lines: readonly LogLineToReproduce[],
+  { closestRejections: rejected, member: { lines } }: MemberLogMatchResult,
   context: LogMatchContext,
 ): readonly NearMissModelStep[] {
   const misses = new Map<string, NearMissModelStep>();

@@ -28,6 +28,7 @@ import {
   maxMissingLines,
   type LogMatchContext,
   type MemberLogMatchResult,
+  type MemberWithLog,
 } from "./match-member.ts";
 import { selectVariantForEtcdVersion } from "../../../traces/logs/history/versions.ts";
 import type { Budget } from "../../explore/budget.ts";
@@ -38,12 +39,6 @@ interface ValidationTarget {
   readonly electionTick: number;
   /** Whether any number of lines may be missing. By default only a few may be. */
   readonly allowsAnyGap?: boolean;
-}
-
-/** The result for one member's log. */
-interface MemberResult {
-  readonly member: MemberSeenInLogs;
-  readonly match: MemberLogMatchResult;
 }
 
 export type VariantValidation = Omit<LogValidationReport, "otherConformingVariants" | "violations">;
@@ -76,7 +71,7 @@ export function validateHistory(
   const clocks = estimateClockSkew(history);
   const first = findFirstMismatch(results, clocks);
   const gaps = classifyGaps(results, listKinds(members));
-  const isIncomplete = results.some(({ match }) => match.outcome === "unknown");
+  const isIncomplete = results.some(({ outcome }) => outcome === "unknown");
   const verdictWithoutMismatch =
     isIncomplete || (allowsAnyGap && !gaps.isExplained) ? "unknown" : "conforming";
   const notes = first === null ? describeMissingLines(results) : [];
@@ -86,7 +81,7 @@ export function validateHistory(
     const votes = `${formatCountWithNoun(unmatchedVotes.length, "received vote")} ${unmatchedVotes.length === 1 ? "was" : "were"}`;
     notes.push(`no line shows that ${votes} sent, such as ${place.file}:${place.line}`);
   }
-  const missing = sumBy(results, ({ match }) => match.lastStep?.state.missing ?? 0);
+  const missing = sumBy(results, ({ lastStep }) => lastStep?.state.missing ?? 0);
   if (first === null && gaps.example !== null && allowsAnyGap)
     notes.unshift(`the logs seem to be filtered: no line is like "${gaps.example}"`);
   if (!logsLeaders && first === null)
@@ -100,22 +95,15 @@ export function validateHistory(
     verdict: first === null ? verdictWithoutMismatch : "nonconforming",
     electionTick,
     lines: {
-      raft: sumBy(results, ({ member }) => member.lines?.length ?? 0),
-      matched: sumBy(results, ({ match }) => match.matchedLines),
+      raft: sumBy(results, ({ member }) => member.lines.length),
+      matched: sumBy(results, ({ matchedLines }) => matchedLines),
       missing: Math.max(missing, unmatchedVotes.length),
       ignored: sumBy(results, ({ member }) => member.ignored),
     },
     longestPrefix: results.map(summarizePrefix),
-    firstImpossibleLine: first === null ? null : citeLine(first.member, first.match.matchedLines),
-    nearMisses:
-      first === null
-        ? []
-        : describeRejectedCandidateSteps(
-            first.match.closestRejections,
-            first.member.lines!,
-            context,
-          ),
-    steps: sumBy(results, ({ match }) => match.steps),
+    firstImpossibleLine: first === null ? null : citeUnmatchedLine(first),
+    nearMisses: first === null ? [] : describeRejectedCandidateSteps(first, context),
+    steps: sumBy(results, ({ steps }) => steps),
     notes: [...notes, ...describeClockErrors(clocks, history)],
   };
 }
@@ -146,10 +134,10 @@ const createRules = (members: readonly MemberSeenInLogs[], target: ValidationTar
 const listKinds = (members: readonly MemberSeenInLogs[]): string[] =>
   members.flatMap(({ lines }) => lines ?? []).map(({ kind }) => kind);
 
-const matchMembers = (context: LogMatchContext): MemberResult[] =>
+const matchMembers = (context: LogMatchContext): MemberLogMatchResult[] =>
   context.members
-    .filter(({ lines }) => lines !== null)
-    .map((member) => ({ member, match: matchMemberLogAgainstModel(member, context) }));
+    .filter((member): member is MemberWithLog => member.lines !== null)
+    .map((member) => matchMemberLogAgainstModel(member, context));
 
 /**
  * Lists the received votes and pre-votes that lack a "cast" line, although the voter's log spans
@@ -185,14 +173,13 @@ function listUnmatchedVotes(members: readonly MemberSeenInLogs[]): LogLineToRepr
  * Tests whether a filter explains the missing lines. It does if all but a few of them are of kinds
  * that never occur in the logs. `example` describes one such kind.
  */
-function classifyGaps(results: readonly MemberResult[], logged: readonly string[]) {
+function classifyGaps(results: readonly MemberLogMatchResult[], logged: readonly string[]) {
   const loggedKinds = new Set(logged);
   const kinds: string[] = [];
-  for (const { match } of results)
-    for (let step = match.lastStep; step !== null; step = step.previous)
-      kinds.push(...step.missingKinds);
+  for (const { lastStep } of results)
+    for (let step = lastStep; step !== null; step = step.previous) kinds.push(...step.missingKinds);
   const filtered = kinds.findLast((kind) => !loggedKinds.has(kind));
-  const lines = sumBy(results, ({ member }) => member.lines!.length);
+  const lines = sumBy(results, ({ member }) => member.lines.length);
   const others = kinds.filter((kind) => loggedKinds.has(kind)).length;
   return {
     isExplained: filtered !== undefined && others <= maxMissingLines(lines),
@@ -218,40 +205,33 @@ const lineExamples: Readonly<Record<string, string>> = {
  * null if there is no mismatch.
  */
 function findFirstMismatch(
-  results: readonly MemberResult[],
+  results: readonly MemberLogMatchResult[],
   clocks: ClockSkewEstimate,
-): MemberResult | null {
-  const msOf = ({ member, match }: MemberResult): number =>
-    clocks.toReferenceMs(member.id, member.lines?.[match.matchedLines]?.line.timestamp ?? null) ??
-    0;
-  const failed = results.filter(({ match }) => match.outcome === "nonconforming");
+): MemberLogMatchResult | null {
+  const msOf = ({ member, matchedLines }: MemberLogMatchResult): number =>
+    clocks.toReferenceMs(member.id, member.lines[matchedLines]?.line.timestamp ?? null) ?? 0;
+  const failed = results.filter(({ outcome }) => outcome === "nonconforming");
   return minBy(failed, msOf) ?? null;
 }
 
-function summarizePrefix({
-  member: { name, lines },
-  match: { matchedLines },
-}: MemberResult): LogValidationReport["longestPrefix"][number] {
-  const lastLine = lines?.[matchedLines - 1]?.line.location.line ?? null;
-  return { member: name, matchedLines, totalLines: lines?.length ?? 0, lastLine };
+function summarizePrefix({ member: { name, lines }, matchedLines }: MemberLogMatchResult) {
+  const lastLine = lines[matchedLines - 1]?.line.location.line ?? null;
+  return { member: name, matchedLines, totalLines: lines.length, lastLine };
 }
 
-function citeLine(
-  { name, lines }: MemberSeenInLogs,
-  lineIndex: number,
-): LogValidationReport["firstImpossibleLine"] {
-  const line = lines?.[lineIndex]?.line;
+function citeUnmatchedLine({ member: { name, lines }, matchedLines }: MemberLogMatchResult) {
+  const line = lines[matchedLines]?.line;
   return line === undefined ? null : { member: name, ...line.location, text: line.text };
 }
 
 /** Returns a note for each log from which lines are missing, with the location of the first gap. */
-function describeMissingLines(results: readonly MemberResult[]): string[] {
-  return results.flatMap(({ member, match }) => {
-    const count = match.lastStep?.state.missing ?? 0;
-    let first = match.lastStep;
+function describeMissingLines(results: readonly MemberLogMatchResult[]): string[] {
+  return results.flatMap(({ member, lastStep }) => {
+    const count = lastStep?.state.missing ?? 0;
+    let first = lastStep;
     for (let step = first; step !== null; step = step.previous)
       if (step.state.missing > 0) first = step;
-    const place = first === null ? undefined : member.lines?.[first.from]?.line.location;
+    const place = first === null ? undefined : member.lines[first.from]?.line.location;
     if (count === 0 || place === undefined) return [];
     const lines = count === 1 ? "a line is" : `${count} lines are`;
     return [
