@@ -26,7 +26,6 @@ import {
   type LogEpisode,
 } from "../reproduction/episodes.ts";
 import {
-  defaultMaxStatesPerEpisode,
   reproduceEpisode,
   type EpisodeReproduction,
   type TimerSettings,
@@ -44,6 +43,9 @@ export interface OutageReproduction {
   /** Whether the trace begins after the start of the outage. */
   readonly isPartial?: boolean;
 }
+
+/** The maximum number of states to explore for one episode. */
+const maxStatesPerEpisode = 20_000;
 
 /** The search reaches its state limit long before it has matched this many lines. */
 const maxEpisodeLines = 3000;
@@ -148,10 +150,7 @@ export class OutageTraceFinder {
   }
 
   async #reproduce(episode: LogEpisode, budget: Budget): Promise<EpisodeReproduction> {
-    const limits = budget.with({
-      maxStates: defaultMaxStatesPerEpisode,
-      label: "Reproducing the logs",
-    });
+    const limits = budget.with({ maxStates: maxStatesPerEpisode, label: "Reproducing the logs" });
     const result = await reproduceEpisode(episode, this.#variant!, this.#timers, limits);
     this.#results.set(episode, result);
     return result;

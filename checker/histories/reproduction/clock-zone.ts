@@ -5,15 +5,12 @@
  * and inclusion can be tested by comparing entries.
  */
 export class DifferenceBoundMatrix {
-  /** The number of variables. */
-  readonly size: number;
-  /** Entry `a * size + b` is the maximum of variable `a` minus variable `b`. */
-  private readonly bounds: number[];
-
-  private constructor(size: number, bounds: number[]) {
-    this.size = size;
-    this.bounds = bounds;
-  }
+  private constructor(
+    /** The number of variables. */
+    readonly size: number,
+    /** Entry `a * size + b` is the maximum of variable `a` minus variable `b`. */
+    private readonly bounds: number[],
+  ) {}
 
   /** Creates a zone of `size` variables that may take any values. */
   static unconstrained(size: number): DifferenceBoundMatrix {

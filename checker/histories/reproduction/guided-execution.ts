@@ -62,11 +62,6 @@ export const isRunning = ({ up, paused }: Member): boolean => up && paused === u
 
 /** An execution that prints a prefix of each member's lines. Its methods append steps to it. */
 export class GuidedExecution {
-  readonly context: GuidedExecutionContext;
-  /** The scenario whose initial state the execution starts from. */
-  readonly scenario: Scenario;
-  state: ModelClusterState;
-  time: ExecutionTime;
   lastStep: GuidedStep | null = null;
   /** The members that have ticked, ordered from least to most recent tick. */
   tickOrder: readonly number[] = [];
@@ -78,16 +73,12 @@ export class GuidedExecution {
   followerPauses = 0;
 
   constructor(
-    context: GuidedExecutionContext,
-    scenario: Scenario,
-    state: ModelClusterState,
-    time: ExecutionTime,
-  ) {
-    this.context = context;
-    this.scenario = scenario;
-    this.state = state;
-    this.time = time;
-  }
+    readonly context: GuidedExecutionContext,
+    /** The scenario whose initial state the execution starts from. */
+    readonly scenario: Scenario,
+    public state: ModelClusterState,
+    public time: ExecutionTime,
+  ) {}
 
   clone(): GuidedExecution {
     const copy = new GuidedExecution(this.context, this.scenario, this.state, this.time);

@@ -43,9 +43,6 @@ import { computeToleranceMs } from "./timing.ts";
  */
 export type TimerSettings = Pick<Scenario, "tickMs" | "electionTick">;
 
-/** The default maximum number of states to explore for one episode. */
-export const defaultMaxStatesPerEpisode = 20_000;
-
 /** The result of searching for an execution that prints the lines of an episode. */
 export interface EpisodeReproduction {
   readonly match: {
