@@ -11,7 +11,7 @@ export function adviseOnQuorum(
   states: ReadonlyMap<string, LastMemberState>,
   logs: LogAnalysis,
 ): string | null {
-  const { formatNames, leader, lastMs, failoverMs } = logs;
+  const { nameOf, formatNames, leader, lastMs, failoverMs } = logs;
   const voters = logs.listVoters(Infinity) ?? [...states.keys()];
   const gone = voters.filter((id) =>
     ["down", "unreachable"].some((state) => state === states.get(id)?.state),
@@ -23,11 +23,7 @@ export function adviseOnQuorum(
   const needed = quorumSize(size) - (size - gone.length);
   if (needed > 0) {
     let who = formatNames(gone);
-    if (needed === 1)
-      who = gone
-        .map((id) => formatNames([id]))
-        .sort()
-        .join(" or ");
+    if (needed === 1) who = gone.map(nameOf).sort().join(" or ");
     else if (needed < gone.length) who = `${needed} of ${who}`;
     return `Bring back ${who}, with ${needed === 1 ? "its" : "their"} data: a quorum is ${quorumSize(size)} of ${size}.`;
   }

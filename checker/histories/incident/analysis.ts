@@ -24,6 +24,7 @@ export interface LogAnalysis extends LogEvidence {
   readonly tenures: readonly LeaderTenure[];
   readonly outages: readonly LeaderOutage[];
   readonly leader: FinalLeaderStatus;
+  readonly nameOf: (id: string) => string;
   /** Formats member IDs as a list of names, such as "a, b and c". */
   readonly formatNames: (ids: readonly string[]) => string;
 }
@@ -37,12 +38,14 @@ export function analyzeLogHistory(history: LogHistory): LogAnalysis {
   const names = new Map(
     [...history.absent, ...history.members].map(({ id, name }) => [id, name ?? id]),
   );
+  const nameOf = (id: string): string => sanitizeToSingleLine(names.get(id) ?? id);
   return {
     ...logs,
     tenures,
     outages: findLeaderOutages(logs, tenures),
     leader: findFinalLeader(logs, tenures),
-    formatNames: (ids) => formatList(ids.map((id) => sanitizeToSingleLine(names.get(id) ?? id))),
+    nameOf,
+    formatNames: (ids) => formatList(ids.map(nameOf)),
   };
 }
 

@@ -27,6 +27,7 @@ import {
   findStall,
   listMembers,
   type MemberDowntime,
+  type ProcessExitKind,
 } from "./lifecycle.ts";
 import type { LoggedElectionEvent } from "../../../traces/logs/history/member-summary.ts";
 import {
@@ -59,14 +60,14 @@ export function describeOutageCourse(
   analysis: LogAnalysis,
 ): { readonly cause: OutageCause; readonly events: readonly OutageEvent[] } {
   const { startMs, endMs } = outage;
-  const { failoverMs, formatNames } = analysis;
+  const { failoverMs, nameOf } = analysis;
   const extended = { startMs: startMs - failoverMs, endMs };
   const context: OutageContext = {
     analysis,
     outage,
     events: listOutageEvents(outage, analysis),
     downtimes: analysis.downtimes.filter((downtime) => intervalsOverlap(downtime, extended)),
-    nameOf: (id) => formatNames([id]),
+    nameOf,
   };
   const cite = (lines: readonly HistoryEvent[]) =>
     uniq(lines)
@@ -101,6 +102,8 @@ export function listOutageEvents(
 const linesOf = (events: readonly LoggedElectionEvent[]): HistoryEvent[] =>
   events.map(({ event }) => event);
 
+const firstLineOf = (downtime: MemberDowntime): HistoryEvent => listDowntimeLines(downtime)[0]!;
+
 /** Returns the terms that members won or lost, each formatted as "MEMBER TERM". */
 const collectTerms = (kind: "elected" | "deposed", events: readonly LoggedElectionEvent[]) =>
   new Set(filterElectionEventsByKind(kind, events).map(({ member, term }) => `${member} ${term}`));
@@ -129,7 +132,6 @@ function findCause(context: OutageContext): Cause {
       : (findTransfer(leader, context) ??
         findLeaderStalled(leader, context) ??
         findHigherTerm(leader, context) ??
-        findLeaderRemoved(leader, context) ??
         findLeaderDown(leader, context) ??
         findLeaderOutOfContact(leader, context) ??
         findLeaderDisconnected(leader, context)));
@@ -154,7 +156,7 @@ function addEarlierExits(cause: Cause, { outage, downtimes, analysis }: OutageCo
   return {
     ...cause,
     message: `${cause.message} With ${analysis.formatNames(others)} already down, no quorum was left.`,
-    lines: [...cause.lines, ...down.map((downtime) => listDowntimeLines(downtime)[0]!)],
+    lines: [...cause.lines, ...down.map(firstLineOf)],
   };
 }
 
@@ -193,7 +195,7 @@ function findQuorumDown({ outage, downtimes, analysis }: OutageContext): Cause |
     .filter((timeMs) => outage.earliestStartMs <= timeMs && timeMs <= onsetEndMs)
     .map((timeMs) => periods.filter((period) => containsTime(period, timeMs)));
   const down = sortBy(maxBy(concurrent, ({ length }) => length) ?? [], [
-    ({ downtime }) => analysis.formatNames([downtime.member]),
+    ({ downtime }) => analysis.nameOf(downtime.member),
   ]).map(({ downtime }) => downtime);
   const members = uniq(down.map(({ member }) => member));
   const additions = findUnconnectedVoters(onsetEndMs, analysis);
@@ -203,7 +205,7 @@ function findQuorumDown({ outage, downtimes, analysis }: OutageContext): Cause |
   const isLeaderAlone = unavailable.every((id) => id === (outage.previous?.leader ?? members[0]));
   if (isLeaderAlone || !leavesNoQuorum(unavailable, analysis, timeMs)) return null;
   const facts = [...additions.keys()].map(
-    (id) => `${analysis.formatNames([id])} was added as a voter but had not connected`,
+    (id) => `${analysis.nameOf(id)} was added as a voter but had not connected`,
   );
   if (members.length > 0) {
     const state = members.length === 1 ? "was down" : "were down at the same time";
@@ -214,7 +216,7 @@ function findQuorumDown({ outage, downtimes, analysis }: OutageContext): Cause |
     members: unavailable,
     clause: "the quorum was lost",
     message: `${facts.join(", and ")}, which left no quorum.`,
-    lines: [...down.map((downtime) => listDowntimeLines(downtime)[0]!), ...additions.values()],
+    lines: [...down.map(firstLineOf), ...additions.values()],
   };
 }
 
@@ -241,7 +243,7 @@ function findQuorumDisconnected({ outage, downtimes, analysis }: OutageContext):
     members,
     clause: "the quorum was lost",
     message: `${members.length} of ${voters.length} members became unreachable, which left no quorum: ${formatNames(members)}.`,
-    lines: [...closed.map(([, line]) => line), ...down.map((own) => listDowntimeLines(own)[0]!)],
+    lines: [...closed.map(([, line]) => line), ...down.map(firstLineOf)],
   };
 }
 
@@ -283,7 +285,7 @@ function findWitnessDown({ outage, downtimes, nameOf }: OutageContext): Cause | 
     members: [downtime.member],
     clause: `${outage.witnesses.length === 1 ? "it" : name} ${phrase}`,
     message: `${wasLeader ? `The leader, ${name},` : name} ${phrase}. The logs do not show whether the others had a leader meanwhile.`,
-    lines: listDowntimeLines(downtime).slice(0, 1),
+    lines: [firstLineOf(downtime)],
   };
 }
 
@@ -410,34 +412,25 @@ function findHigherTerm(leader: string, context: OutageContext): Cause | null {
   };
 }
 
-function findLeaderRemoved(
-  leader: string,
-  { outage, analysis, nameOf }: OutageContext,
-): Cause | null {
-  const line = findRemoval(leader, analysis);
-  if (line === undefined || line.timeMs > outage.startMs + analysis.roundTripMs) return null;
-  const clause = `${nameOf(leader)} ${exitPhrases.removed}`;
-  const message = `The leader, ${nameOf(leader)}, ${exitPhrases.removed}.`;
-  return { kind: "leaderDown", members: [leader], clause, message, lines: [line] };
-}
-
 function findLeaderDown(leader: string, context: OutageContext): Cause | null {
   const { outage, analysis, nameOf } = context;
+  const describe = (exit: ProcessExitKind, line: HistoryEvent): Cause => ({
+    kind: "leaderDown",
+    members: [leader],
+    clause: `${nameOf(leader)} ${exitPhrases[exit]}`,
+    message: `The leader, ${nameOf(leader)}, ${exitPhrases[exit]}.`,
+    lines: [line],
+  });
+  const removal = findRemoval(leader, analysis);
+  if (removal !== undefined && removal.timeMs <= outage.startMs + analysis.roundTripMs)
+    return describe("removed", removal);
   const downtime = context.downtimes.find(
     ({ member, earliestStartMs, endMs }) =>
       member === leader &&
       earliestStartMs <= outage.startMs + analysis.electionMs &&
       outage.startMs <= endMs,
   );
-  if (downtime === undefined) return null;
-  const phrase = exitPhrases[downtime.exit];
-  return {
-    kind: "leaderDown",
-    members: [leader],
-    clause: `${nameOf(leader)} ${phrase}`,
-    message: `The leader, ${nameOf(leader)}, ${phrase}.`,
-    lines: listDowntimeLines(downtime).slice(0, 1),
-  };
+  return downtime === undefined ? null : describe(downtime.exit, firstLineOf(downtime));
 }
 
 function findLeaderOutOfContact(leader: string, context: OutageContext): Cause | null {

@@ -7,8 +7,8 @@ import type { MemberDowntime, ProcessExitKind } from "./lifecycle.ts";
 
 const maxCitedLength = 300;
 
-export const replaceIdsWithNames = (text: string, { formatNames }: LogAnalysis): string =>
-  text.replaceAll(/\b[0-9a-f]{8,16}\b/g, (id) => formatNames([id]));
+export const replaceIdsWithNames = (text: string, { nameOf }: LogAnalysis): string =>
+  text.replaceAll(/\b[0-9a-f]{8,16}\b/g, nameOf);
 
 export function citeLine({ member, line }: HistoryEvent, analysis: LogAnalysis): CitedLogLine {
   // The text of a structured line lacks the fatal error, which is in a separate field.
@@ -47,7 +47,7 @@ export function describeDowntime(
   showsExitTime: boolean,
   analysis: LogAnalysis,
 ): string {
-  let text = `${analysis.formatNames([member])} ${exitPhrases[exit]}`;
+  let text = `${analysis.nameOf(member)} ${exitPhrases[exit]}`;
   if (showsExitTime && earliestStartMs === startMs) text += formatAtTime(startMs, analysis);
   if (exitLine !== null && (exit === "crashed" || exit === "reportedByHost"))
     text += ` ("${citeLine(exitLine, analysis).message}")`;

@@ -17,13 +17,13 @@ import { quoteWarnings } from "./warnings.ts";
 
 /** States the results of an analysis. Its `outages` correspond to {@link listReportedOutages}. */
 export function collectLogFindings(analysis: LogAnalysis): LogFindings {
-  const { history, leader, formatNames } = analysis;
+  const { history, leader, nameOf } = analysis;
   const outages = listReportedOutages(analysis);
   const described = outages.map((outage) => describeOutage(outage, analysis));
   const states = findLastStates(analysis);
   return {
     unread: describeUnreadInput(history),
-    leader: leader.member === null ? null : formatNames([leader.member]),
+    leader: leader.member === null ? null : nameOf(leader.member),
     end: describeEnd(analysis),
     files: history.sources.map(({ file }) => file),
     members: history.members.map(({ name, id, version }) => ({ name, id, version })),
@@ -37,7 +37,7 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
     downtimes: analysis.downtimes.map((downtime) => ({
       message: describeDowntime(downtime, true, analysis),
       evidence: listDowntimeLines(downtime).map((line) => citeLine(line, analysis)),
-      member: formatNames([downtime.member]),
+      member: nameOf(downtime.member),
       exit: downtime.exit,
       ongoing: isIntervalOngoing(downtime),
     })),
@@ -50,7 +50,7 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
       })),
     })),
     warnings: quoteWarnings({ startMs: -Infinity, endMs: Infinity, previous: null }, analysis),
-    notes: listNotes(analysis),
+    notes: listNotes(outages, analysis),
   };
 }
 
@@ -133,7 +133,7 @@ export function findDefaultOutage({ outages }: LogFindings): LoggedOutage | unde
 }
 
 function describeEnd(analysis: LogAnalysis): LogFindings["end"] {
-  const { leader, tenures, formatNames } = analysis;
+  const { leader, tenures, nameOf } = analysis;
   const { state, term } = leader;
   if (leader.member === null) {
     const message =
@@ -143,7 +143,7 @@ function describeEnd(analysis: LogAnalysis): LogFindings["end"] {
     return { state, term, message, evidence: [] };
   }
   const suffix = term === null ? "" : ` (term ${term})`;
-  const name = formatNames([leader.member]);
+  const name = nameOf(leader.member);
   const message = analysis.summaries.has(leader.member)
     ? `${name} is the leader at the end of the logs${suffix}.`
     : `The last leader that the logs mention is ${name}${suffix}.`;
@@ -175,7 +175,7 @@ function measureOutage(
 
 function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): LoggedOutage {
   const { startMs, previous, next, isClusterWide } = outage;
-  const { formatNames } = analysis;
+  const { nameOf } = analysis;
   const measured = measureOutage(outage, analysis);
   const began = findLogEventAtOrAfter(analysis, startMs);
   const [from = null, to] = [startMs, startMs + measured.durationMs].map((timeMs) =>
@@ -206,8 +206,8 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): LoggedOuta
     ),
     began: began.line.location,
     time: from,
-    previousLeader: previous === null ? null : formatNames([previous.leader]),
-    nextLeader: next === null ? null : formatNames([next.leader]),
+    previousLeader: previous === null ? null : nameOf(previous.leader),
+    nextLeader: next === null ? null : nameOf(next.leader),
     ...measured,
     length,
     clusterWide: isClusterWide,
@@ -278,11 +278,11 @@ function listWitnesses(outage: LeaderOutage, analysis: LogAnalysis): string[] {
 /** Smaller clock offsets can be an effect of timestamps with a resolution of one second. */
 const minNotedOffsetMs = 1000;
 
-function listNotes(analysis: LogAnalysis): string[] {
-  const { history, order, listVoters, formatNames } = analysis;
+function listNotes(outages: readonly LeaderOutage[], analysis: LogAnalysis): string[] {
+  const { history, order, listVoters, nameOf, formatNames } = analysis;
   const { absent, otherClusterMembers = [], sources, unreadable = [] } = history;
   const notes: string[] = [];
-  const times = [...listReportedOutages(analysis).map(({ startMs }) => startMs), Infinity];
+  const times = [...outages.map(({ startMs }) => startMs), Infinity];
   const missing = absent.filter(
     ({ id, name }) =>
       (name === null || !otherClusterMembers.includes(name)) &&
@@ -298,9 +298,7 @@ function listNotes(analysis: LogAnalysis): string[] {
   for (const { member, reference, offsetMs, isSkewed } of order.clocks.offsets) {
     if (!isSkewed || offsetMs === null || Math.abs(offsetMs) < minNotedOffsetMs) continue;
     const offset = `${formatDuration(Math.abs(offsetMs))} ${offsetMs > 0 ? "behind" : "ahead of"}`;
-    notes.push(
-      `The clock of ${formatNames([member])} is about ${offset} that of ${formatNames([reference])}.`,
-    );
+    notes.push(`The clock of ${nameOf(member)} is about ${offset} that of ${nameOf(reference)}.`);
   }
   for (const { file, warnings, unknown, unknownCount } of sources) {
     for (const warning of warnings) notes.push(`${file}: ${warning}.`);

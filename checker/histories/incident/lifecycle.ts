@@ -2,6 +2,7 @@
 
 import { maxBy } from "es-toolkit";
 
+import type { LoggedDowntime } from "../../../traces/format/incident.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import {
   isRaftHistoryEvent,
@@ -23,8 +24,7 @@ import type { TimedObservations } from "./thresholds.ts";
 /**
  * How a process ended. It is "unlogged" if the member's log does not show that, as after SIGKILL.
  */
-export type ProcessExitKind =
-  "stopped" | "crashed" | "reportedByHost" | "rebooted" | "removed" | "unlogged";
+export type ProcessExitKind = LoggedDowntime["exit"];
 
 /** The period from the exit of a member's process to its next start. */
 export interface MemberDowntime extends TimeInterval {

@@ -34,7 +34,7 @@ export function findLastStates(logs: LogAnalysis): Map<string, LastMemberState> 
       findBehind(id, logs) ??
       findRole(id, logs);
     const evidence = line === undefined ? [] : [citeLine(line, logs)];
-    states.set(id, { member: logs.formatNames([id]), ...state, evidence });
+    states.set(id, { member: logs.nameOf(id), ...state, evidence });
   }
   return states;
 }
@@ -98,7 +98,7 @@ function findUnreachable(id: string, logs: LogAnalysis): State | null {
   const since = formatAtTime(line.timeMs, logs, "since");
   const message = closed
     ? `connections closed or refused${since}`
-    : `unreachable from ${logs.formatNames([line.member.id])}${since}`;
+    : `unreachable from ${logs.nameOf(line.member.id)}${since}`;
   return { state: "unreachable", message, line };
 }
 
@@ -112,14 +112,14 @@ function findBehind(id: string, logs: LogAnalysis): State | null {
 }
 
 function findRole(id: string, logs: LogAnalysis): State {
-  const { summaries, leader, formatNames } = logs;
+  const { summaries, leader, nameOf } = logs;
   const claim = summaries.get(id)?.claims.at(-1);
   if (id === leader.member) return { state: "healthy", message: "leads" };
   if (claim === undefined)
     return { state: "unknown", message: summaries.has(id) ? "its log names no leader" : "no log" };
   if (claim.leader === leader.member)
-    return { state: "healthy", message: `follows ${formatNames([claim.leader])}` };
-  const role = claim.leader === id ? "led" : `followed ${formatNames([claim.leader])}`;
+    return { state: "healthy", message: `follows ${nameOf(claim.leader)}` };
+  const role = claim.leader === id ? "led" : `followed ${nameOf(claim.leader)}`;
   const message = `${role}${formatAtTime(claim.event.timeMs, logs)}, and has logged no later leader`;
   return { state: "silent", message, line: claim.event };
 }
@@ -129,7 +129,7 @@ export function describeLapses(
   outages: readonly (LeaderOutage & { readonly cause: OutageCause })[],
   logs: LogAnalysis,
 ): LogStatement[] {
-  const { leaderless, tenures, failoverMs, formatNames } = logs;
+  const { leaderless, tenures, failoverMs, nameOf } = logs;
   const lapses = leaderless.flatMap(({ member, startMs, first, isStart, campaigns, next }) => {
     // A starting member may campaign once before the leader connects to it.
     if (campaigns.length <= (isStart ? 1 : 0)) return [];
@@ -140,14 +140,13 @@ export function describeLapses(
       return [];
     const isTold = outages.some(({ cause, ...outage }) => {
       const around = { startMs: outage.startMs - failoverMs, endMs: outage.endMs + failoverMs };
-      const hasRejoined =
-        cause.kind === "higherTerm" && cause.members.includes(formatNames([member]));
+      const hasRejoined = cause.kind === "higherTerm" && cause.members.includes(nameOf(member));
       return containsTime(around, end.timeMs) && (hasRejoined || containsTime(around, startMs));
     });
     return isTold ? [] : { member, first, end };
   });
   return uniqBy(lapses, ({ end }) => end).map(({ member, first, end }) => {
-    let message = `${formatNames([member])} had no leader`;
+    let message = `${nameOf(member)} had no leader`;
     message += formatAtTime(first.timeMs, logs, "from") + formatAtTime(end.timeMs, logs, "to");
     const durationMs = end.timeMs - first.timeMs;
     if (durationMs >= (first.line.timestamp?.resolutionMs ?? Infinity))
@@ -155,7 +154,7 @@ export function describeLapses(
     const kept = tenures.find(
       (any) => containsTime(any, first.timeMs) && containsTime(any, end.timeMs),
     );
-    if (kept !== undefined) message += `, while ${formatNames([kept.leader])} stayed the leader`;
+    if (kept !== undefined) message += `, while ${nameOf(kept.leader)} stayed the leader`;
     return { message: `${message}.`, evidence: [first, end].map((line) => citeLine(line, logs)) };
   });
 }

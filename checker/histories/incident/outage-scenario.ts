@@ -105,7 +105,7 @@ function listMembersDown(
   period: LeaderOutage,
   analysis: LogAnalysis,
 ): ReadonlySet<string> {
-  const { downtimes, electionMs, maxTimeoutMs, failoverMs, history, formatNames } = analysis;
+  const { downtimes, electionMs, maxTimeoutMs, failoverMs, history, nameOf } = analysis;
   const { startMs } = period;
   // Members that fail together are not noticed at the same instant. One that fails before the first
   // election can be held takes no part in it.
@@ -116,14 +116,14 @@ function listMembersDown(
       .map(({ member }) => member),
     ...findDisconnectedMembers(onsetMs, analysis).keys(),
   ];
-  const down = new Set(ids.map((id) => formatNames([id])));
+  const down = new Set(ids.map(nameOf));
   // If the logs explain why there was no quorum, the trace's partitions and pauses are not needed.
   const isExplained = cause.kind === "quorumDown" || leavesNoQuorum(ids, analysis, startMs);
   // They are only assumptions, which a member refutes by taking part in the first elections.
   const elections = { startMs, endMs: Math.min(period.endMs, startMs + failoverMs) };
   const heard = [...history.members, ...history.absent]
     .filter(({ id }) => findMinority(id, elections, analysis).length === 0)
-    .map(({ id }) => formatNames([id]));
+    .map(({ id }) => nameOf(id));
   for (const [name, { up, isolated, paused }] of states)
     if (!up || (!isExplained && (isolated || paused != null) && !heard.includes(name)))
       down.add(name);

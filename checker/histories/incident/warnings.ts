@@ -62,15 +62,13 @@ export function quoteWarnings(
   period: TimeInterval & Pick<LeaderOutage, "previous">,
   analysis: LogAnalysis,
 ): LoggedWarning[] {
-  const { electionMs, warningMarginMs: marginMs, downtimes, leaderless, formatNames } = analysis;
-  const leader = period.previous && formatNames([period.previous.leader]);
+  const { electionMs, warningMarginMs: marginMs, downtimes, leaderless, nameOf } = analysis;
+  const leader = period.previous && nameOf(period.previous.leader);
   const isDuring =
     (periods: readonly MemberInterval[]) =>
     ({ member, timeMs }: PlacedWarning): boolean =>
       timeMs !== null &&
-      listMembers(periods, timeMs - electionMs, timeMs + 1).some(
-        (id) => formatNames([id]) === member,
-      );
+      listMembers(periods, timeMs - electionMs, timeMs + 1).some((id) => nameOf(id) === member);
   const startups = leaderless
     .filter(
       ({ isStart, first }) =>
