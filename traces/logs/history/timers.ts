@@ -108,9 +108,10 @@ export function resolveTimers(
     };
   }
   const estimated = estimateTimers(logs);
+  const source = estimated === null ? "assumed to be etcd's defaults" : "estimated from the logs";
   return {
     tickMs: tickMs ?? estimated?.heartbeatMs ?? defaultTickMs,
     electionTick: ticks ?? estimated?.electionTick ?? inferElectionTick(logs.history),
-    source: estimated === null ? "assumed to be etcd's defaults" : "estimated from the logs",
+    source: tickMs === undefined && ticks === undefined ? source : `partly ${source}`,
   };
 }

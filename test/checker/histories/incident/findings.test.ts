@@ -17,7 +17,7 @@ import {
 } from "../../../../checker/histories/incident/findings.ts";
 import { analyzeLogHistory } from "../../../../checker/histories/incident/analysis.ts";
 import { filterElectionEventsByKind } from "../../../../traces/logs/history/observations.ts";
-import { estimateTimers } from "../../../../traces/logs/history/timers.ts";
+import { estimateTimers, resolveTimers } from "../../../../traces/logs/history/timers.ts";
 import { repositoryRoot } from "../../../support/repository.ts";
 import { readLogHistoryOrThrow } from "../helpers.ts";
 import { readHistoryFromTexts } from "../../../traces/logs/fixtures.ts";
@@ -172,4 +172,13 @@ test("prefers a member's long outage to a leadership transfer", async () => {
   });
   assert.equal(findings.outages[0]!.cause.kind, "transfer");
   assert.equal(findDefaultOutage(findings)!.cause.kind, "leaderLostQuorum");
+});
+
+test("does not present a timer from an option as an estimate", async () => {
+  const logs = analyzeLogHistory(await readLogHistoryOrThrow(incident));
+  assert.equal(resolveTimers(logs, {}).source, "estimated from the logs");
+  assert.equal(
+    resolveTimers(logs, { heartbeatInterval: 250 }).source,
+    "partly estimated from the logs",
+  );
 });
