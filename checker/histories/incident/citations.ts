@@ -38,7 +38,7 @@ export function formatAtTime(timeMs: number, analysis: LogAnalysis, preposition 
 }
 
 /**
- * Describes a downtime in a sentence. A fatal error, or the host's report of the exit, is quoted.
+ * Describes an exit and any restart. A fatal error, or the host's report of the exit, is quoted.
  *
  * @param showsExitTime - Whether to state the time of the exit, if the logs show it.
  */
@@ -51,7 +51,7 @@ export function describeDowntime(
   if (showsExitTime && earliestStartMs === startMs) text += formatAtTime(startMs, analysis);
   if (exitLine !== null && (exit === "crashed" || exit === "reportedByHost"))
     text += ` ("${citeLine(exitLine, analysis).message}")`;
-  if (restartLine !== null) text += ` and restarted${formatAtTime(endMs, analysis)}`;
+  if (restartLine !== null) text += `. It restarted${formatAtTime(endMs, analysis)}`;
   return `${text}.`;
 }
 

@@ -32,7 +32,7 @@ test.for([
     "cut-off-follower",
     /no outage.* a had no leader from 03:00:00 to 03:00:59 \(59 s\), while b stayed/,
   ],
-  ["same-pid", /after kv1 went down.*kv1 went down and restarted(?!.*stepped down)/],
+  ["same-pid", /after kv1 went down.*kv1 went down\. It restarted(?!.*stepped down)/],
 ] as const)("explains %s", async ([name, expected]) => {
   expect(await show(samples[name]!)).toMatch(expected);
 });
@@ -76,7 +76,7 @@ test("an embedded server stops and starts within one process", async () => {
     a 20.000 starting an etcd server
     a 21.000 a became leader at term 4`);
   const journal = mapValues(files, (text) => text.replaceAll("{", "host1 k3s[7]: {"));
-  expect(await show(journal)).toMatch("was stopped and restarted at 04:05:20");
+  expect(await show(journal)).toMatch("was stopped. It restarted at 04:05:20");
 });
 
 test("long names leave the same facts on the screen as short ones", async () => {
