@@ -28,6 +28,8 @@ import { quoteWarnings } from "./warnings.ts";
 import { inferPreVote } from "../conformance/validate.ts";
 import { resolveTimers } from "../../../traces/logs/history/timers.ts";
 import { adviseOnPreVote } from "./advice.ts";
+import { leavesNoQuorum } from "./contact.ts";
+import { findDisconnectedMembers, listMembers } from "./lifecycle.ts";
 
 export interface IncidentOptions {
   /** The one-based number of the outage to analyze. The default is an ongoing one, or the longest. */
@@ -91,7 +93,19 @@ function summarize(findings: LogFindings, analyzed: number | null, logs: LogAnal
     time === null
       ? ""
       : ` since ${time}${previousLeader === null ? " or earlier" : ""}${duration && ","}`;
-  return `${describePresentSubject(period, logs)}${since}${duration}. The outage goes on.`;
+  const outlook = isClusterStillDown(period, logs)
+    ? "The outage goes on"
+    : "The others may have one";
+  return `${describePresentSubject(period, logs)}${since}${duration}. ${outlook}.`;
+}
+
+/** Tests whether an ongoing outage is the cluster's, since a minority may merely be cut off. */
+function isClusterStillDown({ isClusterWide }: LeaderOutage, logs: LogAnalysis): boolean {
+  const unavailable = [
+    ...listMembers([...logs.leaderless, ...logs.downtimes], Infinity),
+    ...findDisconnectedMembers(logs.lastMs, logs).keys(),
+  ];
+  return isClusterWide || leavesNoQuorum(unavailable, logs);
 }
 
 /**

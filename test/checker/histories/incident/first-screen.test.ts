@@ -1,6 +1,6 @@
 /** Tests that an operator's first screen shows what is wrong now, and no more than was read. */
 
-import { mapKeys, mapValues } from "es-toolkit";
+import { mapKeys, mapValues, pick } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { formatLogFindings } from "../../../../checker/cli/output/incident-screen.ts";
@@ -51,6 +51,15 @@ test("lists every member if one still cannot hear the leader", async () => {
     /a has not heard the leader since 03:00:00; asks for pre-votes .* b leads c follows b/,
   );
 });
+
+test.for(["a.log", "a.log b.log c.log"])(
+  "a cut-off follower in %s is not the cluster's outage",
+  async (names) => {
+    const files = filterLines(samples["cut-off-follower"]!, (line) => !line.includes("03:00:59"));
+    const { title } = await explain(pick(files, names.split(" ")));
+    expect(title).toMatch(/has had no leader since .* The others may have one\.$/);
+  },
+);
 
 test("a member is far behind until it has its snapshot", async () => {
   const sending = `a 01.000 a became leader at term 3
