@@ -1,6 +1,6 @@
 /** States how each member was doing at the end of the logs, and when it alone had no leader. */
 
-import { uniqBy } from "es-toolkit";
+import { maxBy, uniqBy } from "es-toolkit";
 
 import type {
   LastMemberState,
@@ -58,9 +58,10 @@ function findLeaderless(id: string, logs: LogAnalysis): State | null {
   const sinceMs =
     loss?.startMs ??
     Math.max(lastMs - failoverMs, (tenures.at(-1)?.startMs ?? -Infinity) + failoverMs);
-  const refusal = [...raftEvents("rejectedVote"), ...raftEvents("leaseNotExpired")].findLast(
+  const refusals = [...raftEvents("rejectedVote"), ...raftEvents("leaseNotExpired")].filter(
     ({ line, timeMs }) => line.parsed.fields.from === id && timeMs >= sinceMs,
   );
+  const refusal = maxBy(refusals, ({ timeMs }) => timeMs);
   const lag = refusal
     ? refusal.line.parsed.fields.index - refusal.line.parsed.fields.messageIndex
     : 0;

@@ -70,6 +70,14 @@ test("a member is far behind until it has its snapshot", async () => {
   expect(await show(formatLogs(sent))).not.toMatch("Last known");
 });
 
+test("the latest refused request shows how far a member is behind", async () => {
+  const files = formatLogs(`a 01.000 a became leader at term 3
+    b 10.000 raft.node: b lost leader a at term 3
+    a 10.001 a [logterm: 3, index: 20, vote: a] ignored MsgPreVote from b [logterm: 3, index: 10] at term 3: lease is not expired (remaining ticks: 6)
+    a 15.000 a [logterm: 3, index: 9010, vote: a] rejected MsgPreVote from b [logterm: 3, index: 10] at term 3`);
+  expect(await show(files)).toMatch("9,000 entries behind");
+});
+
 test("a later log can name the earlier leader", async () => {
   const { outage } = await explain(
     formatLogs(`a 01.000 a became candidate at term 4
