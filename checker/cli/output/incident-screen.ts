@@ -223,11 +223,11 @@ export function formatModelResults(report: IncidentReport, retry: string): strin
     blocks.push([...formatTable(improvement), ...wrap(`Bounds: ${improvement.bounds}`)]);
   if (improvement?.undecided !== undefined)
     blocks.push([...wrap(`${improvement.undecided} To search for longer:`), `  ${retry}`]);
-  if (improvement !== undefined)
-    blocks.push([
-      ...wrap(`Could it be improved? ${improvement.conclusion}`),
-      ...(improvement.command === undefined ? [] : [`  ${improvement.command}`]),
-    ]);
+  if (improvement !== undefined) {
+    const answer = `Could it be improved? ${improvement.conclusion}`;
+    if (improvement.command === undefined) blocks.push(wrap(answer));
+    else blocks.push([...wrap(`${answer} To verify that:`), `  ${improvement.command}`]);
+  }
   if (report.uncheckedAdvice !== undefined) blocks.push(wrap(report.uncheckedAdvice));
   blocks.push(formatNotes(report), listFiles(report));
   return [

@@ -30,7 +30,7 @@ test("quorate incident prints the results shown in the README and regenerates th
   );
   assert.match(
     out.replaceAll(/\s+/g, " "),
-    /made 3 leaders step down.*lost 3 elections.*all 125 .*causes no election/,
+    /made 3 leaders step down.*lost 3 elections.*all 125 .*causes no election.*To verify that: .*--scenario partition/,
   );
 
   const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8").replaceAll(/ +/g, " ");

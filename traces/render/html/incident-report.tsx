@@ -93,7 +93,9 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
           <section>
             <h2>Could it be improved?</h2>
             <p class={improvement.preVote === "helps" ? "fix" : undefined}>
-              {improvement.conclusion} {improvement.command && <code>{improvement.command}</code>}
+              {improvement.conclusion}
+              {improvement.command && " To verify that: "}
+              {improvement.command && <code>{improvement.command}</code>}
             </p>
             {improvement.rows.length > 0 && (
               <>
