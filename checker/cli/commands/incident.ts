@@ -55,6 +55,8 @@ export interface IncidentCommandOptions extends IncidentOptions {
   readonly quiet: boolean;
 }
 
+const defaultDirectory = join("traces-out", "incident");
+
 export function addIncidentCommand(program: Command, { out, setExitCode }: CommandContext): void {
   addLogOptions(addQuietOption(program.command("incident")))
     .description("find out why a cluster had no leader, and whether PreVote would have helped")
@@ -77,7 +79,7 @@ export function addIncidentCommand(program: Command, { out, setExitCode }: Comma
       `time limit (default: ${defaultMaxSeconds} for the searches; none for etcd#9464)`,
       parseDurationSeconds,
     )
-    .option("--out <dir>", "directory for the report and traces", join("traces-out", "incident"))
+    .option("--out <dir>", "directory for the report and traces", defaultDirectory)
     .option("--no-out", "do not write any file")
     .addOption(createFormatOption("text", "json"))
     .action(async (paths: string[], options: IncidentCommandOptions) => {
@@ -95,6 +97,7 @@ function formatRetryCommand(paths: readonly string[], options: IncidentCommandOp
     ...options.member.flatMap((alias) => ["--member", alias]),
     ...toCliArguments({
       ...pick(options, ["outage", "heartbeatInterval", "electionTick"]),
+      ...(options.out !== defaultDirectory && pick(options, ["out"])),
       maxSeconds,
     }),
   ];
