@@ -39,6 +39,7 @@ interface Candidate extends Omit<Failure, "execution"> {
 /** The blocks after 1 cost as much to try as single actions, but seldom go, so they are a last resort. */
 const blockSizes = [64, 16, 1, 2, 3, 4, 6];
 const maxTimeoutsPerBlock = 8;
+const [maxShortLength, minCoarseBlock] = [600, 64];
 
 /**
  * Returns a failure from which no single action can be removed, or the smallest one so far if the
@@ -69,6 +70,15 @@ export async function shrinkFailure(
       throw error;
     }
   }
+
+  // The cost of a run grows with the square of its length, so a long schedule is cut coarsely first.
+  for (
+    let size = steps.length >> 1;
+    size >= minCoarseBlock && best.steps.length > maxShortLength;
+    size >>= 1
+  )
+    for (let i = best.steps.length - size; i >= 0; i -= size)
+      attempt({ steps: best.steps.toSpliced(i, size) });
 
   for (let previous; previous !== best;) {
     previous = best;
@@ -150,15 +160,14 @@ function runCandidate(
 /** Finds the latest append on the same link that continues the log of its receiver. */
 function findNextAppend(steps: readonly Step[], { from, to }: Message): Message | undefined {
   const receiver = steps.at(-1)?.after.nodes[to - 1];
-  return steps
-    .flatMap(({ after }) => after.lastSent)
-    .filter((sent) => sent.from === from && sent.to === to && sent.entries.length > 0)
-    .findLast(
-      ({ index, term, logTerm }) =>
-        term >= receiver!.term &&
-        index === lastIndex(receiver!.log) &&
-        logTerm === lastTerm(receiver!.log),
-    );
+  const fits = (sent: Message): boolean =>
+    sent.from === from &&
+    sent.to === to &&
+    sent.entries.length > 0 &&
+    sent.term >= receiver!.term &&
+    sent.index === lastIndex(receiver!.log) &&
+    sent.logTerm === lastTerm(receiver!.log);
+  return steps.findLast(({ after }) => after.lastSent.some(fits))?.after.lastSent.findLast(fits);
 }
 
 function restart(
