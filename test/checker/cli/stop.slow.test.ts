@@ -76,7 +76,7 @@ test("SIGTERM keeps the verdicts of the variants before the one that hangs", asy
   const { code, out } = await run(["check", ...variants, ...options], "SIGTERM");
   const { results } = JSON.parse(out) as CheckReport;
   assert.deepEqual([code, ...results.map(({ verdict }) => verdict)], [3, "holds", "unknown"]);
-  assert.match(results[1]!.reason!, /did not stop/);
+  assert.match(results[1]!.reason!, /had to be ended/);
 });
 
 test("Ctrl-C keeps a counterexample that the hanging search has already found", async (context) => {
