@@ -77,8 +77,10 @@ export async function shrinkFailure(
     size >= minCoarseBlock && best.steps.length > maxShortLength;
     size >>= 1
   )
-    for (let i = best.steps.length - size; i >= 0; i -= size)
+    for (let i = best.steps.length - size; i >= 0; i -= size) {
+      if ((await budget.poll()) !== null) return best;
       attempt({ steps: best.steps.toSpliced(i, size) });
+    }
 
   for (let previous; previous !== best;) {
     previous = best;
