@@ -23,6 +23,7 @@ const run: RejoinRun = {
   campaigns: 2,
   elections: 1,
   stepDowns: 1,
+  startupMs: 0,
   timeToStableMs: 900,
   matchesScenario: true,
   wasOverloaded: false,
@@ -38,6 +39,11 @@ test("accepts only the runs that the model allows", () => {
   assert.deepEqual(listDifferences(run, { ...run, timeToStableMs: 750 }), []);
   for (const change of [{ elections: 0 }, { timeToStableMs: 650 }, { timeToStableMs: 1250 }])
     assert.equal(listDifferences(run, { ...run, ...change }).length, 1, JSON.stringify(change));
+});
+
+test("a recovery may begin during the startup, but not before the restart", () => {
+  assert.deepEqual(listDifferences({ ...run, startupMs: 55, timeToStableMs: 688 }), []);
+  assert.equal(listDifferences({ ...run, startupMs: 55, timeToStableMs: 640 }).length, 1);
 });
 
 test("with PreVote, rejects any campaign, election or step-down", () => {

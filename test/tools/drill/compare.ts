@@ -118,18 +118,22 @@ export function compareRuns(
 }
 
 function isRunPossible(
-  { campaigns, elections, stepDowns, timeToStableMs }: RejoinRun,
+  { campaigns, elections, stepDowns, startupMs, timeToStableMs }: RejoinRun,
   distribution: TickDistribution | null,
   tickMs: number,
 ): boolean {
   if (distribution === null) return campaigns === 0 && elections === 0 && stepDowns === 0;
   const measuredTicks = timeToStableMs / tickMs;
+  // The recovery may begin at any time during the startup, so it took at most this long.
+  const ticksSinceRestart = (startupMs + timeToStableMs) / tickMs;
   const minTicks = distribution[0]![0];
   const tailProbability = sumBy(distribution, ([ticks, probability]) =>
     ticks >= measuredTicks - toleranceTicks ? probability : 0,
   );
   return (
-    elections > 0 && measuredTicks >= minTicks - toleranceTicks && tailProbability > minProbability
+    elections > 0 &&
+    ticksSinceRestart >= minTicks - toleranceTicks &&
+    tailProbability > minProbability
   );
 }
 

@@ -24,7 +24,12 @@ export interface RejoinRun {
   readonly campaigns: number;
   readonly elections: number;
   readonly stepDowns: number;
-  /** The time from the restart to the last election, or 0 if there was no election. */
+  /**
+   * The time from the restart until the member's timer was running as in the model's first state.
+   * The model takes no time for this, but a real member may already depose the leader meanwhile.
+   */
+  readonly startupMs: number;
+  /** The time from the end of the startup to the last election, or 0 if there was no election. */
   readonly timeToStableMs: number;
   /**
    * Whether the member rejoined as in the model's scenario: with a stale log and, without PreVote,
@@ -58,6 +63,8 @@ const overloadHeartbeats = 2;
 const nsPerMs = 1e6;
 
 const lateHeartbeatPattern = /failed to send out heartbeat on time/;
+/** The server logs this just before it starts Raft, with a precise time in every log format. */
+const restartPattern = /restarting (local )?member/;
 const tickAdvancePattern = /fast-forwarding (election|\d+) ticks/;
 
 /**
@@ -150,12 +157,14 @@ async function measureRejoin(cluster: EtcdCluster, network: NamespaceNetwork): P
   // advanced.
   const tickAdvance = listFollowerLines().find(({ text }) => tickAdvancePattern.test(text));
   const startMs = (tickAdvance ?? restart).atMs;
+  const restarting = listFollowerLines().find(({ text }) => restartPattern.test(text));
   const recovery = cluster.lines.slice(cluster.lines.indexOf(restart));
   const elections = filterLines(recovery, "becameLeader");
   return {
     campaigns: filterLines(recovery, "becameCandidate").length,
     elections: elections.length,
     stepDowns: countStepDowns(recovery, leader),
+    startupMs: startMs - (restarting ?? restart).atMs,
     timeToStableMs: (elections.at(-1)?.atMs ?? startMs) - startMs,
     matchesScenario: hasStaleLog && termsAhead === (preVote ? 0 : 1),
     wasOverloaded:
