@@ -14,6 +14,7 @@ import {
 } from "./leadership.ts";
 import { findMemberDowntimes, type LogEvidence } from "./lifecycle.ts";
 import { collectLogObservations } from "../../../traces/logs/history/observations.ts";
+import { resolveTimers, type TimerOptions } from "../../../traces/logs/history/timers.ts";
 import { deriveThresholds } from "./thresholds.ts";
 import { formatLocalDate, formatTimeOfDay } from "../../../traces/logs/history/timestamps.ts";
 
@@ -30,8 +31,13 @@ export interface LogAnalysis extends LogEvidence {
 }
 
 /** Infers the downtimes, leader tenures, outages and final leader of a history. */
-export function analyzeLogHistory(history: LogHistory): LogAnalysis {
-  const logged = collectLogObservations(history);
+export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}): LogAnalysis {
+  let logged = collectLogObservations(history);
+  if (timers.heartbeatInterval !== undefined || timers.electionTick !== undefined) {
+    // If only one timer is given, the other may have to be estimated from the observations.
+    const { tickMs, electionTick } = resolveTimers(logged, timers);
+    logged = collectLogObservations(history, tickMs * electionTick);
+  }
   const observations = { ...logged, ...deriveThresholds(logged.electionMs) };
   const logs = { ...observations, downtimes: findMemberDowntimes(observations) };
   const tenures = findLeaderTenures(logs);

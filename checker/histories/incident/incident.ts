@@ -26,16 +26,14 @@ import { createOutageScenario } from "./outage-scenario.ts";
 import { OutageTraceFinder, type OutageReproduction } from "./outage-trace.ts";
 import { quoteWarnings } from "./warnings.ts";
 import { inferPreVote } from "../conformance/validate.ts";
-import { resolveTimers } from "../../../traces/logs/history/timers.ts";
+import { resolveTimers, type TimerOptions } from "../../../traces/logs/history/timers.ts";
 import { adviseOnPreVote } from "./advice.ts";
 import { leavesNoQuorum } from "./contact.ts";
 import { findDisconnectedMembers, listMembers } from "./lifecycle.ts";
 
-export interface IncidentOptions {
+export interface IncidentOptions extends TimerOptions {
   /** The one-based number of the outage to analyze. The default is an ongoing one, or the longest. */
   readonly outage?: number;
-  readonly heartbeatInterval?: number;
-  readonly electionTick?: number;
 }
 
 export interface IncidentAnalysis {
@@ -64,7 +62,7 @@ const maxReproducedOutages = 20;
  * @throws UsageError if the selected outage does not exist.
  */
 export function describeIncident(history: LogHistory, options: IncidentOptions): IncidentAnalysis {
-  const logs = analyzeLogHistory(history);
+  const logs = analyzeLogHistory(history, options);
   let findings = collectLogFindings(logs);
   const analyzed = selectOutage(findings, options.outage);
   const title = `${findLoggedRelease(findings) ?? "etcd"}: ${summarize(findings, analyzed, logs)}`;

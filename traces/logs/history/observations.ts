@@ -60,7 +60,10 @@ type RaftEventOfKind<Kind> = HistoryEvent & {
 };
 
 /** Orders the lines of all members, summarizes each member's log, and indexes the results. */
-export function collectLogObservations(history: LogHistory): LogObservations {
+export function collectLogObservations(
+  history: LogHistory,
+  electionMs = findLoggedTimerMs(history.members, "electionMs") ?? defaultElectionMs,
+): LogObservations {
   const order = computeCausalOrder(history);
   const index = groupToMap(order.all, ({ line }) =>
     line.source === "raft" ? `raft ${line.parsed.kind}` : line.event.kind,
@@ -71,7 +74,6 @@ export function collectLogObservations(history: LogHistory): LogObservations {
     raftEvents("becameLeader").map(({ member, line }) => `${line.parsed.fields.term} ${member.id}`),
   );
   const interpretations: RaftLineInterpretations = new Map();
-  const electionMs = findLoggedTimerMs(history.members, "electionMs") ?? defaultElectionMs;
   const listVoters = createVoterLookup(history.members, order);
   const lastMs = order.all.at(-1)?.timeMs ?? 0;
   const summaries = history.members.map((member) =>

@@ -85,6 +85,12 @@ export function estimateTimers({ history, electionEvents }: TimerEvidence) {
   return { electionTick, heartbeatMs };
 }
 
+/** The timers that the user states: the heartbeat interval in ms, and the election timeout in ticks. */
+export interface TimerOptions {
+  readonly heartbeatInterval?: number;
+  readonly electionTick?: number;
+}
+
 /**
  * Determines the heartbeat interval and the election timeout. Each is taken from the first
  * available source: the options, the startup lines in the logs, an estimate from the logs, or
@@ -92,7 +98,7 @@ export function estimateTimers({ history, electionEvents }: TimerEvidence) {
  */
 export function resolveTimers(
   logs: TimerEvidence,
-  options: { readonly heartbeatInterval?: number; readonly electionTick?: number },
+  options: TimerOptions,
 ): { tickMs: number; electionTick: number; source: string } {
   const loggedMs = findLoggedTimerMs(logs.history.members, "heartbeatMs");
   const electionMs = findLoggedTimerMs(logs.history.members, "electionMs");

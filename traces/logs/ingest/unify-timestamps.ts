@@ -19,21 +19,34 @@ export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly Parsed
   const findMonth = (timestamp: LogTimestamp | null): number | null =>
     timestamp?.basis === "localWithoutYear" ? new Date(timestamp.ms).getUTCMonth() : null;
   const hasMonth = (month: number): boolean =>
-    logs.some(({ records }) =>
-      records.some(({ timestamp, outer }) => (findMonth(timestamp) ?? findMonth(outer)) === month),
+    logs.some(
+      ({ records, report }) =>
+        records.some(
+          ({ timestamp, outer }) => (findMonth(timestamp) ?? findMonth(outer)) === month,
+        ) ||
+        report.serverWarnings.some(({ timestamp }) => findMonth(timestamp) === month) ||
+        report.lastInfoTimes?.some((timestamp) => findMonth(timestamp) === month),
     );
   if (!hasMonth(11) || !hasMonth(0)) return logs;
-  const roll = (timestamp: LogTimestamp | null): LogTimestamp | null =>
-    timestamp !== null && (findMonth(timestamp) ?? Infinity) < 6
+  const roll = (timestamp: LogTimestamp): LogTimestamp =>
+    (findMonth(timestamp) ?? Infinity) < 6
       ? { ...timestamp, ms: timestamp.ms + yearMs }
       : timestamp;
   return logs.map((log) => ({
     ...log,
     records: log.records.map((record) => ({
       ...record,
-      timestamp: roll(record.timestamp),
-      outer: roll(record.outer),
+      timestamp: record.timestamp && roll(record.timestamp),
+      outer: record.outer && roll(record.outer),
     })),
+    report: {
+      ...log.report,
+      lastInfoTimes: log.report.lastInfoTimes?.map(roll) ?? null,
+      serverWarnings: log.report.serverWarnings.map((warning) => ({
+        ...warning,
+        timestamp: warning.timestamp && roll(warning.timestamp),
+      })),
+    },
   }));
 }
 

@@ -12,6 +12,10 @@ import { test } from "vitest";
 
 import { collectLogFindings } from "../../../../checker/histories/incident/findings.ts";
 import { analyzeLogHistory } from "../../../../checker/histories/incident/analysis.ts";
+import {
+  describeIncident,
+  type IncidentOptions,
+} from "../../../../checker/histories/incident/incident.ts";
 import { estimateClockSkew } from "../../../../traces/logs/history/clock-skew.ts";
 import type { LogFindings } from "../../../../traces/format/incident.ts";
 import { readHistoryFromTexts } from "../../../traces/logs/fixtures.ts";
@@ -89,6 +93,31 @@ test("measures an outage across a year boundary when the timestamps have no year
     (await measure("Dec 31 23:59:50", "Jan  1 00:00:10")).durationMs,
     ordinary.durationMs,
   );
+});
+
+test("keeps a warning in its place across a year boundary", async () => {
+  const { members, sources } = await readHistoryFromTexts({
+    "a.log": [
+      "Dec 31 23:59:50 a etcd[1]: aaaaaaaaaaaaaaaa became leader at term 3",
+      "Jan  1 00:00:10 a etcd[1]: W | wal: sync duration of 3.1s, expected less than 1s",
+    ].join("\n"),
+  });
+  const electedMs = members[0]!.raft[0]!.timestamp!.ms;
+  assert.equal(sources[0]!.serverWarnings[0]!.timestamp!.ms - electedMs, 20_000);
+});
+
+test("timers from the options date an outage as those from the logs do", async () => {
+  const files = lossAndElection("Mar  3 10:00:00", "Mar  3 10:00:20");
+  const settings = ["heartbeat = 500ms", "election = 5000ms"]
+    .map((text) => `Mar  3 09:00:00 a etcd[1]: ${text}\n`)
+    .join("");
+  const logged = await explainFiles({ "a.log": settings + files["a.log"]! });
+  const history = await readHistoryFromTexts(files);
+  const measure = (options: IncidentOptions) =>
+    describeIncident(history, options).findings.outages[0]!.durationMs;
+  assert.notEqual(measure({}), logged.outages[0]!.durationMs);
+  for (const options of [{ heartbeatInterval: 500 }, { electionTick: 50 }])
+    assert.equal(measure(options), logged.outages[0]!.durationMs);
 });
 
 test("prints dates if the logs span several days", async () => {
