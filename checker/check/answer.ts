@@ -2,12 +2,9 @@
 
 import { setImmediate } from "node:timers/promises";
 
-import { intersection } from "es-toolkit";
-
 import type { Verdict } from "../../traces/format/documents.ts";
 import { BudgetSpentError, type Budget } from "../explore/budget.ts";
 import {
-  isSampledScope,
   ProofFailure,
   type Finding,
   type Method,
@@ -73,22 +70,7 @@ export async function answerQuestion(
     runs.push(await runMethod(method, { ...question, properties }, share, announce));
     if (runs.at(-1)!.skipsRest !== undefined || refutesSafety(question, runs)) break;
   }
-  const rest = listPropertiesToResample(question, runs);
-  if (rest.length === 0) return runs;
-  const announceAll = (later: MethodRun[]) => onPartial?.([...runs, ...later]);
-  return [
-    ...runs,
-    ...(await answerQuestion({ ...question, properties: rest }, budget, announceAll)),
-  ];
-}
-
-/** A sample ends at a violation. If that was expected, it is taken again for the other properties. */
-function listPropertiesToResample(item: PlanItem, runs: readonly MethodRun[]): Property[] {
-  const { scope, properties, accepted = [] } = item;
-  const violated = properties.filter((property) => findBest(property, runs)?.finding.violation);
-  const isExpected = violated.length > 0 && violated.every(({ name }) => accepted.includes(name));
-  if (!isSampledScope(scope) || !isExpected) return [];
-  return properties.filter((each) => intersection(withPremises([each]), violated).length === 0);
+  return runs;
 }
 
 /** Returns the answer that stands until the first method of a question begins. */
@@ -134,8 +116,12 @@ function mayChangeVerdict(
     const best = findBest(subject, runs);
     return best === undefined ? "unknown" : deriveVerdict(best.finding);
   };
-  if (getVerdict(property) !== "unknown") return false;
-  if (findBest(property, runs)?.run.method === method.name) return false;
+  const best = findBest(property, runs);
+  // If part of a graph has exceeded a limit, a later search may still show by how much.
+  const { violation = null, largest, gaps = [] } = best?.finding ?? {};
+  const isLowerBound = violation !== null && typeof largest === "number" && gaps.length > 0;
+  const isOpen = getVerdict(property) === "unknown" && best?.run.method !== method.name;
+  if (isLowerBound ? method.kind === "proof" : !isOpen) return false;
   const liveness = getVerdict(eventuallyStableLeader);
   // A limit is examined even beside a livelock, because its own counterexample says more.
   if (submitsWrite(property)) return liveness !== "violated";
@@ -184,7 +170,7 @@ export interface AttributedFinding {
   readonly finding: Finding;
 }
 
-/** Returns the last finding that decides a property or, if none does, the last one about it. */
+/** Returns the last violation of a property, or else the last finding that decides it, or any. */
 export function findBest(
   property: Property,
   runs: readonly MethodRun[],
@@ -192,7 +178,11 @@ export function findBest(
   const all = runs.flatMap((run) =>
     run.findings.flatMap((finding) => (finding.property === property ? [{ run, finding }] : [])),
   );
-  return all.findLast(({ finding }) => deriveVerdict(finding) !== "unknown") ?? all.at(-1);
+  return (
+    all.findLast(({ finding }) => finding.violation !== null) ??
+    all.findLast(({ finding }) => deriveVerdict(finding) !== "unknown") ??
+    all.at(-1)
+  );
 }
 
 /**

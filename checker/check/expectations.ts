@@ -1,7 +1,12 @@
 /** Compares verdicts with `--expect`. */
 
 import type { PropertyResult, Verdict } from "../../traces/format/documents.ts";
-import { safetyProperties } from "../properties/properties.ts";
+import { eventuallyStableLeader } from "../properties/progress-properties.ts";
+import {
+  findProperty,
+  presupposesStableLeader,
+  safetyProperties,
+} from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Plan } from "./plan-item.ts";
 
@@ -19,6 +24,25 @@ export function acceptExpectedViolations(plan: Plan, expectations: ExpectedVerdi
     .flatMap(listNamed)
     .filter((name) => expectations.get(findExpectation(name, expectations)) === "violated");
   return plan.map((item) => ({ ...item, accepted }));
+}
+
+/** Marks the violations among the results of one item that its `accepted` covers. */
+export const markAccepted = (
+  results: readonly PropertyResult[],
+  accepted: readonly string[] = [],
+): PropertyResult[] =>
+  attachExpectedVerdicts(results, new Map(accepted.map((name) => [name, "violated"])));
+
+/** Tests whether a property is violated in any case, because no leader becomes stable in its scope. */
+export function followsFromLivelock(
+  { variant, question, property: name, verdict, cause }: PropertyResult,
+  results: readonly PropertyResult[],
+): boolean {
+  const property = findProperty(name);
+  if (verdict !== "violated" || !property || !presupposesStableLeader(property)) return false;
+  const isSameScope = (other: PropertyResult) =>
+    other.variant === variant && other.question === question;
+  return cause !== undefined || results.some((other) => other.cause && isSameScope(other));
 }
 
 /** Returns the name under which a property may have an expectation. Its own comes first. */
@@ -61,7 +85,7 @@ export function parseExpectedVerdicts(
 /**
  * Adds `expected` to the results that have an expectation. If a property has the expected verdict
  * in one scope, the others are judged as usual. An optional result gets it only if no other result
- * about its property can meet it.
+ * about its property can meet it. Whoever expects a livelock also expects what follows from it.
  */
 export function attachExpectedVerdicts<T extends PropertyResult>(
   results: readonly T[],
@@ -70,6 +94,9 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
   return results.map((result) => {
     const name = findExpectation(result.property, expectations);
     const expected = expectations.get(name);
+    const expectsLivelock = expectations.get(eventuallyStableLeader.name) === "violated";
+    if (expected === undefined && expectsLivelock && followsFromLivelock(result, results))
+      return { ...result, expected: "violated" };
     const required = results.filter(
       ({ variant, property, optional }) =>
         variant === result.variant && listNamed(name).includes(property) && !optional,

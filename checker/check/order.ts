@@ -19,6 +19,7 @@ import { untimedProof } from "../methods/proofs/untimed/method.ts";
 import { untimedFeatures } from "../methods/proofs/untimed/model.ts";
 import { generatedStartSearch } from "../methods/recovery/livelocks.ts";
 import { trapSearch } from "../methods/recovery/method.ts";
+import { repetition } from "../methods/repetition.ts";
 import { randomSearch } from "../methods/sampling/method.ts";
 import { isWorstCase, type Property } from "../properties/properties.ts";
 
@@ -49,6 +50,7 @@ export const methodOrder: readonly Method[] = [
   progressSearch,
   userLivenessSearch,
   recoverySimulation,
+  repetition,
 ];
 
 /** The names of the methods in reports. */
@@ -67,6 +69,7 @@ export const methodTitles: Readonly<Record<MethodName, string>> = {
   "exact-progress": "exhaustive search",
   "exact-eventually": "exhaustive search",
   simulation: "simulation",
+  repetition: "repetition of a trace",
 };
 
 export const isSampledElsewhere = ({ scope }: Question): boolean =>
@@ -92,10 +95,10 @@ const maxFrontier = 4000;
 /** The proofs that follow run a module at every timer value, so its first tries may take longer. */
 const moduleFactor = 5;
 
-/** Returns a method that gives up at a number of states, and then reports only what is final. */
+/** Returns a method that gives up at a number of states, and then reports only what it has decided. */
 function limitStates(method: Method, getMaxStates: (question: Question) => number): Method {
-  const isFinal = ({ gaps, violation, largest }: Finding): boolean =>
-    gaps.length === 0 || (violation !== null && typeof largest !== "number");
+  const isDecided = ({ gaps, violation }: Finding): boolean =>
+    gaps.length === 0 || violation !== null;
   return {
     ...method,
     // No proof decides a user's invariant, so it needs no first try.
@@ -109,7 +112,7 @@ function limitStates(method: Method, getMaxStates: (question: Question) => numbe
       const limited = budget.with({ maxStates: limit, maxFrontier });
       const outcome = await method.run(question, limited, announce);
       if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
-      const findings = outcome.findings.filter(isFinal);
+      const findings = outcome.findings.filter(isDecided);
       const searches = outcome.searches.map((search) => ({ ...search, stopReason: null }));
       return { findings, searches: findings.length > 0 ? searches : [] };
     },

@@ -4,8 +4,7 @@ import type { Trace } from "../../traces/format/documents.ts";
 import type { ModelClusterState } from "../../traces/format/record.ts";
 import { serializeQuorateDocument } from "../../traces/format/write.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
-import { verifyTrace } from "../check/replay.ts";
-import { findInvariant } from "../properties/properties.ts";
+import { verifyTrace } from "../replay/verify.ts";
 import { UsageError } from "../usage-error.ts";
 import { findModuleScript } from "../variants/load.ts";
 
@@ -14,6 +13,8 @@ interface ExportOptions {
   readonly directory?: string | undefined;
   /** Whether the user has named the trace's module for this export, so a page may hold its code. */
   readonly isModuleNamed?: boolean;
+  /** Receives a sentence if only the steps of the trace could be verified. */
+  readonly onUnverified?: (text: string) => void;
 }
 
 export interface TraceExporter {
@@ -87,9 +88,11 @@ export async function verifyAndExportTrace(
   const exporter = traceExporters.find(({ name }) => name === format);
   if (exporter === undefined)
     throw new UsageError(formatUnknownNameError("format", format, traceExporters));
-  const found = verifyTrace(trace, findInvariant(trace.claim.property));
+  const found = verifyTrace(trace);
   if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
   // The wording in the file is not verified, so it must not be shown as a result.
-  const { reason, variant, states } = found;
+  const { unverified, variant, states } = found;
+  const reason = `${unverified ? `not verified, because ${unverified}: ` : ""}${found.reason}`;
+  if (unverified) options.onUnverified?.(`the claim was not verified, because ${unverified}.`);
   return await exporter.write({ ...trace, reason, variant }, states, options);
 }

@@ -24,6 +24,7 @@ import { loadProperties } from "../../check/options/user-files.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
 import { UsageError } from "../../usage-error.ts";
 import { assertDistinctVariantNames } from "../../variants/load.ts";
+import { hasUserModule } from "../../variants/mutants.ts";
 import {
   addCheckOptions,
   addQuietOption,
@@ -215,7 +216,11 @@ async function checkVariants(
   // Searching on this thread saves the start of a worker. But a module that never returns would keep
   // this thread from receiving the results of the others.
   const hasModule = checks.flat().some(({ setup }) => setup.variant.rules.module !== undefined);
-  const usesThisThread = threads === 1 || !hasModule;
+  const mayHang = checks.map(([first]) => hasUserModule(first!.setup.variant.rules));
+  // On one thread, it would also keep the later variants from starting, unless it can be ended.
+  const sharesTimeLimit = mayHang.slice(0, -1).includes(true) && budget.remainingMs < Infinity;
+  const mustBeEndable = sharesTimeLimit && !hasPropertyFile(checks.flat());
+  const usesThisThread = !hasModule || (threads === 1 && !mustBeEndable);
   const runners = range(threads).map((i) =>
     i === 0 && usesThisThread ? answerQuestion : pool.answer,
   );
@@ -228,7 +233,9 @@ async function checkVariants(
     const own = runners.filter((_, i) => i % lanes === lane);
     while (started.length < checks.length) {
       const i = started.length;
-      started.push(checkVariant(i, shares[i]!.share(1), own));
+      const { deadlineMs } = shares[i]!.limits;
+      const share = shares[i]!.with(mayHang[i] ? { finalDeadlineMs: deadlineMs } : {});
+      started.push(checkVariant(i, share, own));
       await Promise.allSettled([started[i]!]);
     }
   }
@@ -240,17 +247,19 @@ async function checkVariants(
 /** A time limit, in seconds, of which the start of a worker thread would take too much. */
 const briefCheckSeconds = 5;
 
+/** A user-defined property is a function, which cannot be sent to a worker. */
+const hasPropertyFile = (questions: Plan): boolean =>
+  questions.some(({ properties }) =>
+    properties.some(({ kind }) => kind === "user" || kind === "eventually"),
+  );
+
 function countThreads(
   questions: Plan,
   { jobs, maxStates = Infinity, maxSeconds = Infinity }: CheckCommandOptions,
 ): number {
-  // A user-defined property is a function, which cannot be sent to a worker.
-  const hasPropertyFile = questions.some(({ properties }) =>
-    properties.some(({ kind }) => kind === "user" || kind === "eventually"),
-  );
-  if (hasPropertyFile && jobs !== undefined && jobs > 1)
+  if (hasPropertyFile(questions) && jobs !== undefined && jobs > 1)
     throw new UsageError(`--jobs ${jobs} has no effect: a property file runs on one thread.`);
   const isLimited = maxStates <= 10_000 || maxSeconds <= briefCheckSeconds;
-  if (hasPropertyFile || (jobs === undefined && isLimited)) return 1;
+  if (hasPropertyFile(questions) || (jobs === undefined && isLimited)) return 1;
   return Math.min(questions.length, jobs ?? availableParallelism());
 }

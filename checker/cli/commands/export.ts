@@ -12,7 +12,7 @@ import type { CommandContext } from "./options.ts";
 import { readTraceFile, variantHelp } from "./replay.ts";
 import { describeSystemError } from "../../../traces/util/format.ts";
 
-export function addExportCommand(program: Command, { out }: CommandContext): void {
+export function addExportCommand(program: Command, { out, note }: CommandContext): void {
   const to = new Option(
     "--to, --format <format>",
     traceExporters.map(({ name, description }) => `${name}: ${description}`).join("; "),
@@ -30,6 +30,7 @@ export function addExportCommand(program: Command, { out }: CommandContext): voi
       const text = await verifyAndExportTrace(readTraceFile(path, variant), format, path, {
         directory,
         isModuleNamed: variant !== undefined,
+        onUnverified: note,
       });
       if (file === undefined) out(text.replace(/\n$/, ""));
       else saveExport(file, text);

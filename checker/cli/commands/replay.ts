@@ -1,87 +1,201 @@
-/** `quorate replay`: verifies a trace against the model. */
+/** `quorate replay`: verifies traces against the model, or puts their questions to another variant. */
+
+import { readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
 
 import type { Command } from "commander";
 
-import type { Trace } from "../../../traces/format/documents.ts";
+import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/documents.ts";
+import {
+  pickDefined,
+  toCliArguments,
+  type SearchLimitOptions,
+} from "../../../traces/format/options.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
-import { quoteForShell } from "../../../traces/util/format.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
-import { assertTraceUsesVariantModule, verifyTrace } from "../../check/replay.ts";
+import { quoteForShell } from "../../../traces/util/format.ts";
+import { buildUnstartedResult, check } from "../../check/check.ts";
+import { defaultMaxSeconds } from "../../check/limits.ts";
+import { resolveVariant, withPreVote } from "../../check/options/setup.ts";
 import {
   findBuiltInVariant,
   loadUserProperties,
   readTextFile,
 } from "../../check/options/user-files.ts";
-import { findInvariant, findProperty } from "../../properties/properties.ts";
+import { buildCheckReport } from "../../check/results.ts";
+import { exitCodes } from "../../check/verdict.ts";
+import { findProperty } from "../../properties/properties.ts";
+import { eventuallyRecovers } from "../../properties/recovery.ts";
+import { compareSteps, planForVariant } from "../../replay/other-variant.ts";
+import { findMisusedName } from "../../replay/trace-names.ts";
+import { assertTraceUsesVariantModule, verifyTrace } from "../../replay/verify.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
-import { resolveVariant, withPreVote } from "../../check/options/setup.ts";
-import { formatFields } from "../output/bounds.ts";
-import { toCliArguments } from "../../../traces/format/options.ts";
-import { repeatTrace } from "../../check/replay-on.ts";
-import { findMisusedName } from "../../check/trace-names.ts";
 import { hasUserModule } from "../../variants/mutants.ts";
-import { formatRepeatedTrace } from "../output/replay-report.ts";
-import type { CommandContext } from "./options.ts";
+import { formatFields } from "../output/bounds.ts";
+import { formatReplayAnswer, formatReplayTable } from "../output/replay-report.ts";
+import { setPartialReport, startCommandClock } from "../output/supervisor.ts";
+import { TraceFileSaver } from "../output/trace-files.ts";
+import {
+  createFormatOption,
+  createIntegerParser,
+  parseDurationSeconds,
+  type CommandContext,
+} from "./options.ts";
 
 export const variantHelp = "the variant module, or etcd-library, with which the trace was recorded";
 
-export interface ReplayCommandOptions {
+interface TraceOptions {
   /** The file that defines the trace's property, if it is a user-defined property. */
   readonly property?: string;
   /** The variant module with which the trace was recorded. */
   readonly variant?: string;
-  /** Another variant, on which to take the trace's actions. */
+}
+
+interface ReplayCommandOptions extends TraceOptions, SearchLimitOptions {
   readonly on?: string;
+  readonly out?: string;
+  readonly format: "text" | "json";
 }
 
 export function addReplayCommand(program: Command, { out, setExitCode }: CommandContext): void {
   program
     .command("replay")
-    .description("verify a trace against the model")
-    .argument("<trace>", "the trace file (JSON)")
-    .option(
-      "--on <variant>",
-      "take its actions on another variant; exit 1 if they still violate the property",
-    )
+    .description("verify a trace, or try it on another variant")
+    .argument("<trace...>", "trace files (JSON), or folders of them")
     .option("--variant <file>", variantHelp)
     .option(
       "--property <file>",
       "the file that defines the trace's property, if it is not built in",
     )
-    .action((path: string, options: ReplayCommandOptions) => {
-      setExitCode(runReplayCommand(path, out, options));
+    .option(
+      "--on <variant>",
+      "repeat a finite counterexample on this variant, or else search it from the same start",
+    )
+    .optionsGroup("With --on:")
+    .option("--out <dir>", "directory for the variant's own counterexamples")
+    .addOption(createFormatOption("text", "json"))
+    .option("--max-states <n>", "stop each search after this many states", createIntegerParser(1))
+    .option("--max-seconds <time>", "time limit; default: 60s a trace", parseDurationSeconds)
+    .action(async (given: string[], options: ReplayCommandOptions) => {
+      const paths = given.flatMap(listTraceFiles);
+      if (options.on !== undefined)
+        return setExitCode(await replayOnVariant(paths, options.on, options, out));
+      const [unused] = toCliArguments({
+        ...pickDefined(options, ["out", "maxStates", "maxSeconds"]),
+        ...(options.format === "json" && { json: true }),
+      });
+      if (unused !== undefined) throw new UsageError(`${unused} has no effect without --on.`);
+      const codes = paths.map((path) => runReplayCommand(path, out, options));
+      setExitCode([exitCodes.fail, exitCodes.unknown].find((code) => codes.includes(code)) ?? 0);
     });
 }
 
+/** Returns a file's own path, or those of the traces in a folder and its subfolders. */
+function listTraceFiles(path: string): string[] {
+  if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) return [path];
+  const names = readdirSync(path, { recursive: true, encoding: "utf8" });
+  const traces = names.filter((name) => name.endsWith(".trace.json")).sort();
+  if (traces.length > 0) return traces.map((name) => join(path, name));
+  throw new UsageError(`${path}: no trace in this folder; expected files named *.trace.json.`);
+}
+
+/** Puts the question of each trace to a variant, and returns the exit code of a check. */
+async function replayOnVariant(
+  paths: readonly string[],
+  name: string,
+  options: ReplayCommandOptions,
+  out: (text: string) => void,
+): Promise<number> {
+  const startSearches = startCommandClock(options);
+  const replays = paths.map((path, i) => {
+    const { trace, property } = readUsableTrace(path, options, paths.length > 1);
+    const { variant, args } = resolveOtherVariant(trace, name);
+    const item = planForVariant(trace, variant, property);
+    const plan = item && [
+      paths.length > 1 ? { ...item, id: `trace-${i + 1}`, scopeName: path } : item,
+    ];
+    return { path, trace, variant, args, plan, result: plan && buildUnstartedResult(plan) };
+  });
+  const buildReport = (some: typeof replays): CheckReport => ({
+    ...buildCheckReport(some.flatMap(({ result }) => result ?? [])),
+    ...(options.out !== undefined && { traceDirectory: options.out }),
+  });
+  function summarize(isFinal: boolean) {
+    const answers = replays.map((each) => ({
+      ...each,
+      report: buildReport([each]),
+      findTrace: ({ property }: PropertyResult) => each.result?.traces[property],
+    }));
+    const [first] = answers;
+    const report = buildReport(replays);
+    let lines = [serializeQuorateDocument(report).trimEnd()];
+    if (options.format === "text" && answers.length > 1) lines = formatReplayTable(report, answers);
+    else if (options.format === "text")
+      lines = formatReplayAnswer(
+        first!,
+        isFinal ? compareSteps(first!.trace, first!.variant) : null,
+      );
+    return { text: lines.join("\n"), exitCode: exitCodes[report.verdict] };
+  }
+
+  const budget = startSearches(defaultMaxSeconds * replays.length);
+  const savers: TraceFileSaver[] = [];
+  for (const [i, replay] of replays.entries()) {
+    if (replay.plan === null) continue;
+    setPartialReport(() => summarize(false));
+    const { variant, plan } = replay;
+    const variants = new Map([[variant.name, name]]);
+    const request = { variants, properties: plan[0]!.properties, modelOptions: {} };
+    savers.push(new TraceFileSaver(options.out ?? false, request));
+    const share = budget.allot(replays.length, replays.length - i - 1);
+    const result = await check(plan, share, undefined, (partial) => {
+      replay.result = partial;
+      setPartialReport(() => summarize(false));
+    });
+    replay.result = await savers.at(-1)!.saveTraces(result);
+  }
+  const { text, exitCode } = summarize(true);
+  out(text);
+  for (const saver of savers) saver.throwIfFailed();
+  return exitCode;
+}
+
 /**
- * Replays a trace and rechecks its property. Returns exit code 0 if the trace is valid in the
- * model, and 1 otherwise. With `on`, the code is that of a check: 1 for a violation, 3 if undecided.
+ * Reads a trace for `--on`, and verifies as much of it as is possible.
+ *
+ * @param isOneOfMany - Whether `--property` and `--variant` may be meant for other traces.
+ */
+function readUsableTrace(path: string, options: TraceOptions, isOneOfMany: boolean) {
+  const { property: file, variant } = options;
+  const trace = readTraceFile(path, variant);
+  const { propertyFile } = trace.claim;
+  if (propertyFile !== undefined && file === undefined)
+    throw new UsageError(
+      `--on: ${trace.claim.property} is not built in. Add --property ${quoteForShell(propertyFile)}.`,
+    );
+  const usesFile = file !== undefined && (propertyFile !== undefined || !isOneOfMany);
+  const property = usesFile ? loadUserProperty(trace, file) : null;
+  // A module is usually mended in place, so the one that recorded the trace may be gone.
+  const isVerifiable = variant !== undefined || !hasUserModule(trace.rules);
+  const verified = isVerifiable ? verifyTrace(trace, property) : null;
+  const error = verified?.ok === false ? verified.error : findUnusablePart(trace, property);
+  if (error !== null) throw new UsageError(`${path}: ${error}`);
+  return { trace, property };
+}
+
+/**
+ * Replays a trace and rechecks its claim. Returns exit code 0 if the trace is valid in the model, 1
+ * if it is not, and 3 if a search that its claim needs is too large.
  */
 export function runReplayCommand(
   path: string,
   out: (text: string) => void,
-  { property: file, variant, on }: ReplayCommandOptions = {},
+  { property: file, variant }: TraceOptions = {},
 ): number {
   const trace = readTraceFile(path, variant);
-  const property =
-    file === undefined ? findInvariant(trace.claim.property) : loadUserProperty(trace, file);
-  if (on !== undefined) {
-    const { propertyFile } = trace.claim;
-    if (propertyFile !== undefined && file === undefined)
-      throw new UsageError(
-        `--on: ${trace.claim.property} is not built in. Add --property ${quoteForShell(propertyFile)}.`,
-      );
-    // A module is usually mended in place, so the one that recorded the trace may be gone.
-    const isVerifiable = variant !== undefined || !hasUserModule(trace.rules);
-    const verified = isVerifiable ? verifyTrace(trace, property) : null;
-    const error = verified?.ok === false ? verified.error : findUnusablePart(trace, property);
-    if (error !== null) throw new UsageError(`${path}: ${error}`);
-    const { other, args } = resolveOtherVariant(trace, on);
-    const repeated = repeatTrace(trace, other, property);
-    for (const line of formatRepeatedTrace(trace, repeated, args)) out(line);
-    return { pass: 0, fail: 1, unknown: 3 }[repeated.verdict];
-  }
+  const property = file === undefined ? null : loadUserProperty(trace, file);
   const found = verifyTrace(trace, property);
   if (!found.ok) {
     out(`${path}: ${found.error}`);
@@ -98,15 +212,20 @@ export function runReplayCommand(
   );
   if (trace.history !== undefined)
     out('The trace was not compared with the original logs. Use "quorate validate" to check them.');
-  if (kind === "witness" || kind === "deadlock")
+  if (kind !== "walk" && !found.isViolation)
     out(
       `The verdict on ${name} was not checked, because that requires a search. Use "quorate check" to run one.`,
     );
   if (kind === "walk") out("No property was checked, because the trace is not a counterexample.");
-  if (propertyFile !== undefined && property === null) {
+  const isUnloaded = propertyFile !== undefined && property === null;
+  if (isUnloaded) {
     out(
       `${name} is defined in ${quoteForShell(propertyFile)} and was not checked. To check the property, add --property ${quoteForShell(propertyFile)}.`,
     );
+  } else if (found.unverified !== undefined) {
+    out(`The claim about ${name} was not verified, because ${found.unverified}.`);
+  } else if (kind === "witness" && found.isViolation) {
+    out(`${name} is violated: ${found.reason}`);
   } else if (kind === "counterexample") {
     out(`${name} is violated at step ${(step ?? -1) + 1}: ${found.reason}`);
   } else if (kind !== "walk") {
@@ -117,14 +236,21 @@ export function runReplayCommand(
   const fields = describeTraceConfiguration({ ...trace, variant: found.variant });
   for (const line of ["", ...formatFields([{ label: path, fields }])]) out(line);
   if (kind !== "walk") for (const line of ["", ...formatCounterexample(trace)]) out(line);
-  return 0;
+  return found.unverified === undefined || isUnloaded ? exitCodes.pass : exitCodes.unknown;
 }
 
 /** Describes what keeps a trace from being repeated, as far as that shows without its module. */
 function findUnusablePart(trace: Trace, property: object | null): string | null {
   const { kind, property: name } = trace.claim;
-  if (kind !== "walk" && (property ?? findProperty(name)) === null)
-    return `claim.property: "${name}" is not a property.`;
+  const known = property ?? findProperty(name);
+  if (kind !== "walk" && known === null) return `claim.property: "${name}" is not a property.`;
+  const isInvariant = known !== null && "checkState" in known;
+  const isTrap = known === eventuallyRecovers && trace.claim.goal !== undefined;
+  if (
+    kind !== "walk" &&
+    (isInvariant !== (kind === "counterexample") || isTrap !== (kind === "trap"))
+  )
+    return `claim: a ${kind} cannot violate ${name}.`;
   try {
     formatCounterexample(trace);
   } catch {
@@ -140,7 +266,7 @@ function resolveOtherVariant(trace: Trace, name: string) {
   const keepsOption = areFiles && /\+(no-)?prevote$/.test(trace.variant);
   const other = keepsOption ? withPreVote(given, trace.rules.preVote) : given;
   const options = other === given ? [] : toCliArguments({ preVote: other.rules.preVote });
-  return { other, args: [name, ...options] };
+  return { variant: other, args: [name, ...options] };
 }
 
 function loadUserProperty(

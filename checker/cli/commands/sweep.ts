@@ -28,7 +28,7 @@ import {
 import { nameBriefly } from "../output/bounds.ts";
 import { createInterruptSignal, createProgressReporter } from "../output/supervisor.ts";
 import { formatCsvTable, formatSplitTable, type TextTable } from "../output/table.ts";
-import { exitCodes } from "../../check/verdict.ts";
+import { exitCodes, judge } from "../../check/verdict.ts";
 import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
 import { describeRow } from "../output/check-report.ts";
 import { describeResult, listQualifications } from "../output/result-text.ts";
@@ -233,9 +233,7 @@ function buildSweepTable(report: SweepReport, isCsv: boolean): TextTable {
   const listValues = ({ parameters }: SweepCell) =>
     varied.map((name) => String(parameters[name] ?? ""));
   const groups = Object.values(groupBy(report.cells, (cell) => JSON.stringify(listValues(cell))));
-  const measurements = groups.map(
-    (cells) => new Map(cells.flatMap((cell) => listMeasurements(cell, isCsv))),
-  );
+  const measurements = groups.map((cells) => new Map(listMeasurements(cells, isCsv)));
   const measures = uniq(measurements.flatMap((row) => [...row.keys()]));
   return {
     head: [...varied, ...measures, ...(isCsv ? ["states"] : [])],
@@ -269,13 +267,22 @@ function formatStates(cells: readonly SweepCell[]): string {
   return isStopped ? `${states} (incomplete)` : String(states);
 }
 
-function listMeasurements({ result, error }: SweepCell, isCsv: boolean): [string, string][] {
-  if (result === null) return [["job", error === undefined ? "not run" : "failed"]];
-  return summarizeCheck(result).variants[0]!.rows.flatMap((row) =>
-    row.topic === "property" && !row.evidence[0]!.optional
-      ? listResultCells(row.evidence[0]!, isCsv)
-      : [[row.topic === "safety" ? "safety" : row.title, describeRow(row, false)[0]!.verdict]],
+/** Returns the columns of one row. If several of its checks have a column, that shows the worst result. */
+function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string, string][] {
+  const rows = cells.flatMap(({ result }) =>
+    result ? summarizeCheck(result).variants[0]!.rows : [],
   );
+  const measured = Object.values(groupBy(rows, ({ title }) => title)).flatMap((group) => {
+    const { culprit } = judge(group.map(({ evidence }) => evidence[0]!));
+    const row = group.find(({ evidence }) => evidence[0] === culprit) ?? group.at(-1)!;
+    if (row.topic === "property" && !row.evidence[0]!.optional)
+      return listResultCells(row.evidence[0]!, isCsv);
+    const title = row.topic === "safety" ? "safety" : row.title;
+    return [[title, describeRow(row, false)[0]!.verdict] satisfies [string, string]];
+  });
+  const missing = cells.find(({ result }) => result === null);
+  if (missing === undefined) return measured;
+  return [...measured, ["job", missing.error === undefined ? "not run" : "failed"]];
 }
 
 /** Returns the title and text of each column of a result. In CSV, a value without conditions stands alone. */

@@ -1,5 +1,7 @@
 /** Words the answer of a check, which begins its report. */
 
+import { compact, uniq } from "es-toolkit";
+
 import { formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import {
@@ -10,15 +12,16 @@ import {
 } from "../../check/summary.ts";
 import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
 import { summarizeRecoveryTime } from "./recovery-time.ts";
-import { isSafetyResult, sortByImportance } from "../../check/verdict.ts";
+import { followsFromLivelock } from "../../check/expectations.ts";
+import { isSafetyResult, isSharedWithBase, sortByImportance } from "../../check/verdict.ts";
 
 /** Returns the sentences that follow PASS, FAIL or UNKNOWN. */
 export function explainVerdict({ variants, culprit }: CheckSummary): string {
-  if (variants.length === 1)
-    return `${culprit ? explainCulprit(culprit) : explainPass(variants[0]!)}.`.replace(
-      /\?\.$/,
-      "?",
-    );
+  if (variants.length === 1) {
+    const [only] = variants;
+    const text = culprit ? explainCulprit(culprit, only!.results) : explainPass(only!);
+    return `${text}.`.replace(/\?\.$/, "?");
+  }
   const first = variants.filter(({ name }) => name === culprit?.variant);
   const groups = groupToMap([...new Set([...first, ...variants])], (each) => describeVariant(each));
   const sentences = [...groups.values()].map(
@@ -29,10 +32,10 @@ export function explainVerdict({ variants, culprit }: CheckSummary): string {
 }
 
 /** Returns a predicate for `count` variants, such as "can livelock". */
-function describeVariant({ culprit, rows }: VariantSummary, count = 1): string {
+function describeVariant({ culprit, rows, results }: VariantSummary, count = 1): string {
   if (culprit !== undefined) return describeOutcome(culprit, count);
-  const accepted = findAccepted(rows);
-  if (accepted !== undefined) return `${describeOutcome(accepted, count)}, as expected`;
+  const accepted = describeAccepted(results, count);
+  if (accepted !== null) return accepted;
   if (isOnlyEstimated(rows)) return `recover${count === 1 ? "s" : ""} in a simulation`;
   return count === 1 ? "passes" : "pass";
 }
@@ -40,10 +43,20 @@ function describeVariant({ culprit, rows }: VariantSummary, count = 1): string {
 const isOnlyEstimated = (rows: VariantSummary["rows"]): boolean =>
   rows.every(({ evidence }) => evidence.every(({ verdict }) => verdict === "estimated"));
 
-const findAccepted = (rows: VariantSummary["rows"]): ScopedResult | undefined =>
-  sortByImportance(rows.flatMap(({ evidence }) => evidence)).find(
-    (result) => isExpectedNotToHold(result) && !result.recovery,
+/** Names everything that `--expect` has accepted, and a violation among it that the base lacks. */
+function describeAccepted(results: readonly ScopedResult[], count = 1): string | null {
+  const accepted = sortByImportance(results).filter(
+    (result) => isExpectedNotToHold(result) && !result.recovery && result.notChecked === undefined,
   );
+  const causes = accepted.filter((result) => result.cause || !followsFromLivelock(result, results));
+  if (causes.length === 0) return null;
+  const text = `${formatList(uniq(causes.map((each) => describeOutcome(each, count))))}, as expected`;
+  const added = causes.find(
+    ({ verdict, base }) => verdict === "violated" && base?.verdict === "holds",
+  );
+  if (added === undefined || count > 1) return text;
+  return `${text}. That includes a new violation: it ${describeWhere(added)}`;
+}
 
 function describeOutcome(culprit: ScopedResult, count = 1): string {
   const s = count === 1 ? "s" : "";
@@ -62,33 +75,51 @@ function describeOutcome(culprit: ScopedResult, count = 1): string {
   }
 }
 
-export function explainCulprit(culprit: ScopedResult): string {
-  const { variant, scope, check, base, reason, cause, start } = culprit;
-  let text = `${variant} ${describeOutcome(culprit)}`;
-  if (check?.kind === "everydayFault") text += ` if ${scope}`;
-  if (start !== undefined) text += ` with ${start}`;
-  if (culprit.verdict === "violated" && base?.verdict === "holds")
-    text += `, unlike ${base.variant}`;
-  if (culprit.verdict === "violated" && base?.verdict === "violated")
-    text += `, like ${base.variant}`;
+/** Returns an outcome with its circumstances, and with what the base does in them. */
+function describeWhere(result: ScopedResult, outcome = describeOutcome(result)): string {
+  const { verdict, scope, check, base, cause, start } = result;
+  const where = [
+    outcome,
+    check?.kind === "everydayFault" && `if ${scope}`,
+    start && `with ${start}`,
+  ];
+  const text = compact(where).join(" ");
+  if (verdict !== "violated" || base === undefined) return text;
+  if (isSharedWithBase(result)) return `${text}, as ${base.variant} ${cause ? "can" : "does"}`;
+  return base.verdict === "holds" ? `${text}, unlike ${base.variant}` : text;
+}
+
+/** @param results - Other results of the variant, which may show that it has cured a livelock. */
+export function explainCulprit(
+  culprit: ScopedResult,
+  results: readonly ScopedResult[] = [],
+): string {
+  const { variant, reason, cause } = culprit;
+  const cured = findCuredLivelock(results)?.check!.scenarioSettings.name;
+  if (cured !== undefined && cause === "livelock" && isSharedWithBase(culprit))
+    return `${variant} cures the livelock in ${cured}, but ${describeWhere(culprit, "can still livelock")}`;
+  const text = `${variant} ${describeWhere(culprit)}`;
   if (cause === "livelock") return `${text}: no leader becomes stable`;
   return reason === undefined ? text : `${text}: ${reason.replace(/\.$/, "")}`;
 }
 
-function explainPass({ name, rows }: VariantSummary): string {
+export const findCuredLivelock = (results: readonly ScopedResult[]): ScopedResult | undefined =>
+  results.find(
+    (result) =>
+      result.property === eventuallyStableLeader.name &&
+      result.verdict === "holds" &&
+      isSharedWithBase(result),
+  );
+
+function explainPass({ name, rows, results }: VariantSummary): string {
   const shown = rows.flatMap(({ evidence }) => evidence);
-  const accepted = findAccepted(rows);
-  if (accepted !== undefined) return `${name} ${describeOutcome(accepted)}, as expected`;
+  const accepted = describeAccepted(results);
+  if (accepted !== null) return `${name} ${accepted}`;
   if (shown[0]?.recovery && isOnlyEstimated(rows))
     return `${name} recovers in a simulation: ${summarizeRecoveryTime(shown[0].recovery)}`;
   const finding = shown.every(({ verdict }) => verdict === "holds")
     ? "no violation exists within the bounds"
     : "no violation found";
-  const fixed = shown.find(
-    ({ property, verdict, base }) =>
-      property === eventuallyStableLeader.name &&
-      verdict === "holds" &&
-      base?.verdict === "violated",
-  );
+  const fixed = findCuredLivelock(results);
   return `${name}: ${finding}${fixed ? `, and the livelock of ${fixed.base!.variant} is gone` : ""}`;
 }

@@ -3,7 +3,7 @@
 import { groupBy, omit, pick, pickBy, uniq } from "es-toolkit";
 
 import { builtInScenarios } from "../../../model/cluster/scenarios.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
+import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/documents.ts";
 import { toCliArguments, type ModelOptions } from "../../../traces/format/options.ts";
 import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
@@ -13,42 +13,113 @@ import type { TimelineStep } from "../../../traces/render/timeline.ts";
 import { formatMessageFields, formatValue } from "../../../traces/render/values.ts";
 import { formatCountWithNoun, quoteForShell, wrapText } from "../../../traces/util/format.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
-import type { RepeatedTrace } from "../../check/replay-on.ts";
+import { summarizeCheck } from "../../check/summary.ts";
 import { formatCommandHint } from "../../command-hint.ts";
+import { isRepeatable } from "../../methods/repetition.ts";
+import type { Comparison } from "../../replay/other-variant.ts";
+import { formatCheckReport, formatTracePaths } from "./check-report.ts";
+import { explainVerdict } from "./headline.ts";
 
-/** @param checkArguments - The arguments of `check` that select the other variant. */
-export function formatRepeatedTrace(
-  original: Trace,
-  repeated: RepeatedTrace,
-  checkArguments: readonly string[],
-): string[] {
-  const { verdict, trace, positions } = repeated;
-  const { kind, property } = original.claim;
-  const differences = listDifferences(original, repeated);
-  const outcome = {
-    fail: `still violates ${property}: ${trace.reason}`,
-    unknown: `may still violate ${property}: ${trace.reason}`,
-    pass:
-      kind === "walk" || kind === "witness"
-        ? "was only compared, because the trace claims no violation"
-        : `does not violate ${property} with these actions`,
-  }[verdict];
+/** What has become of one trace on the other variant. */
+interface ReplayAnswer {
+  readonly path: string;
+  readonly trace: Trace;
+  readonly variant: { readonly name: string };
+  /** The arguments of `check` that select that variant. */
+  readonly args: readonly string[];
+  /** It has no results if the trace raises no question. */
+  readonly report: CheckReport;
+  readonly findTrace: (result: PropertyResult) => Trace | undefined;
+}
+
+function describeAnswer({ trace, variant: { name }, report }: ReplayAnswer): string {
+  const [result] = report.results;
+  if (result === undefined)
+    return `${name} was only compared, because the trace claims no violation.`;
+  if (!isRepeatable(trace))
+    return `${explainVerdict(summarizeCheck(report))} That is from the same start as the trace.`;
+  const { property, reason } = result;
+  return {
+    fail: `${name} still violates ${property}: ${reason}.`,
+    unknown: `${name} may still violate ${property}: ${reason}.`,
+    pass: `${name} does not violate ${property} with these actions.`,
+  }[report.verdict];
+}
+
+function formatVerdict({ verdict }: CheckReport, text: string, indent = "") {
+  const label = `${indent}${verdict.toUpperCase()}  `;
+  return wrapText(text, label, " ".repeat(label.length));
+}
+
+/** Formats the answers for several traces, those that fail first. */
+export function formatReplayTable(report: CheckReport, answers: readonly ReplayAnswer[]): string[] {
+  const { fail = [], unknown = [], pass = [] } = groupBy(answers, (each) => each.report.verdict);
+  const [{ variant, args }, all] = [answers[0]!, `${answers.length} traces`];
+  const headline = {
+    fail: `${variant.name} fails ${fail.length} of ${all}.`,
+    unknown: `${variant.name} leaves ${unknown.length} of ${all} undecided.`,
+    pass: `${variant.name} passes all ${all}. That says nothing about other executions.`,
+  }[report.verdict];
+  const [worst] = [...fail, ...unknown];
+  const next = worst ? ["replay", worst.path, "--on", args[0]!] : ["check", ...args];
+  return [
+    ...formatVerdict(report, headline),
+    ...[...fail, ...unknown, ...pass].flatMap((answer) => [
+      "",
+      answer.path,
+      ...formatVerdict(answer.report, describeAnswer(answer), "  "),
+    ]),
+    "",
+    worst ? "For the details of the first:" : "To search others:",
+    `  ${formatCommandHint(next.map(quoteForShell).join(" "))}`,
+  ];
+}
+
+/** Formats the answer for one trace, with the steps in which the variant differs if they are known. */
+export function formatReplayAnswer(answer: ReplayAnswer, comparison: Comparison | null): string[] {
+  const { trace: original, report, findTrace, args } = answer;
+  const [result] = report.results;
+  const differences = comparison ? listDifferences(original, comparison) : [];
   const where = differences[0]
     ? `It first differs at step ${differences[0].step}.`
     : "No step of the trace differs.";
-  const label = `${verdict.toUpperCase()}  `;
-  const lines = [
-    ...wrapText(`${trace.variant} ${outcome}. ${where}`, label, " ".repeat(label.length)),
+  const details = comparison ? formatDifferences(original, comparison, differences) : [];
+  if (result !== undefined && !isRepeatable(original)) {
+    const lines = formatCheckReport(report, findTrace, false, describeAnswer(answer));
+    if (differences.length === 0) return lines;
+    return [...lines, "", `It does not take the same steps as the trace. ${where}`, ...details];
+  }
+  const headline = `${describeAnswer(answer)}${comparison ? ` ${where}` : ""}`;
+  const lines = [...formatVerdict(report, headline), ...details, ""];
+  if (report.verdict === "fail")
+    return [
+      ...lines,
+      ...formatCounterexample(findTrace(result!)!),
+      ...formatTracePaths([result!], report),
+    ];
+  const isRuledOut = report.verdict === "pass" && result !== undefined;
+  const command = ["check", ...args, ...listScopeArguments(original)].map(quoteForShell);
+  return [
+    ...lines,
+    `${isRuledOut ? "That rules out one execution only. " : ""}To search others:`,
+    `  ${formatCommandHint(command.join(" "))}`,
   ];
+}
+
+function formatDifferences(
+  original: Trace,
+  { trace, positions }: Comparison,
+  differences: ReturnType<typeof listDifferences>,
+): string[] {
+  const lines = differences.length > 0 ? [""] : [];
   const addParagraph = (text: string) => lines.push("", ...wrapText(text, "", ""));
-  if (differences.length > 0) lines.push("");
   for (const { step, before, now } of differences) {
     const start = `  step ${step}`.padEnd("  step 100  ".length);
     const indent = " ".repeat(start.length);
     lines.push(...wrapText(before, `${start}trace  `, `${indent}       `));
     lines.push(...wrapText(now, `${indent}now    `, `${indent}       `));
   }
-  const taken = positions.slice(0, original.steps.length).filter((position) => position !== null);
+  const taken = positions.filter((position) => position !== null);
   const [skipped, added] = [
     original.steps.length - taken.length,
     (taken.at(-1) ?? -1) + 1 - taken.length,
@@ -62,18 +133,14 @@ export function formatRepeatedTrace(
     addParagraph(
       `The scenario overrides its rules: ${describeTraceConfiguration(trace).Overrides}.`,
     );
-  if (verdict === "fail") return [...lines, "", ...formatCounterexample(trace)];
-  const isRuledOut = verdict === "pass" && kind !== "walk" && kind !== "witness";
-  addParagraph(`${isRuledOut ? "That rules out one execution only. " : ""}To search others:`);
-  const args = [...checkArguments, ...listScopeArguments(original)].map(quoteForShell);
-  return [...lines, `  ${formatCommandHint(`check ${args.join(" ")}`)}`];
+  return lines;
 }
 
 /**
  * Lists the first step that differs at all, the first whose story differs, and the one that no
  * longer sends the first message that is missing.
  */
-function listDifferences(original: Trace, { trace, positions }: RepeatedTrace) {
+function listDifferences(original: Trace, { trace, positions }: Comparison) {
   const [old, now] = [listSteps(original), listSteps(trace)];
   const compared = old.map((step, i) => {
     const position = positions[i];

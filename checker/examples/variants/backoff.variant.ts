@@ -1,6 +1,7 @@
 // Modeled on the backoff that apache/kafka#19747 replaces. Each consecutive lost campaign lengthens
 // the wait by one election timeout, up to two extra timeouts. etcd does not count lost campaigns,
 // so the module keeps the count in `node.own`.
+// That cures the livelock after a rejoin, but not while a member is down: no campaign is then lost.
 
 import { update, type VariantModule } from "quorate";
 

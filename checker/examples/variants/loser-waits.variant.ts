@@ -1,4 +1,5 @@
 // Based on etcd-io/raft#169: a member that loses a campaign waits one election timeout longer.
+// That cures the livelock after a rejoin, but not while a member is down: no campaign is then lost.
 
 import { update, type VariantModule } from "quorate";
 

@@ -35,11 +35,18 @@ import { flagStatesWithLeader } from "./progress-analysis.ts";
 import { findSccsCached, flagStatesWithEdge, unionOfLabelsByComponent } from "./scc.ts";
 import type { ClusterSearchResult } from "./search-gaps.ts";
 
-/**
- * Returns one settled state of each strongly connected component, in ascending order. In a partial
- * graph, a state that can reach an unexpanded state does not count as settled.
- */
+/** Returns one settled state of each strongly connected component, in ascending order. */
 export function listSettledStates(explored: ClusterSearchResult): number[] {
+  const { componentOf } = findSccsCached(explored.graph!, faultOrRepairLabels);
+  const first = new Map<number, number>();
+  flagSettledStates(explored).forEach((isSettled, state) => {
+    if (isSettled && !first.has(componentOf[state]!)) first.set(componentOf[state]!, state);
+  });
+  return [...first.values()];
+}
+
+/** In a partial graph, a state that can reach an unexpanded state does not count as settled. */
+export function flagSettledStates(explored: ClusterSearchResult): Uint8Array {
   const graph = explored.graph!;
   const faults = faultOrRepairLabels;
   const hasLeader = flagStatesWithLeader(explored);
@@ -51,12 +58,9 @@ export function listSettledStates(explored: ClusterSearchResult): number[] {
   });
   const components = findSccsCached(graph, faults);
   const labelsWithin = unionOfLabelsByComponent(graph, components, faults);
-  const settled = new Map<number, number>();
-  components.componentOf.forEach((component, state) => {
-    const isFair = (labelsWithin[component]! & edgeLabelFlags.time) !== 0;
-    if (isFair && stable[state] !== 0 && !settled.has(component)) settled.set(component, state);
-  });
-  return [...settled.values()];
+  return stable.map((isStable, state) =>
+    labelsWithin[components.componentOf[state]!]! & edgeLabelFlags.time ? isStable : 0,
+  );
 }
 
 interface EnvironmentWithWrite extends ClusterEnvironment {
@@ -104,7 +108,7 @@ export function isNoWritePending({ localStates, shared }: ModelClusterState): bo
 }
 
 /** The steps that occur without a fault or a request. */
-const ordinaryActionKinds: readonly ClusterAction["kind"][] = [
+export const ordinaryActionKinds: readonly ClusterAction["kind"][] = [
   "tick",
   "deliver",
   "reportSnapshot",

@@ -37,7 +37,7 @@ import { emptyGraphPath, findShortestPath, type Lasso, type GraphPath } from "./
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
 import { completeEvidence, type Evidence } from "../../properties/evidence.ts";
-import { listBoundGaps, listSearchGaps, type ClusterSearchResult } from "./search-gaps.ts";
+import { listBoundGaps, listSearchGaps, type ExploredGraph } from "./search-gaps.ts";
 
 /** The execution that demonstrates a finding: a finite path or a lasso. */
 export type WorstCasePathOrLasso =
@@ -57,6 +57,8 @@ export interface ProgressFinding extends Evidence {
    */
   readonly largestWithCollisions?: readonly number[];
   readonly execution: WorstCasePathOrLasso | null;
+  /** Whether already the first state of the graph cannot reach a stable leader. */
+  readonly startsTrapped?: boolean;
 }
 
 /** The part of a finding that does not depend on the extent of the search. */
@@ -74,7 +76,7 @@ export const timeDeadlockViolationText =
  * @throws Error if the search did not record the state graph.
  */
 export function analyzeProgressProperties(
-  explored: ClusterSearchResult,
+  explored: ExploredGraph,
   properties: readonly ProgressProperty[],
   hasFairTimeouts = false,
   collisions = 0,
@@ -133,7 +135,7 @@ export function analyzeProgressProperties(
 
 /** Checks that every fair execution satisfies `isGoal` infinitely often. */
 export function analyzeGoal(
-  explored: ClusterSearchResult,
+  explored: ExploredGraph,
   isGoal: (state: ModelClusterState) => boolean,
   network: NetworkModel,
 ): { readonly counterexample: WorstCasePathOrLasso | null; readonly gaps: string[] } {
@@ -161,7 +163,7 @@ export function findStateOnFairCycle(graph: StateGraph, good: Uint8Array): numbe
 
 /** Returns the graph of a search. If timeouts are fair, its collisions are labeled. */
 function getLabeledGraph(
-  { graph, flagStates }: ClusterSearchResult,
+  { graph, flagStates }: ExploredGraph,
   hasFairTimeouts: boolean,
 ): StateGraph {
   if (graph === null) throw new Error("the search did not record the state graph");
@@ -183,7 +185,7 @@ function getLabeledGraph(
  * took to be stable. Returns a gap if one does, because the search then skipped relevant steps.
  */
 function confirmStableStates(
-  explored: ClusterSearchResult,
+  explored: ExploredGraph,
   graph: StateGraph,
   hasLeader: Uint8Array,
 ): string[] {
@@ -209,7 +211,7 @@ const fairness = {
 };
 
 /** Flags the states that have a leader with a quorum. */
-export const flagStatesWithLeader = (explored: ClusterSearchResult): Uint8Array =>
+export const flagStatesWithLeader = (explored: ExploredGraph): Uint8Array =>
   explored.flagStatesByKey(toGoalKey, hasLeaderWithQuorum);
 
 /** Identifies what the goal of a progress property can read of a member: no timer and no message. */
@@ -222,7 +224,7 @@ const toUntimedNodeKey = memoizeByObject((node: NodeState) =>
 
 /** Flags the states that satisfy a predicate. */
 export function flagStatesWhere(
-  { graph, states, stateAt }: ClusterSearchResult,
+  { graph, states, stateAt }: ExploredGraph,
   predicate: (state: ModelClusterState) => boolean,
 ): Uint8Array {
   return new Uint8Array(states).map((_, state) => {
@@ -253,7 +255,7 @@ function findLargestCount(graph: StateGraph, label: number, exceptions: Exceptio
 function findLongestRecovery(
   graph: StateGraph,
   { getStable, isLeaderless }: LeaderFlags,
-  explored: ClusterSearchResult,
+  explored: ExploredGraph,
   exceptions: Exceptions,
 ): WorstCasePath {
   const stable = getStable();
@@ -304,7 +306,7 @@ function toWorstCaseFinding(violation: string, result: WorstCasePath): GraphFind
 function toLivenessFinding(
   violation: string,
   result: AlwaysEventuallyResult,
-  explored: ClusterSearchResult,
+  explored: ExploredGraph,
   good: Uint8Array,
 ): GraphFinding {
   if (result.kind === "violated")
@@ -336,7 +338,8 @@ function checkStableLeaderReachable(
     ...fairness,
     isPreferred: isLeaderless,
   });
+  const found = { violation, startsTrapped: result.canReach[0] === 0 };
   if (trapped.kind === "violated")
-    return { violation, execution: { kind: "lasso", lasso: trapped.lasso } };
-  return { violation, execution: { kind: "witness", path: result.path } };
+    return { ...found, execution: { kind: "lasso", lasso: trapped.lasso } };
+  return { ...found, execution: { kind: "witness", path: result.path } };
 }

@@ -23,6 +23,7 @@ import type { StepSelection } from "../../explore/system.ts";
 import {
   countsCollisions,
   dependsOnFairTimeouts,
+  describeExcess,
   submitsWrite,
   isWorstCase,
 } from "../../properties/properties.ts";
@@ -70,8 +71,8 @@ export const progressSearch: Method<ProgressProperty> = {
 
 /**
  * Looks for lassos on stricter networks, which have far fewer states. Every fair execution on such
- * a network is also a fair execution on the requested one, so a lasso found there is a valid
- * counterexample. This method never decides that a property holds.
+ * a network is also a fair execution on the requested one, so a violation found there is a
+ * valid counterexample. This method never decides that a property holds.
  */
 export const stricterNetworkSearch: Method<ProgressProperty> = {
   name: "stricter-network",
@@ -96,17 +97,14 @@ export const stricterNetworkSearch: Method<ProgressProperty> = {
       const isSmall = searchConfig.network.delay === "sync";
       const properties = question.properties.filter(
         (property) =>
-          (isSmall || !submitsWrite(property)) &&
-          findings.every((finding) => finding.property !== property),
+          (isSmall || !submitsWrite(property)) && !listRefuted(findings).includes(property.name),
       );
       if (properties.length === 0) break;
       const setup = { ...question.setup, searchConfig };
       const outcome = await progressSearch.run({ ...question, setup, properties }, budget);
-      findings.push(
-        ...outcome.findings.filter(
-          ({ violation, trace }) => violation !== null && trace?.claim.kind === "lasso",
-        ),
-      );
+      const gaps = ["only a stricter network was searched"];
+      for (const finding of outcome.findings)
+        if (finding.violation !== null) findings.push({ ...finding, gaps });
       searches.push(...outcome.searches);
       if (budget.isSpent()) break;
     }
@@ -201,7 +199,8 @@ function selectSteps(
   return mayBeFleeting ? {} : orderDeliveries(setup, cluster);
 }
 
-const findCollisionLabels = ({ localStates }: ModelClusterState): number =>
+/** Returns the labels of the steps from a state that would be collisions. */
+export const findCollisionLabels = ({ localStates }: ModelClusterState): number =>
   localStates.some(awaitsElectionMessage) ? edgeLabelFlags.timeout : 0;
 
 /**
@@ -342,11 +341,10 @@ function toFinding(
   if (violation === null && gaps.length === 0) gaps = listTimeGaps(search);
   let summary = violation ?? gaps[0] ?? property.description;
   let reached = {};
-  const limit = property.getLimit?.(search.setup.scenario.tickMs);
   if (typeof largest === "number" && isWorstCase(property)) {
     reached = { count: largest, unit: property.unit };
     const amount = formatCountWithNoun(largest, property.unit);
-    if (largest > (limit ?? Infinity)) violation = `an execution has ${amount}`;
+    violation = describeExcess(property, largest, search.setup.scenario.tickMs);
     summary = violation ?? `${gaps.length > 0 ? "at least" : "at most"} ${amount}`;
     if (largestWithCollisions !== undefined) summary += " with no collision";
   }

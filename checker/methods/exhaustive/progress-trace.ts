@@ -7,11 +7,8 @@ import { memoizeByObject } from "../../../model/memoize.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace, TraceClaim } from "../../../traces/format/documents.ts";
-import {
-  recordTrace,
-  type ClusterStepWithOutputs,
-  type ModelClusterState,
-} from "../../../traces/format/record.ts";
+import { recordTrace, type ClusterStepWithOutputs } from "../../../traces/format/record.ts";
+import type { LabeledStep } from "./concrete-steps.ts";
 import {
   concretizeGraphPath,
   createUnreducedStateMachine,
@@ -85,7 +82,10 @@ export function recordProgressTrace(
   };
   const concretize = (paths: readonly GraphPath[]): readonly ClusterStepWithOutputs[] | null => {
     const steps = concretizeSearchPath(search, paths);
-    return steps && repeatSteps(concrete, [...prefix, ...steps]);
+    if (steps === null) return null;
+    const repeated = repeatSteps(concrete, [...prefix, ...steps]);
+    if (repeated === null) throw new Error(`${cluster.name}: cannot repeat a step`);
+    return repeated.map(({ step }) => step);
   };
   if (execution.kind === "witness") {
     const steps = concretize([execution.path]);
@@ -110,22 +110,25 @@ export function recordProgressTrace(
   return handleSpuriousPath(`the cycle does not close in ${maxWarmUpIterations} iterations`);
 }
 
-/** Takes the same steps in another model, whose shared state may differ, as in its budgets. */
-function repeatSteps(
+/**
+ * Takes the same steps in another model, whose shared state may differ, as in its budgets. Returns
+ * null if that model lacks one of them.
+ */
+export function repeatSteps(
   cluster: ClusterTransitionSystem,
   steps: readonly ClusterStepWithOutputs[],
-): readonly ClusterStepWithOutputs[] {
+): LabeledStep[] | null {
   const describe = ({ action, after }: ClusterStepWithOutputs): string =>
     JSON.stringify([action, after.localStates.map(memberKey)]);
-  let state: ModelClusterState = cluster.initial[0];
-  return steps.map((original) => {
+  const repeated: LabeledStep[] = [];
+  for (const original of steps) {
     const wanted = describe(original);
-    const step = listEnabledSteps(cluster, state, original.action.member - 1)
-      .map(({ step }) => step)
-      .find((step) => step.action.kind === original.action.kind && describe(step) === wanted);
-    if (step === undefined)
-      throw new Error(`cannot repeat the step ${JSON.stringify(original.action)}`);
-    state = step.after;
-    return step;
-  });
+    const state = repeated.at(-1)?.step.after ?? cluster.initial[0];
+    const found = listEnabledSteps(cluster, state, original.action.member - 1).find(
+      ({ step }) => step.action.kind === original.action.kind && describe(step) === wanted,
+    );
+    if (found === undefined) return null;
+    repeated.push(found);
+  }
+  return repeated;
 }

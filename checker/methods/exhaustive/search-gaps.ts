@@ -8,6 +8,10 @@ import type { SearchResult } from "../../explore/explore.ts";
 /** The result of exploring the state space of a Raft cluster. */
 export type ClusterSearchResult = SearchResult<Member, ClusterEnvironment>;
 
+/** What the analyses of progress read. The path of a trace is such a graph too. */
+export type ExploredGraph = SearchExtent &
+  Pick<ClusterSearchResult, "graph" | "boundHits" | "stateAt" | "flagStates" | "flagStatesByKey">;
+
 /** How far a search got, and what stopped it. */
 interface SearchExtent extends Pick<
   ClusterSearchResult,

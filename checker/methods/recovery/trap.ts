@@ -130,7 +130,15 @@ export function deriveTrapClaim(
   step: number,
 ): Pick<Trace, "claim" | "reason"> | null {
   if (!isGoalApplicable(goal, localStates)) return null;
-  const { outcome, states } = searchWayOut(setup, localStates, goal);
+  return describeTrap(searchWayOut(setup, localStates, goal), goal, step);
+}
+
+/** Returns the claim of a trace and its wording, or null unless the search has shown a trap. */
+export function describeTrap(
+  { outcome, states }: TrapSearchResult,
+  goal: RecoveryGoal,
+  step: number,
+): Pick<Trace, "claim" | "reason"> | null {
   if (outcome !== "trap") return null;
   return {
     claim: { kind: "trap", property: eventuallyRecovers.name, step, goal: goal.name },

@@ -115,7 +115,7 @@ const overrideRules = (base: string, changed: Partial<VersionRules>) =>
   );
 
 test.for(["etcd-3.1.1", "etcd-3.6.8+lease-reads"])(
-  "a harmless change is not blamed for the stale reads of %s",
+  "a harmless change fails for the stale reads of %s, and the sample goes on",
   async (base, context) => {
     const { seed } = createSeededFastCheckOptions(context, 1);
     const variant = overrideRules(base, { preVote: !resolveVariant(base).rules.preVote });
@@ -123,7 +123,8 @@ test.for(["etcd-3.1.1", "etcd-3.6.8+lease-reads"])(
       ({ id, round }) => id === "random-search" && round <= 2,
     );
     const { verdict, results } = await check(plan, new Budget());
-    expect([verdict, results.at(-1)!.base?.verdict]).toEqual(["pass", "violated"]);
+    expect([verdict, results.at(-1)!.base?.verdict]).toEqual(["fail", "violated"]);
+    expect(results[0]!.basis!.states).toBeGreaterThan(130_000);
   },
 );
 

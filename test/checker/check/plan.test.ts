@@ -1,19 +1,23 @@
 /** Tests what the plan asks, and how a check accounts for it. Made-up answers replace the searches. */
 
+import { readFileSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 
-import { range, uniq } from "es-toolkit";
+import { compact, range, uniq } from "es-toolkit";
 import fc from "fast-check";
 import { expect, test, vi } from "vitest";
 
 import { describeUnstarted } from "../../../checker/check/answer.ts";
 import { check, type QuestionRunner } from "../../../checker/check/check.ts";
-import type { Plan, PlanItem } from "../../../checker/check/plan-item.ts";
+import { resolveProperties } from "../../../checker/check/options/user-files.ts";
+import { isEverydayFault, type Plan, type PlanItem } from "../../../checker/check/plan-item.ts";
 import { acceptExpectedViolations } from "../../../checker/check/expectations.ts";
 import { resolvePlan } from "../../../checker/check/plan.ts";
 import { buildCheckReport } from "../../../checker/check/results.ts";
 import { summarizeCheck } from "../../../checker/check/summary.ts";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
+import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
+import { formatJunitReport } from "../../../checker/cli/output/junit.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import { isSampledScope } from "../../../checker/methods/method.ts";
 import { withPremises } from "../../../checker/properties/properties.ts";
@@ -32,7 +36,7 @@ const listQuestions = (plan: Plan): string[] =>
 
 test("every kind of change gets the same questions in the same rounds", () => {
   const describe = (variant: string) =>
-    resolvePlan(variant, {}).map((item) => [
+    resolvePlan(variant, { preVote: true }).map((item) => [
       item.round,
       item.role,
       item.scope,
@@ -40,6 +44,42 @@ test("every kind of change gets the same questions in the same rounds", () => {
     ]);
   expect([describe(json), describe(mutant)]).toEqual([describe(module), describe(module)]);
 });
+
+test("the table in checker/README.md has the rounds of every question", () => {
+  const readme = readFileSync(new URL("../../../checker/README.md", import.meta.url), "utf8");
+  const rows = [...readme.matchAll(/^\| `([\w-]+)`[^|]*\|[^|]*\|([^|]*)\|([^|]*)\|([^|]*)\|$/gm)]
+    .filter(([row]) => readme.indexOf(row) < readme.indexOf("## The methods"))
+    .map(([, id, ...cells]) => ({ id: id!, cells }));
+  const listDocumented = (column: number): string[] =>
+    compact(rows.map(({ id, cells }) => /\d/.exec(cells[column]!)?.[0].concat(` ${id}`))).sort();
+  const listPlanned = (plan: Plan): string[] =>
+    plan
+      .filter((item) => !isEverydayFault(item) || item.id === "split-votes")
+      .map(({ round, id }) => `${round} ${id}`)
+      .sort();
+  const named = resolveProperties(["safety", "RecoveryTime", "EventuallyRecovers"]);
+  expect(listPlanned(resolvePlan("etcd-3.6", {}, named))).toEqual(listDocumented(0));
+  for (const [i, variant] of ["etcd-3.4+prevote", module].entries()) {
+    const documented = listDocumented(i + 1);
+    expect(listPlanned(resolvePlan(variant, {}))).toEqual(documented);
+    for (const options of [{ loss: 1 }, { crashes: 1 }])
+      expect(listPlanned(resolvePlan(variant, options))).toEqual(
+        documented.filter((row) => !row.endsWith("any-state")),
+      );
+  }
+});
+
+test.for([2, 3, 4, 5])(
+  "what a timeout of %i ticks makes unfair is listed",
+  async (electionTick) => {
+    const plan = resolvePlan(json, { electionTick });
+    const omitted = plan.filter(({ skipped }) => skipped === "unfair").map(({ id }) => id);
+    expect(omitted).toHaveLength([7, 1, 1, 0][electionTick - 2]!);
+    const report = buildCheckReport([await check(plan, new Budget(), [createRunner(() => false)])]);
+    const screen = formatCheckReport(report, () => undefined, false).join(" ");
+    expect(/ticks +is +too +short +for +etcd/.test(screen)).toBe(omitted.length > 0);
+  },
+);
 
 test("a setting applies to the base too", () => {
   const { base } = resolvePlan(`${module}+lease-reads`, { preVote: true })[0]!.setup.variant;
@@ -108,9 +148,20 @@ test("every planned question is reported, with the same outcome on any number of
             properties.some((each) => each.name === name),
           );
           const chosen = asking[position % asking.length]!;
-          return name === property && (isShared ? item.scope === chosen.scope : item === chosen);
+          return (
+            name === property &&
+            item.scope === chosen.scope &&
+            (isShared || item.setup === chosen.setup)
+          );
         });
-      const result = await check(plan, new Budget(), [createRunner(isViolated)]);
+      const found: { item: PlanItem; property: string }[] = [];
+      const watch = (item: PlanItem, property: string): boolean => {
+        const isFound = isViolated(item, property);
+        if (isFound && item.isAboutChange === plan[0]!.isAboutChange)
+          found.push({ item, property });
+        return isFound;
+      };
+      const result = await check(plan, new Budget(), [createRunner(watch)]);
       const slow = createRunner(isViolated, () => turns.next().value as number);
       expect(
         await check(
@@ -135,6 +186,24 @@ test("every planned question is reported, with the same outcome on any number of
       const { rows } = summarizeCheck(report).variants[0]!;
       expect(rows.flatMap(({ results }) => results)).toHaveLength(report.results.length);
       for (const { title } of rows) expect(screen).toContain(title);
+
+      // Whatever the base does, a violation is a failure or has been accepted, in every format.
+      const violated = report.results.filter(({ verdict }) => verdict === "violated");
+      for (const { item, property } of found)
+        if (report.verdict !== "fail" && !accepted.includes(property))
+          expect.fail(
+            `${property} is violated in ${item.id}, but the verdict is ${report.verdict}`,
+          );
+      const failures = violated.filter(({ expected }) => expected !== "violated");
+      if (failures.length > 0) expect(screen).toMatch(/^FAIL/);
+      else if (violated.length > 0 && report.verdict === "pass")
+        expect(screen).toMatch(/^PASS \S+ (violates|can livelock)[^.]*, as expected/);
+      const [junit, github] = [formatJunitReport(report), formatGithubAnnotations(report)];
+      for (const { property, scope, base } of failures) {
+        expect(junit).toContain(`.${scope}" name="${property}">\n      <failure`);
+        expect(github).toContain(`::error title=quorate%3A ${property} violated`);
+        met.add(`base ${base?.verdict}`);
+      }
     }),
     createSeededFastCheckOptions(context, selectBySuite({ fast: 20, slow: 200 })),
   );
@@ -144,7 +213,7 @@ test("every planned question is reported, with the same outcome on any number of
 test("a livelock of the base does not hide a violation that the last sample finds", async () => {
   const plan = resolvePlan(json, {});
   const runner = createRunner((item, property) =>
-    item === plan.at(-1)
+    item.scope === plan.at(-1)!.scope
       ? property === "NoPanic"
       : item.id === "scenario" && property === "EventuallyStableLeader",
   );

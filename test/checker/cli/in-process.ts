@@ -22,7 +22,8 @@ export async function runQuorate(...args: readonly string[]): Promise<CommandOut
   // Starting a worker takes longer than most searches in tests.
   if (args[0] === "check" && !args.includes("--jobs")) defaults.push("--jobs", "1");
   // A verdict must not depend on the speed of the machine.
-  const hasTimeLimit = ["check", "incident", "validate"].includes(args[0] ?? "");
+  const hasTimeLimit =
+    ["check", "incident", "validate"].includes(args[0] ?? "") || args.includes("--on");
   if (hasTimeLimit && !args.some((arg) => arg.startsWith("--max-seconds")))
     defaults.push("--max-seconds", "1h");
   const code = await main([...args, ...defaults], {

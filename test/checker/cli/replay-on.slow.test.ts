@@ -9,12 +9,14 @@ import { afterAll, test } from "vitest";
 
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { readTraceFile } from "../../../checker/cli/commands/replay.ts";
+import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { check } from "../../support/api.ts";
 import { runQuorate } from "./in-process.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
 afterAll(() => rmSync(directory, { recursive: true }));
 const bugs = "checker/examples/bugs";
+const cases = "test/checker/replay/cases";
 const incident = "traces/examples/incident.trace.json";
 
 function save(name: string, content: unknown): string {
@@ -27,7 +29,73 @@ test("PreVote cannot repeat the incident, and the report names the steps that di
   const { code, out } = await runQuorate("replay", incident, "--on", "etcd-3.4+prevote");
   assert.equal(code, 0);
   assert.match(out, /^PASS[^]*step 12 +trace +mn-1 campaigns.*\n +now +mn-1 requests pre-votes/);
-  assert.match(out, /one execution only.*\n.* check etcd-3.4\+prevote/);
+  assert.match(out, /ElectionRounds:8 +holds +in all [\d,]+ states/);
+});
+
+test.for(["incident", "livelock"])("an upgrade alone does not cure the %s", async (name) => {
+  const path = `traces/examples/${name}.trace.json`;
+  const { code, out } = await runQuorate("replay", path, "--on", "etcd-3.4");
+  assert.equal(code, 1);
+  assert.match(out, /^FAIL +etcd-3.4 can livelock[^]*same\s+start/);
+});
+
+test.for([
+  // The broken module's timeouts are not random, but those of etcd are.
+  [
+    "test/checker/variants/cases/everyday/fixed-timeout.variant.mjs",
+    { scenario: "checker/examples/variants/two-equal.json", delay: 1 },
+    "EventuallyStableLeader",
+    "etcd-3.6",
+  ],
+  [
+    `${cases}/always.mjs`,
+    { scenario: `${cases}/fav-down.json` },
+    "EventuallyCommitted",
+    `${cases}/once.mjs`,
+  ],
+  ["etcd-3.4+prevote", { scenario: "rejoin", electionTick: 3 }, "TimeToStableLeader:2", null],
+] as const)(
+  "the trace of %s fails on that variant, and passes on a mended one",
+  async ([variant, options, property, mended]) => {
+    const { traces } = await check({ variant, ...options }, { properties: [property] });
+    const path = save("question.json", traces[property]);
+    assert.equal((await runQuorate("replay", path, "--on", variant)).code, 1);
+    if (mended !== null) assert.equal((await runQuorate("replay", path, "--on", mended)).code, 0);
+  },
+);
+
+test("a search that is cut short is unknown", async () => {
+  const args = ["replay", incident, "--on", "etcd-3.4+no-tick-advance", "--max-states", "5"];
+  const { code, out } = await runQuorate(...args);
+  assert.equal(code, 3);
+  assert.match(out, /^UNKNOWN [^]*--max-states/);
+});
+
+test("a folder of traces is a regression test, with a report and new counterexamples", async () => {
+  const [folder, out] = [join(directory, "old"), join(directory, "new")];
+  const mutant = "mutant:two-votes-in-one-term";
+  const narrow = ["--scenario", "bootstrap", "--delay", "0", "--property", "ElectionSafety"];
+  await runQuorate("check", mutant, ...narrow, "--out", folder);
+  const survivor = [
+    "--scenario",
+    "checker/examples/variants/one-down.json",
+    "--election-tick",
+    "3",
+  ];
+  await runQuorate("check", "etcd-3.4", ...survivor, "--property", "StepDowns", "--out", folder);
+  const mended = await runQuorate("replay", folder, "--on", "etcd-3.6");
+  assert.match(mended.out, /^PASS +etcd-3.6 passes all 2 traces/);
+  assert.match(
+    (await runQuorate("replay", folder, "--on", "etcd-3.4")).out,
+    /^FAIL .* 1 of 2 traces/,
+  );
+
+  const json = await runQuorate("replay", folder, "--on", mutant, "--json", "--out", out);
+  const report = parseQuorateDocument("quorate-report", json.out);
+  assert.ok(report.ok && report.value.verdict === "fail" && json.code === 1);
+  const { trace } = report.value.results.find(({ property }) => property === "ElectionSafety")!;
+  assert.equal((await runQuorate("replay", join(out, trace!))).code, 0);
+  assert.match((await runQuorate("replay", folder, "--json")).err, /no effect without --on/);
 });
 
 test.for(["incident", "livelock"])("other states and messages do not cure the %s", async (name) => {
@@ -45,7 +113,7 @@ test.for(["incident", "livelock"])("other states and messages do not cure the %s
     noisy,
   );
   assert.equal(code, 1);
-  assert.match(out, /^FAIL .* still violates[^]*MsgHeartbeatResp[^]*added \d+ step/);
+  assert.match(out, /^FAIL .* can livelock[^]*MsgHeartbeatResp[^]*added \d+\s+step/);
 });
 
 test.for([
@@ -92,7 +160,7 @@ test("a step differs even if only the target of a transfer does", async () => {
   );
 });
 
-test("a cycle in which no state repeats is undecided", async () => {
+test("a module whose states never repeat is undecided", async () => {
   const config = {
     variant: "etcd-3.4",
     scenario: "bootstrap",
@@ -107,9 +175,9 @@ test("a cycle in which no state repeats is undecided", async () => {
       step: (node, input, rules, base) => base({ ...node, own: { steps: node.own.steps + 1 } }, input, rules) };`,
   );
   const path = save("cycle.json", traces["StableLeaderReachable"]);
-  const { code, out } = await runQuorate("replay", path, "--on", counter);
+  const { code, out } = await runQuorate("replay", path, "--on", counter, "--max-states", "2000");
   assert.equal(code, 3);
-  assert.match(out, /^UNKNOWN +counter may still violate/);
+  assert.match(out, /^UNKNOWN +counter leaves StableLeaderReachable undecided/);
 });
 
 test("a deadlock remains only if messages still keep time from passing", async () => {

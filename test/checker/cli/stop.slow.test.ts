@@ -112,3 +112,13 @@ test("a sweep goes on after a job that hangs, and does not cache it", async (con
   const verdicts = report.cells.map(({ result }) => result?.results[0]!.verdict);
   assert.deepEqual([code, report.run!["uncachedJobs"], ...verdicts], [3, 2, "unknown", "unknown"]);
 });
+
+test("on one thread, a module that never returns leaves time for the next variant", async (context) => {
+  const variants = [saveFile(context, "hang.mjs", hangingModule), "mutant:two-votes-in-one-term"];
+  for (let maxSeconds = 4; maxSeconds < 200; maxSeconds *= 2) {
+    const args = ["--jobs", "1", "--no-out", "--max-seconds", String(maxSeconds)];
+    const { code, err } = await run(["check", ...variants, ...args]);
+    if (err.includes("hanging") && code === 1) return;
+  }
+  assert.fail("the mutant's violation was never reported");
+});

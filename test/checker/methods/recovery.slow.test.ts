@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { testSeed } from "../../support/seeded.ts";
-import { verifyTrace } from "../../../checker/check/replay.ts";
+import { verifyTrace } from "../../../checker/replay/verify.ts";
 import { runCheckAndParseReport } from "../variants/support.ts";
 import { checkRecovery } from "./recovery.support.ts";
 

@@ -7,7 +7,7 @@ import { test } from "vitest";
 
 import { buildModel } from "../../../checker/check/options/setup.ts";
 import { resolvePlan } from "../../../checker/check/plan.ts";
-import { verifyTrace } from "../../../checker/check/replay.ts";
+import { verifyTrace } from "../../../checker/replay/verify.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { searchWayOut, withStopOfFaults } from "../../../checker/methods/recovery/trap.ts";
 import {

@@ -1,4 +1,4 @@
-/** Tests that a default check fails a variant which does worse than its base under an everyday fault. */
+/** Tests that a default check fails a variant which has no stable leader under an everyday fault. */
 
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
@@ -12,14 +12,14 @@ import { resolvePlan } from "../../../checker/check/plan.ts";
 import { buildCheckReport } from "../../../checker/check/results.ts";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
-import { isJudgedAgainstBase, type Plan } from "../../../checker/check/plan-item.ts";
+import { isEverydayFault, type Plan } from "../../../checker/check/plan-item.ts";
 import { resolveExampleVariantPath } from "./support.ts";
 
 const findCase = (name: string): string =>
   fileURLToPath(new URL(`cases/everyday/${name}.variant.mjs`, import.meta.url));
 
 const listEverydayFaults = (variant: string): Plan =>
-  resolvePlan(variant, {}).filter(isJudgedAgainstBase);
+  resolvePlan(variant, {}).filter(isEverydayFault);
 
 const disruption = ["a follower drops out and returns", "StepDowns:0"] as const;
 
@@ -48,12 +48,21 @@ test.for([
   assert.equal(buildCheckReport([whole], expectations).verdict, "pass");
 });
 
-test("a violation that the base has too does not fail the check", async () => {
-  const questions = listEverydayFaults(resolveExampleVariantPath("keep-timer.variant.ts"));
-  const { verdict, results } = await check(questions, new Budget());
-  const stepDowns = results.find(({ property }) => property === "StepDowns:0")!;
-  assert.deepEqual([stepDowns.verdict, stepDowns.base?.verdict], ["violated", "violated"]);
-  assert.equal(verdict, "pass");
+test("a base without PreVote promises only that a leader becomes stable again", async () => {
+  const verdicts = [];
+  for (const variant of [
+    resolveExampleVariantPath("keep-timer.variant.ts"),
+    findCase("flaky-resigns"),
+  ]) {
+    const plan = listEverydayFaults(variant).filter(({ id }) => id === "follower-returns");
+    const { verdict, results } = await check(plan, new Budget());
+    assert.equal(results[0]!.property, "EventuallyStableLeader");
+    verdicts.push([verdict, results[0]!.verdict]);
+  }
+  assert.deepEqual(verdicts, [
+    ["pass", "holds"],
+    ["fail", "violated"],
+  ]);
 });
 
 test("a search that reaches its cap on states is named, and does not fail the check", async () => {
@@ -65,7 +74,7 @@ test("a search that reaches its cap on states is named, and does not fail the ch
   assert.match(text, /too many states to decide if mn-0 stays down/);
 });
 
-test("a JSON variant is compared with its base, and a release is not", () => {
+test("a JSON variant meets everyday faults, and a release does not", () => {
   assert.ok(listEverydayFaults(resolveExampleVariantPath("../without-lead-fix.json")).length > 0);
   assert.deepEqual(listEverydayFaults("etcd-3.6"), []);
 });

@@ -157,7 +157,7 @@ for (const name of [
   });
 }
 
-test("a module is not blamed for a bug of its base variant", async () => {
+test("a sample reports a violation even if the base has it too", async () => {
   // The base variant violates this invariant in the same executions as the module.
   const noLeader: ClusterInvariant = {
     ...safetyProperties[0]!,
@@ -166,7 +166,7 @@ test("a module is not blamed for a bug of its base variant", async () => {
   };
   const inherited = { ...resolveSample(readLocal, 0.002), properties: [noLeader] };
   const { findings } = await randomSearch.run(inherited, new Budget());
-  assert.equal(findings[0]!.violation, null);
+  assert.equal(findings[0]!.violation, "a member is leader");
 });
 
 test("a trace is recorded if membership changes were allowed, but it needs none", async () => {

@@ -10,7 +10,6 @@ import { test } from "vitest";
 
 import type { Trace } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import type { RecordableClusterModel } from "../../../traces/format/record.ts";
 import { replayTraceSteps } from "../../../traces/format/replay.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
@@ -173,18 +172,5 @@ test("rejects a lasso if its cycle does not return to an equivalent state or a m
   assert.match(
     unclosed.error,
     /^claim\.cycle: after iteration 1 \(steps\[28\]\) the cluster has not returned/,
-  );
-  const collapsingMachine: RecordableClusterModel = {
-    ...toyMachine,
-    canonicalKey: () => "constant",
-  };
-  const unfair = replayTraceSteps(
-    recordToyLasso(collapsingMachine, toyLassoPath.slice(0, 4), 0),
-    collapsingMachine,
-  );
-  assert.ok(!unfair.ok);
-  assert.match(
-    unfair.error,
-    /^claim\.cycle: sn-2 does not tick in iteration 1, so the cycle is unfair\.$/,
   );
 });

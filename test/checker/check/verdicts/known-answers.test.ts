@@ -11,7 +11,7 @@ import { resolveModelOptions } from "../../../../checker/check/options/setup.ts"
 import { check } from "../../../support/api.ts";
 import { buildModelSetup } from "../../../support/model.ts";
 import { createUnreducedStateMachine } from "../../../../checker/methods/exhaustive/concretize.ts";
-import { verifyTrace } from "../../../../checker/check/replay.ts";
+import { verifyTrace } from "../../../../checker/replay/verify.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
 import {
   recordTrace,

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 
 import { checkSetup } from "../../../support/model.ts";
 import { simulateRecovery } from "../../methods/probability/simulate.support.ts";
-import { verifyTrace } from "../../../../checker/check/replay.ts";
+import { verifyTrace } from "../../../../checker/replay/verify.ts";
 import { Budget } from "../../../../checker/explore/budget.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
 import type { SearchConfigOverrides } from "../../../../model/cluster/config.ts";

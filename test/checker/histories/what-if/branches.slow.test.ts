@@ -8,7 +8,7 @@ import { test, type TestContext } from "vitest";
 
 import { parseTrace } from "../../../../checker/api.ts";
 import { buildModel } from "../../../../checker/check/options/setup.ts";
-import { verifyTrace } from "../../../../checker/check/replay.ts";
+import { verifyTrace } from "../../../../checker/replay/verify.ts";
 import { openBranch } from "../../../../checker/histories/what-if/branch.ts";
 import {
   loadPageModule,

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { verifyTrace } from "../../../../checker/check/replay.ts";
+import { verifyTrace } from "../../../../checker/replay/verify.ts";
 import { getTip, openBranch } from "../../../../checker/histories/what-if/branch.ts";
 import { followLink, formatLink } from "../../../../checker/histories/what-if/moves.ts";
 import { presentBranch, saveBranch } from "../../../../checker/histories/what-if/record.ts";

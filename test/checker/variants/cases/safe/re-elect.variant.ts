@@ -1,4 +1,5 @@
 // Safe: a leader that is deposed by a mere reply campaigns again at once, as in a transfer.
+// It is not live: like its base, it can livelock.
 import type { VariantModule } from "quorate";
 
 export const variant: VariantModule = {

@@ -7,10 +7,14 @@ import { gunzipSync } from "node:zlib";
 
 import { test } from "vitest";
 
-import { verifyTrace } from "../../../checker/check/replay.ts";
-import { nameVariant } from "../../../checker/check/trace-names.ts";
+import { buildModel } from "../../../checker/check/options/setup.ts";
+import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
+import { verifyTrace } from "../../../checker/replay/verify.ts";
+import { nameVariant } from "../../../checker/replay/trace-names.ts";
 import { verifyAndExportTrace } from "../../../checker/histories/export-trace.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
+import { recordTrace, type ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import { buildPageHeaderData } from "../../../traces/render/html/page-data.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "../cli/in-process.ts";
@@ -51,6 +55,25 @@ test("a bound that stops time is no deadlock", () => {
     { bounds, network: { ...trace.network, skew: "async" as const } },
   ])
     assertRejected({ ...trace, ...edit }, /there is no deadlock/);
+});
+
+test("a write that is dropped before the cluster has settled violates nothing", () => {
+  assertRejected(readForged("write"), /the cycle does not violate EventuallyCommitted/);
+});
+
+test("a cycle on which no time passes is no livelock", () => {
+  // A link breaks and heals, again and again, before the first tick.
+  const setup = buildModel("etcd-3.4", { scenario: "bootstrap", flapping: ["mn-0--mn-1"] });
+  const machine = createUnreducedStateMachine(createCluster(setup));
+  const path: ClusterStepWithOutputs[] = [];
+  while (path.length < 4) {
+    const enabled = machine.successors(path.at(-1)?.after ?? machine.initial);
+    path.push(enabled.find(({ action }) => "link" in action)!);
+  }
+  const cycle = { start: 0, end: 2 };
+  const claim = { kind: "lasso", property: "EventuallyStableLeader", cycle } as const;
+  const trace = recordTrace({ ...setup, claim, reason: "" }, machine, path);
+  assertRejected(trace, /the cycle does not violate EventuallyStableLeader/);
 });
 
 test("a mutant or a lookalike of a built-in name is named after its rules", async () => {

@@ -1,0 +1,38 @@
+/**
+ * A search may run with other settings than its question has: a stricter network, a bound on campaigns,
+ * one more write, or unfair timeouts for a variant that lacks randomness. Its trace keeps the settings
+ * of the question too, so that the same question can be put to another variant.
+ */
+
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { defaultSearchConfig } from "../../../model/cluster/config.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import { isJsonEqual } from "../../../traces/util/json-diff.ts";
+import type { Finding } from "../method.ts";
+import { readSetup } from "./concrete-steps.ts";
+
+const listSettings = ({ scenario, searchConfig: { network, bounds } }: ModelSetup) => ({
+  network,
+  bounds,
+  proposals: scenario.budgets.proposals,
+});
+
+/** Adds the settings of `setup` to the trace of a finding, unless it was recorded with them. */
+export function noteQuestion(finding: Finding, setup: ModelSetup): Finding {
+  const { trace } = finding;
+  const asked = listSettings(setup);
+  if (trace === undefined || isJsonEqual(asked, listSettings(readSetup(trace)))) return finding;
+  const { members, initial, steps, ...header } = trace;
+  return { ...finding, trace: { ...header, asked, members, initial, steps } };
+}
+
+/** Returns the model about which the search of a trace was asked, with the default reductions. */
+export function readAskedSetup(trace: Trace): ModelSetup {
+  const recorded = readSetup(trace);
+  const { network, bounds, proposals } = trace.asked ?? listSettings(recorded);
+  return {
+    variant: recorded.variant,
+    scenario: { ...recorded.scenario, budgets: { ...recorded.scenario.budgets, proposals } },
+    searchConfig: { ...defaultSearchConfig, network, bounds },
+  };
+}

@@ -1,0 +1,168 @@
+/**
+ * Takes the actions of a finite counterexample on another variant, and decides whether they still
+ * violate its property. A change that does not cure the trace may still add, drop or alter messages, so
+ * actions are matched loosely. Every step taken is one of the model, so a violation is real.
+ */
+
+import { maxBy, sum } from "es-toolkit";
+
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import type { Message } from "../../model/raft/message.ts";
+import type { Trace, TraceStep } from "../../traces/format/documents.ts";
+import { pickDefined } from "../../traces/format/options.ts";
+import {
+  recordsAction,
+  recordTrace,
+  type ClusterStepWithOutputs,
+  type RecordableClusterModel,
+} from "../../traces/format/record.ts";
+import type { Property } from "../properties/properties.ts";
+import { isGoalApplicable, recoveryGoals } from "../properties/recovery.ts";
+import { withFullStateObservation } from "../properties/user-property.ts";
+import {
+  createClusterForTrace,
+  createUnreducedStateMachine,
+  findFirstViolation,
+  listStates,
+  readSetup,
+} from "./exhaustive/concretize.ts";
+import type { Finding, Method } from "./method.ts";
+import { describeTrap, searchWayOut, withStopOfFaults } from "./recovery/trap.ts";
+
+/** Tests whether a trace consists of finitely many actions, which were chosen to violate its property. */
+export const isRepeatable = ({ claim: { kind }, history }: Trace): boolean =>
+  history === undefined && (kind === "counterexample" || kind === "trap");
+
+export const repetition: Method<Property, "trace"> = {
+  name: "repetition",
+  kind: "sample",
+  scopes: ["trace"],
+  plan: ({ properties }) => [properties.slice(0, 1)],
+  run: ({ scope: { trace }, setup, properties }) =>
+    Promise.resolve({
+      findings: [repeatCounterexample(trace, setup.variant, properties[0]!)],
+      searches: [{ states: trace.steps.length, executions: 1, stopReason: null }],
+    }),
+};
+
+function repeatCounterexample(original: Trace, variant: RaftVariant, property: Property): Finding {
+  const { setup, system, goal, path, record } = followTrace(original, variant, property);
+  const gaps = ["these actions do not violate it, but others may"];
+  const open = { property, violation: null, gaps, vacuity: null };
+  let found: Pick<Trace, "claim" | "reason"> | null = null;
+  if ("checkState" in property) {
+    found = findFirstViolation(system, property, listStates(system, path));
+    if (found !== null) path.length = (found.claim.step ?? -1) + 1;
+  } else if (goal !== undefined) {
+    const step = path.findIndex(({ action }) => action.kind === "stopFaults");
+    const members = path[step]?.after.localStates;
+    if (!members || !isGoalApplicable(goal, members)) return open;
+    const search = searchWayOut(setup, members, goal);
+    if (search.outcome === "undecided")
+      return { ...open, gaps: ["the search for a way out is too large"], suspected: true };
+    found = describeTrap(search, goal, step);
+  }
+  if (found === null) return open;
+  const claim = { ...pickDefined(original.claim, ["propertyFile"]), ...found.claim };
+  return { ...open, violation: found.reason, trace: record({ ...found, claim }) };
+}
+
+/** Creates the model in which the steps of a trace are taken. Only a trap has a `goal`. */
+export function createReplayModel(trace: Trace, property: Property | null) {
+  const cluster = createClusterForTrace(trace);
+  const system =
+    property?.kind === "user" ? withFullStateObservation(cluster, cluster.members) : cluster;
+  const machine = createUnreducedStateMachine(system);
+  const goal = recoveryGoals.find(({ name }) => name === trace.claim.goal);
+  const timeouts = trace.steps.flatMap(({ action }) =>
+    "timeouts" in action ? action.timeouts : [],
+  );
+  if (goal === undefined) return { system, machine };
+  return { system, machine: withStopOfFaults(machine, readSetup(trace), goal, timeouts), goal };
+}
+
+/**
+ * Takes the actions of a trace on a variant, as far as that can.
+ *
+ * @returns The model, the `path` in it, and the position in that path of each original step, or null
+ *   for a step that the variant cannot take. `record` turns the path into a trace.
+ */
+export function followTrace(
+  original: Trace,
+  { name, rules }: RaftVariant,
+  property: Property | null = null,
+) {
+  const { steps, bounds, reductions } = original;
+  // Neither a reduction nor a full channel may disable an action.
+  const target: Trace = {
+    ...original,
+    variant: name,
+    rules,
+    bounds: { ...bounds, capacity: bounds.capacity + steps.length },
+    reductions: { ...reductions, por: false, abstraction: "none" },
+  };
+  const { system, machine, goal } = createReplayModel(target, property);
+  const setup = readSetup(target);
+  const path: ClusterStepWithOutputs[] = [];
+  const positions = steps.map((step) => {
+    const taken = followAction(machine, path.at(-1)?.after ?? machine.initial, step);
+    path.push(...taken);
+    return taken.length > 0 ? path.length - 1 : null;
+  });
+  const record = (found: Pick<Trace, "claim" | "reason">): Trace =>
+    recordTrace({ ...setup, ...found }, machine, path);
+  return { setup, system, goal, path, positions, record };
+}
+
+/** Messages can circulate without end, so only this many are delivered to unblock one action. */
+const maxAddedDeliveries = 50;
+
+/**
+ * Returns the step that best matches a recorded one, after any steps that the model requires
+ * first. Returns no steps if there is no match.
+ */
+function followAction(
+  machine: RecordableClusterModel,
+  from: RecordableClusterModel["initial"],
+  recorded: TraceStep,
+): ClusterStepWithOutputs[] {
+  const { members } = machine;
+  const id = members.findIndex(({ name }) => name === recorded.member) + 1;
+  const wanted = recorded.action;
+  const isOnLink = ({ from, to }: Message): boolean =>
+    !("message" in wanted) || (to === id && members[from - 1]!.name === wanted.message.from);
+  function matches({ action }: ClusterStepWithOutputs): boolean {
+    if (action.member !== id || action.kind !== wanted.kind) return false;
+    if ("message" in action && "message" in wanted)
+      return action.message.type === wanted.message.type && isOnLink(action.message);
+    const hasTarget = "to" in action || "change" in action || "link" in action || "link" in wanted;
+    return !hasTarget || recordsAction(recorded, action, members);
+  }
+  // The same state counts most, then whether a timer expires, then the same action and role.
+  const rate = ({ action, sent, after }: ClusterStepWithOutputs): number =>
+    sum([
+      machine.hashOf(after) === recorded.hash ? 8 : 0,
+      "fires" in action && sent.length > 0 === recorded.sent.length > 0 ? 4 : 0,
+      recordsAction(recorded, action, members) ? 2 : 0,
+      after.localStates[id - 1]!.node.role === recorded.members[recorded.member]!.role ? 1 : 0,
+    ]);
+  const added: ClusterStepWithOutputs[] = [];
+  while (added.length <= maxAddedDeliveries) {
+    const enabled = machine.successors(added.at(-1)?.after ?? from);
+    const best = maxBy(enabled.filter(matches), rate);
+    if (best !== undefined) return [...added, best];
+    // A message can wait only behind others on its own link. A tick can also wait for a
+    // restarted member to fast-forward its timer, which takes steps of its own in some releases.
+    const blocker =
+      enabled.find(({ action }) => action.kind === "deliver" && isOnLink(action.message)) ??
+      enabled.find(
+        ({ action: { kind, member } }) =>
+          wanted.kind === "tick" &&
+          member === id &&
+          (kind === "peersConnect" || kind === "advance"),
+      );
+    if (blocker === undefined) break;
+    added.push(blocker);
+  }
+  return [];
+}

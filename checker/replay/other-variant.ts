@@ -1,0 +1,41 @@
+/** Plans `replay --on`, which puts the question of a trace to another variant. */
+
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import type { PlanItem } from "../check/plan-item.ts";
+import { planAlone } from "../check/plan.ts";
+import { askAboutTrace } from "../check/questions.ts";
+import { followTrace } from "../methods/repetition.ts";
+import { eventuallyStableLeader } from "../properties/progress-properties.ts";
+import { findProperty, type Property } from "../properties/properties.ts";
+
+/**
+ * Returns the question for `variant`, or null if the trace raises none. A match of logs without a
+ * claim asks for a stable leader.
+ *
+ * @param given - The trace's property, if that is a user's.
+ * @throws UsageError if the property cannot be decided on the trace's network.
+ */
+export function planForVariant(
+  trace: Trace,
+  variant: RaftVariant,
+  given: Property | null,
+): PlanItem | null {
+  const { kind, property: name } = trace.claim;
+  if (kind === "walk" && trace.history === undefined) return null;
+  const property = kind === "walk" ? eventuallyStableLeader : (given ?? findProperty(name)!);
+  return planAlone(askAboutTrace(trace, variant, property));
+}
+
+/** The steps that a variant takes for the actions of a trace. They claim nothing. */
+export interface Comparison {
+  readonly trace: Trace;
+  /** The index in `trace` of each original step, or null if the variant cannot take it. */
+  readonly positions: readonly (number | null)[];
+}
+
+export function compareSteps(original: Trace, variant: RaftVariant): Comparison {
+  const { positions, record } = followTrace(original, variant);
+  const claim = { kind: "walk", property: original.claim.property } as const;
+  return { positions, trace: record({ claim, reason: "" }) };
+}

@@ -1,0 +1,143 @@
+/**
+ * Replays a trace in the model, and verifies that it demonstrates the violation or worst case that
+ * it reports.
+ */
+
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import { recordsAction, type ModelClusterState } from "../../traces/format/record.ts";
+import {
+  describeDifference,
+  replayTraceSteps,
+  type TraceReplayResult,
+} from "../../traces/format/replay.ts";
+import type { LabeledStep } from "../methods/exhaustive/concrete-steps.ts";
+import {
+  findFirstViolation,
+  listEnabledSteps,
+  readSetup,
+} from "../methods/exhaustive/concretize.ts";
+import { deriveTrapClaim } from "../methods/recovery/trap.ts";
+import { createReplayModel } from "../methods/repetition.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
+import { findProperty, type Property } from "../properties/properties.ts";
+import type { UserLivenessProperty } from "../properties/user-property.ts";
+import { UsageError } from "../usage-error.ts";
+import { ensureVariantModuleLoaded } from "../variants/load.ts";
+import {
+  deriveEventuallyClaim,
+  deriveProgressClaim,
+  type Demonstration,
+} from "./progress-claims.ts";
+import { findMisusedName, nameVariant } from "./trace-names.ts";
+
+/** The result of a replay. `reason` and `variant` say what was verified, whatever the file says. */
+type Verification =
+  | (Extract<TraceReplayResult, { ok: true }> &
+      Omit<Demonstration, "claim"> &
+      Pick<Trace, "variant">)
+  | Extract<TraceReplayResult, { ok: false }>;
+
+/**
+ * Verifies that a trace's rules and steps match the model, and that the steps lead to the result
+ * that the trace reports.
+ *
+ * @param given - The trace's property, if that is a user's. Without it, the violation is `unverified`.
+ */
+export function verifyTrace(
+  trace: Trace,
+  given: ClusterInvariant | UserLivenessProperty | null = null,
+): Verification {
+  ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
+  const misuse = findMisusedName(trace);
+  if (misuse !== null) return { ok: false, step: -1, error: misuse };
+  const property = given ?? findProperty(trace.claim.property);
+  const model = createReplayModel(trace, property);
+  const replayed = replayTraceSteps(trace, model.machine);
+  if (!replayed.ok) return replayed;
+  const found = deriveClaim(trace, model, replayed.states, property);
+  if (typeof found === "string")
+    return { ok: false, step: -1, error: `all steps are valid, but ${found}.` };
+  const { propertyFile, ...stated } = trace.claim;
+  const { claim, ...shown } = found;
+  const difference = describeDifference(stated, claim);
+  if (difference !== null) return { ok: false, step: -1, error: `claim${difference}` };
+  return { ...replayed, ...shown, variant: nameVariant(trace) };
+}
+
+/**
+ * Derives the claim of a trace anew, from its steps and from the kind and property that it states.
+ * Returns a string if the steps cannot show such a claim, which says why.
+ */
+function deriveClaim(
+  trace: Trace,
+  { system: cluster, machine, goal }: ReturnType<typeof createReplayModel>,
+  states: readonly ModelClusterState[],
+  property: Property | null,
+): Demonstration | string {
+  const { kind, property: name, propertyFile } = trace.claim;
+  if (goal !== undefined) {
+    const step = trace.steps.findIndex(({ action }) => action.kind === "stopFaults");
+    if (step === -1) return "faults never stop";
+    const found = deriveTrapClaim(readSetup(trace), states[step + 1]!, goal, step);
+    if (found !== null) return { ...found, isViolation: true };
+    return `the state in which faults stop is not shown to be a trap for "${goal.name}"`;
+  }
+  if (kind === "walk") {
+    const reason = "the execution claims no result";
+    return { claim: { kind, property: name }, reason, isViolation: false };
+  }
+  if (property === null && propertyFile === undefined)
+    return `"${name}" is not a property; "quorate list properties" shows them`;
+  const unloaded = { reason: trace.reason, unverified: "the property is user-defined" };
+  if (kind === "counterexample" && property === null) {
+    const step = trace.steps.length === 0 ? null : trace.steps.length - 1;
+    return { claim: { kind, property: name, step }, isViolation: true, ...unloaded };
+  }
+  if (kind === "counterexample" && property !== null && "checkState" in property) {
+    const found = findFirstViolation(cluster, property, states);
+    return found === null ? `none violates ${name}` : { ...found, isViolation: true };
+  }
+  const isAboutProgress = property === null || ["progress", "eventually"].includes(property.kind);
+  if (!isAboutProgress || kind === "counterexample" || kind === "trap")
+    return `a ${kind} cannot violate ${name}`;
+  const flaw = findFlawOfModel(trace);
+  if (flaw !== null) return `there is no ${kind}: ${flaw}`;
+
+  const steps = trace.steps.map((recorded, i) => {
+    const isTaken = ({ step: { action, after } }: LabeledStep) =>
+      recordsAction(recorded, action, trace.members) && machine.hashOf(after) === recorded.hash;
+    return listEnabledSteps(cluster, states[i]!).find(isTaken)!;
+  });
+  const replayed = { trace, cluster, steps };
+  const found =
+    property?.kind === "progress"
+      ? deriveProgressClaim(replayed, property)
+      : deriveEventuallyClaim(replayed, property?.kind === "eventually" ? property : null);
+  if (found !== null) return property === null ? { ...found, ...unloaded } : found;
+  return kind === "deadlock"
+    ? "there is no deadlock: only the trace's bounds can keep time from passing"
+    : `the ${kind === "lasso" ? "cycle" : "execution"} does not violate ${name}`;
+}
+
+/** Says why no check would record a trace about progress in this model, or returns null. */
+function findFlawOfModel({ network: { skew, timers }, reductions }: Trace): string | null {
+  if (skew === "async" || skew === 0 || timers === "free") return "its clocks cannot measure time";
+  const { abstraction = "none", symmetry = false } = reductions;
+  return abstraction === "none" && !symmetry ? null : "its reductions merge states that differ";
+}
+
+/** Throws `UsageError` unless `variant` is the module with which the trace was recorded. */
+export function assertTraceUsesVariantModule(trace: Trace, { name, rules }: RaftVariant): void {
+  const expected = trace.rules.module;
+  if (expected === undefined) {
+    throw new UsageError(
+      `--variant ${name}: the trace contains its rules and does not need a module. Remove --variant.`,
+    );
+  }
+  if (rules.module === expected) return;
+  const actual = rules.module === undefined ? "is not a module" : `has hash ${rules.module}`;
+  throw new UsageError(
+    `--variant: ${name} ${actual}. Specify the module that recorded the trace (${trace.variant}, hash ${expected}).`,
+  );
+}
