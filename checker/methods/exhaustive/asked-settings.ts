@@ -33,6 +33,11 @@ export function readAskedSetup(trace: Trace): ModelSetup {
   return {
     variant: recorded.variant,
     scenario: { ...recorded.scenario, budgets: { ...recorded.scenario.budgets, proposals } },
-    searchConfig: { ...defaultSearchConfig, network, bounds },
+    // A match of logs bounds the campaigns only in order to count them.
+    searchConfig: {
+      ...defaultSearchConfig,
+      network,
+      bounds: trace.history ? { ...bounds, maxCampaigns: null } : bounds,
+    },
   };
 }
