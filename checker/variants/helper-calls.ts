@@ -3,8 +3,11 @@
 import { isMessageType } from "../../model/raft/message.ts";
 
 export const helperParameters = {
+  andThen: ["result", "step"],
   appliedMembership: ["node", "rules"],
   campaign: ["result", "input", "rules"],
+  commitTo: ["result", "index", "input", "rules"],
+  deliverToSelf: ["result", "message", "input", "rules", "base"],
   ignore: ["node"],
   isMessage: ["input", "type", "type?"],
   lastEntry: ["node"],

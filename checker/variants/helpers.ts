@@ -6,12 +6,13 @@
 import { becomeFollower, startElection } from "../../model/raft/election.ts";
 import { noNode, type LogIndex } from "../../model/raft/ids.ts";
 import { runStepUnfrozen, type RaftHandlerContext } from "../../model/raft/inputs.ts";
-import { termAt as findTerm } from "../../model/raft/log.ts";
+import { announceCommit } from "../../model/raft/leader.ts";
+import { lastIndex, termAt as findTerm } from "../../model/raft/log.ts";
 import { membershipOf } from "../../model/raft/membership.ts";
 import { createMessage, type MessageType } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-import { logLeaderChange } from "../../model/raft/step.ts";
+import { applyCommitted, logLeaderChange } from "../../model/raft/step.ts";
 import { assertArgument, assertMessageType, rejectCall, type HelperName } from "./helper-calls.ts";
 import type { VariantNode, VariantRules, VariantStepInput, VariantStepResult } from "./types.ts";
 
@@ -86,11 +87,20 @@ export function send<R extends Result>(
 ): R {
   assertArgument("send", "result", result);
   if (typeof to !== "number") rejectCall("send", "to must be the ID of a member");
-  assertMessageType("send", type);
-  const create = createMessage as (...args: unknown[]) => Message;
-  const message = create(to, type, result.node);
-  assertFields("send", fields, message);
-  return { ...result, sent: [...result.sent, Object.assign(message, fields)] };
+  return { ...result, sent: [...result.sent, buildMessage("send", result, to, type, fields)] };
+}
+
+function buildMessage(
+  name: HelperName,
+  { node }: Result,
+  to: number,
+  type: MessageType,
+  fields: Partial<Message>,
+): Message {
+  assertMessageType(name, type);
+  const message = (createMessage as (...args: unknown[]) => Message)(to, type, node);
+  assertFields(name, fields, message);
+  return Object.assign(message, fields);
 }
 
 /**
@@ -118,6 +128,64 @@ export const stepDown = <R extends Result>(
     becomeFollower(raft, raft.node.term, noNode),
   );
 
+/**
+ * Raises the commit index, and does what etcd then does: a leader tells its peers and answers postponed
+ * reads, and the entries are applied. A lower index has no effect.
+ */
+export const commitTo = <R extends Result>(
+  result: R,
+  index: number,
+  input: VariantStepInput,
+  rules: VariantRules,
+): R =>
+  continueStep("commitTo", result, input, rules, (raft) => {
+    const { node } = raft;
+    if (typeof index !== "number" || index > lastIndex(node.log))
+      rejectCall("commitTo", "index must be that of an entry in the log");
+    if (index <= node.commit) return;
+    node.commit = index as LogIndex;
+    if (node.role === "leader") announceCommit(raft);
+    if (!node.isApplyPaused) applyCommitted(raft);
+  });
+
+/** Takes another step from a result's node, unless that has panicked. The outputs of both are kept. */
+export function andThen<R extends Result>(result: R, step: (node: R["node"]) => R): R {
+  assertArgument("andThen", "result", result);
+  if (typeof step !== "function") rejectCall("andThen", "step must be a function of a node");
+  if (result.panic != null) return result;
+  const next = step(result.node);
+  assertArgument("andThen", "result", next);
+  const readStates = [...(result.readStates ?? []), ...(next.readStates ?? [])];
+  return {
+    ...next,
+    sent: [...result.sent, ...next.sent],
+    events: [...result.events, ...next.events],
+    error: next.error ?? result.error ?? null,
+    ...(readStates.length > 0 && { readStates }),
+  };
+}
+
+/**
+ * Lets `base` handle a message at once, without the network. It comes from the member itself and has its
+ * term, unless `message` says otherwise. Its other fields default as in {@link send}.
+ */
+export function deliverToSelf<R extends Result>(
+  result: R,
+  { type, ...fields }: Partial<Message> & { readonly type: MessageType },
+  input: VariantStepInput,
+  rules: VariantRules,
+  base: (node: R["node"], input: VariantStepInput, rules: VariantRules) => R,
+): R {
+  assertArgument("deliverToSelf", "result", result);
+  assertArgument("deliverToSelf", "input", input);
+  assertArgument("deliverToSelf", "rules", rules);
+  if (typeof base !== "function") rejectCall("deliverToSelf", "base must be the base of a step");
+  const message = buildMessage("deliverToSelf", result, result.node.id, type, fields);
+  return andThen(result, (node) =>
+    base(node, { kind: "deliver", message, draws: input.draws }, rules),
+  );
+}
+
 function continueStep<R extends Result>(
   name: HelperName,
   result: R,
@@ -128,19 +196,13 @@ function continueStep<R extends Result>(
   assertArgument(name, "result", result);
   assertArgument(name, "input", input);
   assertArgument(name, "rules", rules);
-  const before = result.node as NodeState;
-  const { node, sent, events, panic } = runStepUnfrozen(before, rules as RaftRules, (raft) => {
-    handler(raft);
-    logLeaderChange(raft, before, { kind: "tick", fires: false, draws: "open" });
-    // A change of role leaves the new timeout undrawn.
-    if (raft.node.timeoutOpen)
-      Object.assign(raft.node, { timeout: input.draws[0], timeoutOpen: false });
-  });
-  return {
-    ...result,
-    node,
-    sent: [...result.sent, ...sent],
-    events: [...result.events, ...events],
-    panic: result.panic ?? panic,
-  };
+  const takeStep = (before: NodeState) =>
+    runStepUnfrozen(before, rules as RaftRules, (raft) => {
+      handler(raft);
+      logLeaderChange(raft, before, { kind: "tick", fires: false, draws: "open" });
+      // A change of role leaves the new timeout undrawn.
+      if (raft.node.timeoutOpen)
+        Object.assign(raft.node, { timeout: input.draws[0], timeoutOpen: false });
+    });
+  return andThen(result, (node) => takeStep(node as NodeState) as Result as R);
 }

@@ -110,6 +110,8 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
   readonly seed?: number;
   /** Multiplies the size of every random sample. Default: 1. */
   readonly effort?: number;
+  /** Runs only the first rounds of the default check of a change. Default: false. */
+  readonly quick?: boolean;
   /** The reductions to disable. By default, each is used wherever it is sound. */
   readonly noReduction?: readonly ReductionSwitch[];
 }
@@ -272,6 +274,11 @@ const boundOptions = {
     "multiply the random samples by this; default: 1",
     createIntegerSchema("an integer from 1 to 1000", 1, 1000),
   ),
+  quick: {
+    schema: Type.Boolean(),
+    syntax: "switch",
+    help: "a quick check of a change: only its first searches, in about 5 s",
+  },
   noReduction: {
     schema: listOf(stringEnum(...reductionSwitchNames), "reductions"),
     syntax: "list",

@@ -274,7 +274,9 @@ export function nameMessage({ type, index = 0, entries = [], reject }: TraceMess
 export function describeDifferences({ differs = [], differences = [] }: TraceStep): string[] {
   // Older traces have only the names.
   if (differences.length === 0) return differs.map((field) => `${field} differs from the base`);
-  const groups = groupBy(differences, ({ value, base }) => `${value} (base: ${base})`);
+  const groups = groupBy(differences, ({ field, value, base }) =>
+    field === "own" ? `${value}, on which a later step depends` : `${value} (base: ${base})`,
+  );
   return Object.entries(groups).map(
     ([values, group]) => `${group.map(({ field }) => field).join(", ")}: ${values}`,
   );

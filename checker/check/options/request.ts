@@ -43,6 +43,9 @@ export interface CheckRequest {
 
 export const timingOptions = ["heartbeatInterval", "electionTick", "electionTimeout"] as const;
 
+/** The options that select the executions of a sample. */
+export const sampleOptions = ["members", "preVote", "seed", ...timingOptions] as const;
+
 /** @throws UsageError if an option is invalid, or applies to none of the properties. */
 export function parseRequest(
   variant: CheckRequest["variant"],
@@ -55,8 +58,29 @@ export function parseRequest(
   const provable = options.scenario === undefined ? intersection(properties, safetyProperties) : [];
   const request = { variant, options, getSetup, properties, provable, isDefault };
   rejectOptionsUnusedByProperties(request);
-  if (!isDefault || options.scenario !== undefined) return { ...request, kind: "narrow" };
-  return { ...request, kind: getSetup().variant.base === undefined ? "release" : "change" };
+  let kind: CheckKind = "narrow";
+  if (isDefault && options.scenario === undefined)
+    kind = getSetup().variant.base === undefined ? "release" : "change";
+  if (options.quick) rejectOptionsUnusedByQuickCheck(options, kind);
+  return { ...request, kind };
+}
+
+function rejectOptionsUnusedByQuickCheck(options: ModelOptions, kind: CheckKind): void {
+  if (kind !== "change")
+    throw new UsageError(
+      "--quick has no effect: it shortens the check of a module, a JSON variant or a mutant, without --scenario or --property.",
+    );
+  const unused = findOtherOption(options, [...sampleOptions, "quick"]);
+  if (unused !== undefined)
+    throw new UsageError(`${unused} has no effect: --quick omits the searches that use it.`);
+}
+
+/** Returns the flag of the first option that is set, and not among `names`. */
+export function findOtherOption(options: ModelOptions, names: readonly string[]) {
+  const [name] =
+    Object.entries(options).find(([name, value]) => value !== undefined && !names.includes(name)) ??
+    [];
+  return name && `--${toFlagName(name)}`;
 }
 
 /** Reads are checked wherever the bounds allow one. */
@@ -120,11 +144,9 @@ export function rejectOptionsUnusedBySearches(options: ModelOptions, plan: Plan)
 }
 
 function rejectOptionsWithoutEffectOnRecovery(options: ModelOptions): void {
-  const effective: readonly string[] = ["members", "preVote", "seed", "effort", ...timingOptions];
-  for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || effective.includes(name)) continue;
+  const unused = findOtherOption(options, [...sampleOptions, "effort"]);
+  if (unused !== undefined)
     throw new UsageError(
-      `--${toFlagName(name)} has no effect: ${eventuallyRecovers.name} chooses its own faults and network.`,
+      `${unused} has no effect: ${eventuallyRecovers.name} chooses its own faults and network.`,
     );
-  }
 }

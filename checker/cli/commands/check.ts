@@ -58,14 +58,14 @@ interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
 /** The options that `--help` shows. */
 const commonOptions = [
   ...["property", "scenario", "members", "heartbeat-interval", "election-timeout", "delay"],
-  ...["effort", "max-seconds", "out", "json", "verbose", "help-all"],
+  ...["quick", "effort", "max-seconds", "out", "json", "verbose", "help-all"],
 ];
 
 const examples = `
 Examples:
   quorate check etcd-3.4 etcd-3.4+prevote
   quorate check etcd-3.5 --scenario partition --property StepDowns:0
-  quorate check my-change.variant.ts`;
+  quorate check my-change.variant.ts --quick`;
 
 export function addCheckCommand(program: Command, context: CommandContext): void {
   const command = program

@@ -6,6 +6,7 @@ import { formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import {
   isExpectedNotToHold,
+  isLeftToFullCheck,
   type CheckSummary,
   type ScopedResult,
   type VariantSummary,
@@ -16,7 +17,16 @@ import { followsFromLivelock } from "../../check/expectations.ts";
 import { isSafetyResult, isSharedWithBase, sortByImportance } from "../../check/verdict.ts";
 
 /** Returns the sentences that follow PASS, FAIL or UNKNOWN. */
-export function explainVerdict({ variants, culprit }: CheckSummary): string {
+export function explainVerdict(summary: CheckSummary): string {
+  const [text, isQuick] = [explainOutcomes(summary), summary.results.some(isLeftToFullCheck)];
+  if (!isQuick) return text;
+  const isPlainPass = summary.verdict === "pass" && !summary.results.some(isExpectedNotToHold);
+  return isPlainPass && summary.variants.length === 1
+    ? `${summary.variants[0]!.name}: no violation found in a quick check.`
+    : `in a quick check, ${text}`;
+}
+
+function explainOutcomes({ variants, culprit }: CheckSummary): string {
   if (variants.length === 1) {
     const [only] = variants;
     const text = culprit ? explainCulprit(culprit, only!.results) : explainPass(only!);

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 
-import { attempt, mapValues } from "es-toolkit";
+import { attempt, mapValues, omit } from "es-toolkit";
 
 import type { CheckReport, Trace } from "../../../traces/format/documents.ts";
 import {
@@ -10,7 +10,7 @@ import {
   type ModelOptions,
   type SearchLimitOptions,
 } from "../../../traces/format/options.ts";
-import { quoteForShell } from "../../../traces/util/format.ts";
+import { formatCountWithNoun, quoteForShell, wrapText } from "../../../traces/util/format.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
 import type { Plan } from "../../check/plan-item.ts";
 import { isModulePath } from "../../variants/compile.ts";
@@ -19,7 +19,9 @@ import { formatCommandHint } from "../../command-hint.ts";
 import { isSameQuestion, summarizeCheck, type ScopedResult } from "../../check/summary.ts";
 import { findGoTestObstacle, formatGoTestFileName } from "../../variants/etcd-library/go-test.ts";
 import { rejectModelWithoutProbabilities } from "../../check/options/ineffective-options.ts";
-import { findProgressProperty } from "../../properties/properties.ts";
+import { sampleOptions } from "../../check/options/request.ts";
+import { isSafetyResult } from "../../check/verdict.ts";
+import { findProgressProperty, findInvariant } from "../../properties/properties.ts";
 
 /** The arguments of `quorate check`, and the questions for each of its variants. */
 interface CheckArguments extends SearchLimitOptions {
@@ -41,7 +43,7 @@ interface Suggestion {
  * options that the user gave for the model are part of the question, so a command keeps them.
  */
 export function formatNextCommand(report: CheckReport, given: CheckArguments): string[] {
-  const { verdict, culprit } = summarizeCheck(report);
+  const { verdict, culprit, results } = summarizeCheck(report);
   const format = (variants: readonly string[], { purpose, changes }: Suggestion): string[] => {
     const options = {
       ...given.modelOptions,
@@ -53,19 +55,49 @@ export function formatNextCommand(report: CheckReport, given: CheckArguments): s
     const expected =
       "property" in changes ? [] : given.expect.flatMap((each) => ["--expect", each]);
     const args = [...variants, ...toCliArguments(options), ...expected].map(quoteForShell);
-    return ["", `${purpose}:`, `  ${formatCommandHint(`check ${args.join(" ")}`)}`];
+    return [
+      "",
+      ...wrapText(`${purpose}:`, "", ""),
+      `  ${formatCommandHint(`check ${args.join(" ")}`)}`,
+    ];
   };
   const meetsNoFault =
     verdict !== "fail" &&
     given.property.some(isModulePath) &&
     toCliArguments(given.modelOptions).length === 0;
   const withFaults = meetsNoFault ? format(given.variants, addFaults) : [];
-  if (verdict !== "unknown" || culprit === undefined) return withFaults;
+  if (culprit === undefined) return withFaults;
   const i = given.checks.findIndex(([first]) => first!.setup.variant.name === culprit.variant);
+  if (verdict === "fail") {
+    const suggestion = suggestSafety(culprit, results, given);
+    return suggestion === null ? [] : format([given.variants[i]!], suggestion);
+  }
   // No option makes a search cover more of the library's state.
   const statements = listModuleStatements(given.checks[i]![0]!.setup.variant) ?? [];
   if (culprit.check?.kind === "sample" && statements.some(({ uncovered }) => uncovered)) return [];
   return [...withFaults, ...format([given.variants[i]!], suggest(culprit, report, given))];
+}
+
+/** Returns the changes that leave only those options which select a cluster and its samples. */
+const keepOnlyCluster = ({ modelOptions }: CheckArguments) =>
+  mapValues({ ...omit(modelOptions, sampleOptions), property: null }, () => undefined);
+
+/** A lack of progress is often the lesser effect of a bug that can also lose data. */
+function suggestSafety(
+  culprit: ScopedResult,
+  results: readonly ScopedResult[],
+  given: CheckArguments,
+): Suggestion | null {
+  const safety = results.filter((each) => each.variant === culprit.variant && isSafetyResult(each));
+  const sample = safety.find(({ check }) => check?.kind === "sample")?.basis;
+  const isBarelySearched =
+    sample?.isPartial && safety.every(({ verdict }) => verdict === "unknown");
+  if (!isBarelySearched || findInvariant(culprit.property)?.kind === "reads") return null;
+  return {
+    purpose: `Safety was barely searched (${formatCountWithNoun(sample.states, "random step")}). To search it in full`,
+    // Without a bound on delays, a default check asks nothing about progress.
+    changes: { ...keepOnlyCluster(given), network: "async" },
+  };
 }
 
 /** By default, a user's property is checked only in a scenario in which no further fault occurs. */
@@ -104,6 +136,8 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
     purpose: "To take ten times as many random steps",
     changes: { effort: 10 * (modelOptions.effort ?? 1) },
   };
+  if (modelOptions.quick)
+    return { purpose: "To take all the samples", changes: { quick: undefined } };
   if (culprit.suspected) return sampleMore;
   if (culprit.notChecked === "cannotHost")
     return {
@@ -119,6 +153,17 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
     (run) => isSameQuestion(run, culprit) && run.method === method,
   );
   const hasStopped = search?.stopReason != null;
+  const defaultCheck = {
+    purpose: "The default check tries more kinds of faults and requests",
+    changes: keepOnlyCluster(given),
+  };
+  // Neither more time nor the scenario "rejoin", in which no vote splits, is likely to find its bug.
+  const { setup, isAboutChange } = given.checks
+    .flat()
+    .find((item) => item.setup.variant.name === culprit.variant)!;
+  const isNarrowForChange = setup.variant.base !== undefined && !isAboutChange;
+  if (isNarrowForChange && isSafetyResult(culprit) && search?.stopReason !== "interrupted")
+    return defaultCheck;
   if (hasStopped && check?.kind === "anyNetwork" && modelOptions.maxEntries === undefined)
     return {
       purpose: "With shorter logs, the check is more likely to finish",
@@ -172,11 +217,7 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
         ...withoutSampling,
       },
     };
-  const defaults = mapValues({ ...modelOptions, property: null }, () => undefined);
-  return {
-    purpose: "The default check tries more kinds of faults and requests",
-    changes: defaults,
-  };
+  return defaultCheck;
 }
 
 /** Tests whether a simulation is the better way on, because a module's cluster is too large to search. */

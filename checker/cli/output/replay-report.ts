@@ -1,10 +1,8 @@
 /** Formats the result of `replay --on`. */
 
-import { groupBy, omit, pick, pickBy, uniq } from "es-toolkit";
+import { groupBy, omit, pick, uniq } from "es-toolkit";
 
-import { builtInScenarios } from "../../../model/cluster/scenarios.ts";
 import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/documents.ts";
-import { toCliArguments, type ModelOptions } from "../../../traces/format/options.ts";
 import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
@@ -16,6 +14,7 @@ import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { summarizeCheck } from "../../check/summary.ts";
 import { formatCommandHint } from "../../command-hint.ts";
 import { isRepeatable } from "../../methods/repetition.ts";
+import { findProperty } from "../../properties/properties.ts";
 import type { Comparison } from "../../replay/other-variant.ts";
 import { formatCheckReport, formatTracePaths } from "./check-report.ts";
 import { explainVerdict } from "./headline.ts";
@@ -98,12 +97,16 @@ export function formatReplayAnswer(answer: ReplayAnswer, comparison: Comparison 
       ...formatTracePaths([result!], report),
     ];
   const isRuledOut = report.verdict === "pass" && result !== undefined;
-  const command = ["check", ...args, ...listScopeArguments(original)].map(quoteForShell);
-  return [
-    ...lines,
-    `${isRuledOut ? "That rules out one execution only. " : ""}To search others:`,
-    `  ${formatCommandHint(command.join(" "))}`,
-  ];
+  const start = isRuledOut ? "That rules out one execution only. " : "";
+  // Only the samples of a default check are sure to finish, but they know only these properties.
+  const { kind = "safety" } = findProperty(original.claim.property) ?? {};
+  if (original.claim.propertyFile !== undefined || kind === "counter")
+    return [
+      ...lines,
+      ...wrapText(`${start}To search others, repeat the check that saved the trace.`, "", ""),
+    ];
+  const command = ["check", ...args].map(quoteForShell).join(" ");
+  return [...lines, `${start}To search others:`, `  ${formatCommandHint(command)}`];
 }
 
 function formatDifferences(
@@ -193,31 +196,4 @@ function listResults({ member, after, traceStep }: TimelineStep): Record<string,
     ...omit(state, ["own", "inbox", "timeoutOpen", "progress"]),
     ...Object.fromEntries(progress),
   };
-}
-
-/** Returns the options for the trace's scenario if it is built in, and else none: a default check. */
-function listScopeArguments({
-  scenarioSettings: settings,
-  network,
-  claim,
-}: Trace): readonly string[] {
-  const builtIn = builtInScenarios.find(({ name }) => name === settings.name);
-  if (builtIn === undefined || claim.kind === "walk") return [];
-  const delay = builtIn.defaultNetwork ?? "sync";
-  const defaults: Record<string, unknown> = {
-    ...builtIn,
-    ...builtIn.budgets,
-    delay,
-    order: "fifo",
-  };
-  const options: ModelOptions = pickBy(
-    {
-      ...pick(settings, ["members", "electionTick"]),
-      ...settings.budgets,
-      ...pick(network, ["delay", "order", "loss", "dup"]),
-    },
-    (value, name) => value !== (defaults[name] ?? 0),
-  );
-  const property = claim.propertyFile ?? claim.property;
-  return toCliArguments({ scenario: settings.name, ...options, property });
 }

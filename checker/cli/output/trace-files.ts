@@ -56,18 +56,19 @@ export class TraceFileSaver {
 
   /**
    * Saves each counterexample as JSON and HTML. If the user chose the directory, worst-case
-   * executions are saved too, as JSON. A verdict supersedes the files of an earlier run on the same
-   * question, so that no counterexample outlives its bug.
+   * executions are saved too, as JSON. Only another counterexample to the same question replaces
+   * an earlier one, which can thus serve as a regression test.
    *
    * @returns The result, with the names of the files.
    */
   async saveTraces(checked: CheckResult): Promise<CheckResult> {
     if (this.directory === null) return checked;
     const pages = new Map<Trace, string | null>();
-    for (const { property, verdict, question, depth } of checked.results) {
+    for (const result of checked.results) {
+      const { property, verdict, depth } = result;
       const trace = depth === undefined ? undefined : checked.traces[property];
       if (trace === undefined || verdict !== "violated" || pages.has(trace)) continue;
-      const jsonPath = join(this.directory, this.#chooseFile(checked, question, trace).name);
+      const jsonPath = join(this.directory, this.#chooseFile(checked, result, trace).name);
       pages.set(trace, await this.#renderPage(trace, jsonPath));
     }
     return this.saveWithPages(checked, pages);
@@ -86,7 +87,7 @@ export class TraceFileSaver {
         results.push(result);
         continue;
       }
-      const { name, question } = this.#chooseFile(checked, result.question, trace);
+      const { name, question } = this.#chooseFile(checked, result, trace);
       files.set(name, serializeQuorateDocument({ ...trace, question }, directory));
       const page = pages.get(trace) ?? null;
       if (page !== null) files.set(toPageName(name), page);
@@ -106,7 +107,7 @@ export class TraceFileSaver {
     const { variant } = checked.results[0]!;
     const earlier = this.#saved.get(variant) ?? [];
     this.#saved.set(variant, [...files.keys()]);
-    const superseded = [...files.keys(), ...earlier, ...this.#listDecidedNames(checked)];
+    const superseded = [...files.keys(), ...earlier];
     const names = new Set([...superseded, ...superseded.map(toPageName)]);
     const written = replaceReportFiles(directory, (name) => names.has(name), files);
     if (written.ok) return { ...checked, results };
@@ -121,8 +122,8 @@ export class TraceFileSaver {
    */
   #chooseFile(
     { checks }: CheckResult,
-    id: string,
-    trace: Parameters<typeof formatTraceFileName>[0],
+    { question: id, verdict }: PropertyResult,
+    trace: Trace,
   ): { name: string; question: string } {
     const { variants, properties, modelOptions } = this.#request;
     const variant = variants.get(trace.variant)!;
@@ -133,24 +134,17 @@ export class TraceFileSaver {
     ].map((path) => path && resolve(path));
     const check = checks.find((each) => each.question === id)!;
     const settings = isSampledScope(check)
-      ? omit(modelOptions, ["effort"])
+      ? omit(modelOptions, ["effort", "quick"])
       : pick(check, ["scenarioSettings", "network", "bounds", "maxEntries"]);
-    const question = hashForFileName(toCanonicalJson([paths, settings]));
+    // A worst case must not take the place of a counterexample.
+    const kind = verdict === "violated" ? [] : ["worst case"];
+    const question = hashForFileName(toCanonicalJson([paths, settings, ...kind]));
     const plain = formatTraceFileName(trace);
     const suffixed = plain.replace(/trace\.json$/, `${question}.$&`);
     const needsSuffix =
       existsSync(join(this.directory!, suffixed)) ||
       answersOtherQuestion(join(this.directory!, plain), question);
     return { name: needsSuffix ? suffixed : plain, question };
-  }
-
-  /** Returns the name that a trace would have for each result that is not unknown. */
-  #listDecidedNames(checked: CheckResult): string[] {
-    return checked.checks.flatMap(({ variant, question, scenarioSettings: { name: scenario } }) =>
-      checked.results
-        .filter((result) => result.question === question && result.verdict !== "unknown")
-        .map((claim) => this.#chooseFile(checked, question, { variant, scenario, claim }).name),
-    );
   }
 
   /** Returns the HTML report of a trace, or null on failure. */

@@ -21,8 +21,8 @@ export async function searchWithModuleSafeguards(
     const searchConfig = withoutTermNormalization(setup.searchConfig);
     const { findings, searches } = await search({ ...setup, searchConfig });
     const note =
-      `term normalization is disabled and campaigns are limited to ${searchConfig.bounds.maxCampaigns}, ` +
-      `because ${error.reason}`;
+      `term normalization is disabled, because ${error.reason}. The search then ends at ` +
+      `${searchConfig.bounds.maxCampaigns} campaigns, and cannot find a livelock in which terms grow`;
     return {
       findings: findings.map((finding) => ({
         ...finding,

@@ -219,5 +219,5 @@ export function recordTrap(
   const rules = resolveSetupRules(setup);
   const memberRules = trap.localStates.map(() => rules);
   const laterCalls = listStepCalls(trap, steps, memberRules, variantSteps.lean);
-  return markDifferences(trace, [...calls, ...laterCalls], variantSteps.base);
+  return markDifferences(trace, [...calls, ...laterCalls], variantSteps.base, variantSteps.lean);
 }

@@ -64,7 +64,12 @@ export function recordCounterexamples(
     const prefix = path.slice(0, (found.claim.step ?? -1) + 1);
     traces.set(
       property,
-      markDifferences(recordTrace({ ...setup, ...found }, machine, prefix), steps, base),
+      markDifferences(
+        recordTrace({ ...setup, ...found }, machine, prefix),
+        steps.slice(0, prefix.length),
+        base,
+        checked,
+      ),
     );
   }
   return traces;
