@@ -117,7 +117,7 @@ function conclude(
   const { kind, property, cycle } = trace.claim;
   if (isShown === false || (kind !== "lasso" && kind !== "deadlock")) return null;
   const claim = { kind, property, ...(kind === "lasso" && { cycle: cycle! }) };
-  const unverified = `what can follow its steps has more than ${formatCountWithNoun(maxStates, "state")}`;
+  const unverified = `more than ${maxStates.toLocaleString("en")} states can follow its steps`;
   return { claim, reason, isViolation, ...(isShown === null && { unverified }) };
 }
 

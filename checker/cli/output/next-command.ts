@@ -10,7 +10,11 @@ import {
   type ModelOptions,
   type SearchLimitOptions,
 } from "../../../traces/format/options.ts";
-import { formatCountWithNoun, quoteForShell, wrapText } from "../../../traces/util/format.ts";
+import {
+  formatWithThousandsSeparators,
+  quoteForShell,
+  wrapText,
+} from "../../../traces/util/format.ts";
 import { defaultMaxSeconds } from "../../check/limits.ts";
 import type { Plan } from "../../check/plan-item.ts";
 import { isModulePath } from "../../variants/compile.ts";
@@ -94,7 +98,7 @@ function suggestSafety(
     sample?.isPartial && safety.every(({ verdict }) => verdict === "unknown");
   if (!isBarelySearched || findInvariant(culprit.property)?.kind === "reads") return null;
   return {
-    purpose: `Safety was barely searched (${formatCountWithNoun(sample.states, "random step")}). To search it in full`,
+    purpose: `Safety was barely searched (${formatWithThousandsSeparators(sample.states)} random steps). To search it in full`,
     // Without a bound on delays, a default check asks nothing about progress.
     changes: { ...keepOnlyCluster(given), network: "async" },
   };

@@ -14,8 +14,10 @@ import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { summarizeCheck } from "../../check/summary.ts";
 import { formatCommandHint } from "../../command-hint.ts";
 import { isRepeatable } from "../../methods/repetition.ts";
+import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
 import { findProperty } from "../../properties/properties.ts";
 import type { Comparison } from "../../replay/other-variant.ts";
+import { verifyTrace } from "../../replay/verify.ts";
 import { formatCheckReport, formatTracePaths } from "./check-report.ts";
 import { explainVerdict } from "./headline.ts";
 
@@ -31,12 +33,21 @@ interface ReplayAnswer {
   readonly findTrace: (result: PropertyResult) => Trace | undefined;
 }
 
-function describeAnswer({ trace, variant: { name }, report }: ReplayAnswer): string {
+/** Tests whether the cycle of a trace, whichever property it violates, is a livelock. */
+const isLivelock = ({ claim, ...trace }: Trace): boolean =>
+  claim.kind === "lasso" &&
+  verifyTrace({ ...trace, claim: { ...claim, property: eventuallyStableLeader.name } }).ok;
+
+function describeAnswer({ trace, variant: { name }, report, findTrace }: ReplayAnswer): string {
   const [result] = report.results;
   if (result === undefined)
     return `${name} was only compared, because the trace claims no violation.`;
-  if (!isRepeatable(trace))
-    return `${explainVerdict(summarizeCheck(report))} That is from the same start as the trace.`;
+  if (!isRepeatable(trace)) {
+    const found = findTrace(result);
+    return found && !result.cause && isLivelock(found)
+      ? `${name} can livelock from the same start as the trace: ${result.reason}.`
+      : `${explainVerdict(summarizeCheck(report))} That is from the same start as the trace.`;
+  }
   const { property, reason } = result;
   return {
     fail: `${name} still violates ${property}: ${reason}.`,

@@ -64,12 +64,7 @@ export function recordCounterexamples(
     const prefix = path.slice(0, (found.claim.step ?? -1) + 1);
     traces.set(
       property,
-      markDifferences(
-        recordTrace({ ...setup, ...found }, machine, prefix),
-        steps.slice(0, prefix.length),
-        base,
-        checked,
-      ),
+      markDifferences(recordTrace({ ...setup, ...found }, machine, prefix), steps, base, checked),
     );
   }
   return traces;

@@ -94,7 +94,7 @@ test.for([
     const seed = 10 * getTestSeed(context) + electionTick + members;
     const variant = { format: "quorate-variant", version: 2, name: "same", extends: base } as const;
     const plan = resolvePlan({ ...variant, rules: {} }, { members, electionTick, seed }).filter(
-      ({ id, round }) => round <= 2 || (id.startsWith("scenario") && members <= 3),
+      ({ id, round }) => round <= 3 || (id.startsWith("scenario") && members <= 3),
     );
     const { results } = await check(scaleSamples(plan, 0.3), new Budget());
     expect(results.filter(({ verdict, suspected }) => verdict === "violated" || suspected)).toEqual(

@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 
 import { compact, range, uniq } from "es-toolkit";
 import fc from "fast-check";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 
 import { describeUnstarted } from "../../../checker/check/answer.ts";
 import { check, type QuestionRunner } from "../../../checker/check/check.ts";
@@ -19,6 +19,7 @@ import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
 import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
 import { formatJunitReport } from "../../../checker/cli/output/junit.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
+import { silentProgressReporter } from "../../../checker/explore/progress-reporter.ts";
 import { isSampledScope } from "../../../checker/methods/method.ts";
 import { withPremises } from "../../../checker/properties/properties.ts";
 import type { Verdict } from "../../../traces/format/documents.ts";
@@ -217,9 +218,38 @@ test("a livelock of the base does not hide a violation that the last sample find
       ? property === "NoPanic"
       : item.id === "scenario" && property === "EventuallyStableLeader",
   );
-  const watched = vi.fn(runner);
-  const result = await check(plan, new Budget(), [watched]);
+  const { result, notes } = await checkAndListNotes(plan, runner);
   expect(summarizeCheck(result).culprit!.property).toBe("NoPanic");
-  const saysFails = watched.mock.calls.map(([, { options }]) => options.label.includes("fails"));
-  expect([saysFails[0], saysFails.at(-1)]).toEqual([false, true]);
+  expect([notes[0], notes.at(-1)]).toEqual(["", "[fails; Ctrl-C shows how] "]);
+});
+
+/** Runs a check in which each question reports its progress once. */
+async function checkAndListNotes(plan: Plan, runner: QuestionRunner) {
+  const notes: string[] = [];
+  const progress = { ...silentProgressReporter, note: (text: string) => void notes.push(text) };
+  const result = await check(plan, new Budget({ progress }), [
+    (item, budget) => (budget.progress.note(""), runner(item, budget)),
+  ]);
+  return { result, notes };
+}
+
+test("a quick check is the start of a full one, which says when that much has passed", async () => {
+  const runner = createRunner(() => false);
+  const quick = await checkAndListNotes(resolvePlan(json, { quick: true }), runner);
+  const full = await checkAndListNotes(resolvePlan(json, {}), runner);
+  expect(full.notes.indexOf("[quick check: no violation] ")).toBe(quick.notes.length);
+  const screen = formatCheckReport(buildCheckReport([quick.result]), () => undefined, false);
+  expect(screen[0]).toBe("PASS  without-lead-fix: no violation found in a quick check.");
+  expect(screen.join(" ").replaceAll(/ +/g, " ")).toContain(
+    "the proofs, the scenario, the generated starts and most of the samples; run without --quick",
+  );
+});
+
+test.for<[string, ModelOptions]>([
+  ["etcd-3.6", {}],
+  [json, { scenario: "rejoin" }],
+  [json, { effort: 2 }],
+  [json, { crashes: 1 }],
+])("--quick is an error for %s with %j", ([variant, options]) => {
+  expect(() => resolvePlan(variant, { ...options, quick: true })).toThrow(/no effect/);
 });

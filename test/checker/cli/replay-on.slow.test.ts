@@ -36,7 +36,7 @@ test.for(["incident", "livelock"])("an upgrade alone does not cure the %s", asyn
   const path = `traces/examples/${name}.trace.json`;
   const { code, out } = await runQuorate("replay", path, "--on", "etcd-3.4");
   assert.equal(code, 1);
-  assert.match(out, /^FAIL +etcd-3.4 can livelock[^]*same\s+start/);
+  assert.match(out, /^FAIL +etcd-3.4 (can livelock|violates ElectionRounds:8)[^]*same\s+start/);
 });
 
 test.for([
@@ -98,22 +98,24 @@ test("a folder of traces is a regression test, with a report and new counterexam
   assert.match((await runQuorate("replay", folder, "--json")).err, /no effect without --on/);
 });
 
-test.for(["incident", "livelock"])("other states and messages do not cure the %s", async (name) => {
+test("other states and messages do not cure a finite counterexample", async () => {
   const noisy = save(
-    `${name}.mjs`,
+    "noisy.mjs",
     `export const variant = { extends: "etcd-3.1.4", step(node, input, rules, base) {
       const result = base(node, input, rules);
       return { ...result, sent: result.sent.flatMap((m) => m.type === "MsgHeartbeatResp" ? [m, m] : m) };
     } };`,
   );
+  const { history, ...trace } = readTraceFile(incident);
+  const steps = trace.steps.map((step) => ({ ...step, timeMs: step.tick * 300 }));
   const { code, out } = await runQuorate(
     "replay",
-    `traces/examples/${name}.trace.json`,
+    save("finite.json", { ...trace, steps }),
     "--on",
     noisy,
   );
   assert.equal(code, 1);
-  assert.match(out, /^FAIL .* can livelock[^]*MsgHeartbeatResp[^]*added \d+\s+step/);
+  assert.match(out, /^FAIL .* still violates[^]*MsgHeartbeatResp[^]*added \d+\s+step/);
 });
 
 test.for([
@@ -130,7 +132,7 @@ test.for([
   // No time passes in this cycle.
   [
     "ElectionRounds",
-    { variant: "test/checker/variants/cases/step-up.variant.mjs", electionTick: 2 },
+    { variant: "test/checker/variants/cases/step-up.variant.mjs", electionTick: 3 },
     "etcd-3.4+prevote",
   ],
   ["EventuallyRecovers", { variant: `${bugs}/etcd-10355.json` }, "etcd-3.4+prevote"],

@@ -6,10 +6,11 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
+import { readTraceFile } from "../../../checker/cli/commands/replay.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
-test("a check neither deletes nor overwrites the trace of another question", async (context) => {
+test("a check deletes no counterexample, and overwrites none of another question", async (context) => {
   const [sources, directory] = [createTempDirectory(context), createTempDirectory(context)];
   /** Checks a variant that livelocks without PreVote, and returns the texts of the saved files. */
   async function run(file: string, preVote: boolean, electionTick: string) {
@@ -34,6 +35,27 @@ test("a check neither deletes nor overwrites the trace of another question", asy
   const trace = [...second.keys()].find((name) => name.endsWith(".trace.json"))!;
   assert.equal((await runQuorate("replay", join(directory, trace))).code, 0);
 
-  assert.deepEqual(await run("a.json", true, "3"), second);
-  assert.deepEqual(await run("a.json", true, "4"), new Map());
+  assert.deepEqual(await run("a.json", true, "3"), both);
+  assert.deepEqual(await run("a.json", true, "4"), both);
+});
+
+test("a worst case does not take the place of a counterexample", async (context) => {
+  const [file, out] = [join(createTempDirectory(context), "a.json"), createTempDirectory(context)];
+  for (const preVote of [false, true]) {
+    const header = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
+    writeFileSync(file, JSON.stringify({ ...header, rules: { preVote } }));
+    await runQuorate(
+      "check",
+      file,
+      "--election-tick",
+      "3",
+      "--property",
+      "StepDowns",
+      "--out",
+      out,
+    );
+  }
+  const traces = readdirSync(out).filter((name) => name.endsWith(".trace.json"));
+  const kinds = traces.map((name) => readTraceFile(join(out, name)).claim.kind);
+  assert.deepEqual(kinds.sort(), ["lasso", "witness"]);
 });

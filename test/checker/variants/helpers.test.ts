@@ -5,8 +5,11 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import {
+  andThen,
   appliedMembership,
   campaign,
+  commitTo,
+  deliverToSelf,
   createMembers,
   ignore,
   isMessage,
@@ -16,6 +19,7 @@ import {
   stepDown,
   termAt,
   type VariantNode,
+  type VariantStepResult,
 } from "../../../checker/api.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
@@ -51,6 +55,23 @@ for (const variant of ["etcd-3.1.4", "etcd-3.4", "etcd-3.6"]) {
     assert.deepEqual(actual.events, expected.events.slice(1));
   });
 }
+
+test("commitTo does what a quorum's acknowledgment does, which deliverToSelf can stand in for", () => {
+  const { node, rules } = findMember("etcd-3.4", "leader");
+  const base = step as Parameters<typeof deliverToSelf<VariantStepResult>>[4];
+  const written = andThen(ignore(node), (next) =>
+    base(next, { kind: "propose", draws: [] }, rules),
+  );
+  const { index } = lastEntry(written.node);
+  const from = written.sent[0]!.to;
+  const acked = deliverToSelf(written, { type: "MsgAppResp", from, index }, tick, rules, base);
+  const committed = commitTo(written, index, tick, rules);
+  assert.deepEqual([committed.node.commit, acked.node.commit], [index, index]);
+  assert.deepEqual(committed.sent, acked.sent);
+  assert.deepEqual(acked.sent.slice(0, 2), written.sent);
+  assert.deepEqual(commitTo(committed, index - 1, tick, rules).sent, committed.sent);
+  assert.throws(() => commitTo(written, index + 1, tick, rules), /an entry in the log/);
+});
 
 test("termAt knows the terms from the last compacted entry to the end of the log", () => {
   const log = { base: { term: 2, last: 4 }, runs: [{ term: 3, last: 6 }] };
@@ -100,7 +121,7 @@ test("a module imports the helpers without an installation, and nothing else", a
       { variant: writeModule("check()", 'import { check } from "quorate";'), ...config },
       options,
     ),
-    /can import only types and appliedMembership, .* from "quorate", not check/,
+    /can import only types and andThen, .* from "quorate", not check/,
   );
 });
 

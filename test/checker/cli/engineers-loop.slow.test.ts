@@ -1,0 +1,67 @@
+/** Tests that a failing check shows the cause, and that the commands which it suggests lead on. */
+
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import { getTestSeed } from "../../support/seeded.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+import { runQuorate } from "./in-process.ts";
+
+const cases = "test/checker/variants/cases";
+
+/** Runs the command with which an output ends. */
+const follow = (out: string) => runQuorate(...out.trimEnd().split(" -- ").at(-1)!.split(" "));
+
+test("a trap lists the message whose loss it needs", async (context) => {
+  const args = ["--property", "EventuallyRecovers", "--seed", `${getTestSeed(context)}`];
+  const { out } = await runQuorate("check", `${cases}/stuck/cockroach-12323.variant.mjs`, ...args);
+  expect(out).toMatch(/never delivered: [^]*MsgTimeoutNow \([^]*faults stop/);
+});
+
+test("a step that spoils a module's own state is shown", async (context) => {
+  const variant = `${cases}/rare/openraft-1802.variant.mjs`;
+  const { out } = await runQuorate(
+    "check",
+    variant,
+    "--network",
+    "async",
+    "--seed",
+    `${getTestSeed(context)}`,
+  );
+  expect(out).toMatch(/\* +own: \{order \[.*\]\}, on which a later step depends/);
+});
+
+test("a check that ends at a livelock suggests one that finds the loss of data", async () => {
+  const first = await runQuorate("check", `${cases}/plan/livelock-and-loss.mjs`);
+  expect(first.out).toMatch(/^FAIL .* livelock[^]*Safety was barely searched/);
+  expect((await follow(first.out)).out).toMatch(/Safety \(10 invariants\) +violated/);
+});
+
+test("the commands after a replay or an unfinished search find the bug", async (context) => {
+  const [out, broken] = [
+    createTempDirectory(context),
+    `${cases}/default-check/forget-vote.variant.ts`,
+  ];
+  const narrow = ["--scenario", "bootstrap", "--delay", "0", "--property", "ElectionSafety"];
+  await runQuorate("check", "mutant:minority-quorum", ...narrow, "--out", out);
+  const trace = join(
+    out,
+    readdirSync(out).find((name) => name.endsWith(".json"))!,
+  );
+  const replayed = await runQuorate("replay", trace, "--on", broken);
+  const cutShort = await runQuorate("check", broken, ...narrow, "--max-states", "100");
+  expect([replayed.code, cutShort.code]).toEqual([0, 3]);
+  for (const { out } of [replayed, cutShort])
+    expect((await follow(out)).out).toMatch(/^FAIL +forget-vote violates ElectionSafety/);
+});
+
+test.for([
+  ["own-index", "node.own.synced"],
+  ["piggyback", "MsgPreVoteResp.logTerm"],
+])("the report on %s names the field that holds a term or an index", async ([name, field]) => {
+  const args = ["--property", "ElectionRounds", "--election-tick", "3"];
+  const { out } = await runQuorate("check", `${cases}/plan/${name}.mjs`, ...args);
+  expect(out.replaceAll(/\s+/g, " ")).toContain(`the module's ${field} holds`);
+});
