@@ -28,10 +28,11 @@ async function decide(question: string) {
   return results.find(({ verdict }) => verdict === "violated") ?? results[0];
 }
 
-test("the table lists every method, in order", () => {
+test("the table lists every method of check, in order", () => {
+  const methods = methodOrder.filter(({ scopes }) => !scopes.includes("trace"));
   assert.deepEqual(
     rows.map(([, name]) => name),
-    uniq(methodOrder.map(({ name }) => name).toReversed()).toReversed(),
+    uniq(methods.map(({ name }) => name).toReversed()).toReversed(),
   );
 });
 

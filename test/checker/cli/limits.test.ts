@@ -56,8 +56,8 @@ test("methods that use all of their time leave some for every later method", asy
       return Promise.resolve({ findings: [], searches: [] });
     });
   }
-  // Its steps end a real sample, so no time is kept for the one after it.
-  const questions = resolvePlan("etcd-3.6", { proposals: 2, crashes: 1, restarts: 1 }).slice(0, -1);
+  // Its steps end a real sample, so no time is kept for those after it.
+  const questions = resolvePlan("etcd-3.6", { proposals: 2, crashes: 1, restarts: 1 }).slice(0, -2);
   await check(questions, new Budget({ deadlineMs: 30_000, nowMs: () => nowMs }));
   assert.equal(shares.length, questions.flatMap(planRuns).length);
   assert.ok(Math.min(...shares) > 250, shares.join());

@@ -58,7 +58,7 @@ for (const variant of ["etcd-3.1.4", "etcd-3.4", "etcd-3.6"]) {
 
 test("commitTo does what a quorum's acknowledgment does, which deliverToSelf can stand in for", () => {
   const { node, rules } = findMember("etcd-3.4", "leader");
-  const base = step as Parameters<typeof deliverToSelf<VariantStepResult>>[4];
+  const base = step as unknown as Parameters<typeof deliverToSelf<VariantStepResult>>[4];
   const written = andThen(ignore(node), (next) =>
     base(next, { kind: "propose", draws: [] }, rules),
   );
