@@ -56,7 +56,9 @@ test.for([findCase("half-fix.mjs"), resolveExampleVariantPath("backoff.variant.t
 );
 
 test("one flag accepts a livelock of the base, and the report advises another base", async () => {
-  const [variant, isAsked] = [findCase("safe34.mjs"), isAmong("follower-returns", "scenario")];
+  const variant = findCase("safe34.mjs");
+  const isAsked = (item: PlanItem): boolean =>
+    item.id === "random-search" ? item.round === 1 : isAmong("follower-returns", "scenario")(item);
   expect(await report(variant, isAsked)).toMatch(
     /^FAIL safe34 can livelock.*, as etcd-3.4 can.*extends: "etcd-3.6".* add: --expect EventuallyStableLeader=violated$/,
   );
