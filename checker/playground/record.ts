@@ -1,16 +1,16 @@
 /** Records a branch as a trace: for the page to show, or for `quorate replay`. */
 
-import { clusterStateKey } from "../../../model/cluster/cluster.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
+import { clusterStateKey } from "../../model/cluster/cluster.ts";
+import type { Trace } from "../../traces/format/documents.ts";
 import {
   createStepRecorder,
   recordTrace,
   type ModelClusterState,
-} from "../../../traces/format/record.ts";
-import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
-import type { ExecutionTimeline } from "../../../traces/render/timeline.ts";
-import { hashDigits } from "../../methods/exhaustive/concrete-steps.ts";
-import { UsageError } from "../../usage-error.ts";
+} from "../../traces/format/record.ts";
+import { buildTraceTimeline } from "../../traces/render/from-trace.ts";
+import type { ExecutionTimeline } from "../../traces/render/timeline.ts";
+import { hashDigits } from "../methods/exhaustive/concrete-steps.ts";
+import { UsageError } from "../usage-error.ts";
 import { listViolations, type Branch } from "./branch.ts";
 import { markModuleSteps } from "./modules.ts";
 

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { verifyTrace } from "../../../../checker/replay/verify.ts";
-import { getTip, openBranch } from "../../../../checker/histories/what-if/branch.ts";
-import { followLink, formatLink } from "../../../../checker/histories/what-if/moves.ts";
-import { presentBranch, saveBranch } from "../../../../checker/histories/what-if/record.ts";
-import { buildTraceTimeline } from "../../../../traces/render/from-trace.ts";
+import { verifyTrace } from "../../../checker/replay/verify.ts";
+import { getTip, openBranch } from "../../../checker/playground/branch.ts";
+import { followLink, formatLink } from "../../../checker/playground/moves.ts";
+import { presentBranch, saveBranch } from "../../../checker/playground/record.ts";
+import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 import { incidentTrace } from "./traces.ts";
 
 const start = { branch: openBranch(incidentTrace), moves: [] };

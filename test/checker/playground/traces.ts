@@ -3,12 +3,12 @@
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 
-import type { Trace } from "../../../../traces/format/documents.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
 
 const read = (path: string): Buffer => readFileSync(new URL(path, import.meta.url));
 
 export const incidentTrace = JSON.parse(
-  read("../../../../traces/examples/incident.trace.json").toString(),
+  read("../../../traces/examples/incident.trace.json").toString(),
 ) as Trace;
 
 /** The counterexample with which the guide's lesson on Figure 8 begins. */

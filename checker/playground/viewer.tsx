@@ -3,16 +3,13 @@
 import { attempt } from "es-toolkit";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
-import { ExecutionViewer } from "../../../traces/render/html/execution-viewer.tsx";
-import {
-  buildPageHeaderData,
-  type ExecutionPageData,
-} from "../../../traces/render/html/page-data.ts";
+import { ExecutionViewer } from "../../traces/render/html/execution-viewer.tsx";
+import { buildPageHeaderData, type ExecutionPageData } from "../../traces/render/html/page-data.ts";
 import {
   Prose,
   formatStepUrlHash,
   useKeyboardShortcuts,
-} from "../../../traces/render/html/page-helpers.tsx";
+} from "../../traces/render/html/page-helpers.tsx";
 import { openBranch } from "./branch.ts";
 import { Controls, describeFailure } from "./controls.tsx";
 import { loadPageModule, type EmbeddedModule } from "./modules.ts";

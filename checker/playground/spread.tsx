@@ -3,7 +3,7 @@
 import { delay, differenceBy, range, sortBy } from "es-toolkit";
 import { useEffect, useState } from "preact/hooks";
 
-import { formatDuration } from "../../../traces/util/format.ts";
+import { formatDuration } from "../../traces/util/format.ts";
 import { extendBranch, listViolations, type Branch } from "./branch.ts";
 import { followedTimeouts, horizonTimeouts, quorumTimeouts, runUntilStable } from "./runs.ts";
 

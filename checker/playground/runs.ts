@@ -2,17 +2,17 @@
 
 import { sortBy } from "es-toolkit";
 
-import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import { edgeLabelFlags, leaderChangeLabels } from "../../../model/cluster/edge-labels.ts";
-import type { Member } from "../../../model/cluster/member.ts";
-import { memoizeByObject } from "../../../model/memoize.ts";
-import type { ClusterStepWithOutputs, ModelClusterState } from "../../../traces/format/record.ts";
-import { applyTransition } from "../../explore/successors.ts";
-import { Dice } from "../../methods/dice.ts";
-import { computeExpiryChance } from "../../methods/probability/steps.ts";
-import { hasLeaderWithQuorum, isLeaderFollowedByAll } from "../../properties/invariants.ts";
-import { UsageError } from "../../usage-error.ts";
-import { toNodeInput } from "../../variants/differences.ts";
+import type { ClusterAction } from "../../model/cluster/actions.ts";
+import { edgeLabelFlags, leaderChangeLabels } from "../../model/cluster/edge-labels.ts";
+import type { Member } from "../../model/cluster/member.ts";
+import { memoizeByObject } from "../../model/memoize.ts";
+import type { ClusterStepWithOutputs, ModelClusterState } from "../../traces/format/record.ts";
+import { applyTransition } from "../explore/successors.ts";
+import { Dice } from "../methods/dice.ts";
+import { computeExpiryChance } from "../methods/probability/steps.ts";
+import { hasLeaderWithQuorum, isLeaderFollowedByAll } from "../properties/invariants.ts";
+import { UsageError } from "../usage-error.ts";
+import { toNodeInput } from "../variants/differences.ts";
 import { getTip, type Branch } from "./branch.ts";
 
 /** A module's members may exchange messages forever, so every run ends after this many steps. */

@@ -3,15 +3,15 @@
 import { attempt, attemptAsync, clamp } from "es-toolkit";
 import { useMemo, useRef, useState } from "preact/hooks";
 
-import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import { messageKey } from "../../../model/cluster/member.ts";
-import { etcdVariants } from "../../../model/cluster/variants.ts";
-import { toTraceMessage } from "../../../traces/format/record.ts";
-import { escapeInvisibleCharacters } from "../../../traces/render/html/page-data.ts";
-import { Prose, useKeyboardShortcuts } from "../../../traces/render/html/page-helpers.tsx";
-import { nameMessage } from "../../../traces/render/narration.ts";
-import { UsageError } from "../../usage-error.ts";
-import { hasUserModule } from "../../variants/mutants.ts";
+import type { ClusterAction } from "../../model/cluster/actions.ts";
+import { messageKey } from "../../model/cluster/member.ts";
+import { etcdVariants } from "../../model/cluster/variants.ts";
+import { toTraceMessage } from "../../traces/format/record.ts";
+import { escapeInvisibleCharacters } from "../../traces/render/html/page-data.ts";
+import { Prose, useKeyboardShortcuts } from "../../traces/render/html/page-helpers.tsx";
+import { nameMessage } from "../../traces/render/narration.ts";
+import { UsageError } from "../usage-error.ts";
+import { hasUserModule } from "../variants/mutants.ts";
 import { cutBranch, getTip, type Branch } from "./branch.ts";
 import { listNextSteps, makeMove, type Move, type Position } from "./moves.ts";
 import { saveBranch } from "./record.ts";

@@ -6,14 +6,11 @@ import { compileFunction } from "node:vm";
 import { mean, range } from "es-toolkit";
 import { test, type TestContext } from "vitest";
 
-import { parseTrace } from "../../../../checker/api.ts";
-import { buildModel } from "../../../../checker/check/options/setup.ts";
-import { verifyTrace } from "../../../../checker/replay/verify.ts";
-import { openBranch } from "../../../../checker/histories/what-if/branch.ts";
-import {
-  loadPageModule,
-  type EmbeddedModule,
-} from "../../../../checker/histories/what-if/modules.ts";
+import { parseTrace } from "../../../checker/api.ts";
+import { buildModel } from "../../../checker/check/options/setup.ts";
+import { verifyTrace } from "../../../checker/replay/verify.ts";
+import { openBranch } from "../../../checker/playground/branch.ts";
+import { loadPageModule, type EmbeddedModule } from "../../../checker/playground/modules.ts";
 import {
   followLink,
   formatLink,
@@ -21,25 +18,25 @@ import {
   makeMove,
   type Move,
   type Position,
-} from "../../../../checker/histories/what-if/moves.ts";
-import { presentBranch, saveBranch } from "../../../../checker/histories/what-if/record.ts";
-import { runUntilStable } from "../../../../checker/histories/what-if/runs.ts";
-import { Dice } from "../../../../checker/methods/dice.ts";
-import { createUnreducedStateMachine } from "../../../../checker/methods/exhaustive/concretize.ts";
-import { Simulator } from "../../../../checker/methods/probability/simulator.ts";
-import { findInvariant } from "../../../../checker/properties/properties.ts";
-import { UsageError } from "../../../../checker/usage-error.ts";
-import { findModuleScript } from "../../../../checker/variants/load.ts";
-import type { ModelSetup } from "../../../../model/cluster/setup.ts";
+} from "../../../checker/playground/moves.ts";
+import { presentBranch, saveBranch } from "../../../checker/playground/record.ts";
+import { runUntilStable } from "../../../checker/playground/runs.ts";
+import { Dice } from "../../../checker/methods/dice.ts";
+import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
+import { Simulator } from "../../../checker/methods/probability/simulator.ts";
+import { findInvariant } from "../../../checker/properties/properties.ts";
+import { UsageError } from "../../../checker/usage-error.ts";
+import { findModuleScript } from "../../../checker/variants/load.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import {
   getVariantModuleTransitions,
   registerVariantModuleTransitions,
-} from "../../../../model/cluster/variant-modules.ts";
-import { etcdVariants } from "../../../../model/cluster/variants.ts";
-import { createCluster } from "../../../../model/reductions/compose.ts";
-import type { ModelOptions } from "../../../../traces/format/options.ts";
-import { recordTrace, type ClusterStepWithOutputs } from "../../../../traces/format/record.ts";
-import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
+} from "../../../model/cluster/variant-modules.ts";
+import { etcdVariants } from "../../../model/cluster/variants.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
+import { recordTrace, type ClusterStepWithOutputs } from "../../../traces/format/record.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 
 const createDice = (context: TestContext) =>
   new Dice(createSeededFastCheckOptions(context, 1).seed);

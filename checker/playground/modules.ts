@@ -3,13 +3,13 @@
 import {
   registerVariantModuleTransitions,
   type VariantModuleTransitions,
-} from "../../../model/cluster/variant-modules.ts";
-import type { RaftStepResult } from "../../../model/raft/inputs.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
-import { toPlainLine } from "../../../traces/util/format.ts";
-import { UsageError } from "../../usage-error.ts";
-import { listStepCalls, markDifferences } from "../../variants/differences.ts";
-import * as helpers from "../../variants/helpers.ts";
+} from "../../model/cluster/variant-modules.ts";
+import type { RaftStepResult } from "../../model/raft/inputs.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import { toPlainLine } from "../../traces/util/format.ts";
+import { UsageError } from "../usage-error.ts";
+import { listStepCalls, markDifferences } from "../variants/differences.ts";
+import * as helpers from "../variants/helpers.ts";
 import {
   createBaseStep,
   createOwnStateCodec,
@@ -17,11 +17,11 @@ import {
   reconcileEvents,
   stepWithBoundedTimer,
   watchDraws,
-} from "../../variants/module-step.ts";
-import { findMutantModule } from "../../variants/mutants.ts";
-import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
-import { callStepForAllTimeouts, listOutcomes } from "../../variants/timeouts.ts";
-import type { VariantModule } from "../../variants/types.ts";
+} from "../variants/module-step.ts";
+import { findMutantModule } from "../variants/mutants.ts";
+import type { ConcreteTimeoutStepFunction } from "../variants/step-call.ts";
+import { callStepForAllTimeouts, listOutcomes } from "../variants/timeouts.ts";
+import type { VariantModule } from "../variants/types.ts";
 import type { Branch } from "./branch.ts";
 
 /** The CommonJS code of a user's module, as `renderTracePage` embeds it. */

@@ -2,28 +2,28 @@
 
 import { mapValues, omit, pick } from "es-toolkit";
 
-import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
-import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import type { RaftVariant } from "../../../model/cluster/variants.ts";
-import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
+import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
+import { overrideSearchConfig } from "../../model/cluster/config.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import { computeMaxElectionTimeout } from "../../model/raft/election.ts";
+import type { Trace } from "../../traces/format/documents.ts";
 import {
   diffStates,
   recordsAction,
   type ClusterStepWithOutputs,
   type ModelClusterState,
-} from "../../../traces/format/record.ts";
-import { isJsonEqual } from "../../../traces/util/json-diff.ts";
+} from "../../traces/format/record.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import {
   findFirstViolation,
   listEnabledSteps,
   readSetup,
-} from "../../methods/exhaustive/concrete-steps.ts";
-import { linearizableReadsInvariant } from "../../properties/invariants.ts";
-import { safetyProperties } from "../../properties/properties.ts";
-import { UsageError } from "../../usage-error.ts";
+} from "../methods/exhaustive/concrete-steps.ts";
+import { linearizableReadsInvariant } from "../properties/invariants.ts";
+import { safetyProperties } from "../properties/properties.ts";
+import { UsageError } from "../usage-error.ts";
 
 /** The model that takes the steps from index `from` on. Each switch of the variant begins one. */
 interface Stage {

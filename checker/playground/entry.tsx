@@ -2,7 +2,7 @@
 
 import { render } from "preact";
 
-import { startPage } from "../../../traces/render/html/page-helpers.tsx";
+import { startPage } from "../../traces/render/html/page-helpers.tsx";
 import type { EmbeddedModule } from "./modules.ts";
 import { WhatIfViewer } from "./viewer.tsx";
 

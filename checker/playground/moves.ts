@@ -1,10 +1,10 @@
 /** The moves that a reader can make. Each is deterministic, so a list of them identifies a branch. */
 
-import { etcdVariants } from "../../../model/cluster/variants.ts";
-import { findClosestVariant } from "../../../traces/render/configuration.ts";
-import { formatDuration } from "../../../traces/util/format.ts";
-import { listEnabledSteps } from "../../methods/exhaustive/concrete-steps.ts";
-import { UsageError } from "../../usage-error.ts";
+import { etcdVariants } from "../../model/cluster/variants.ts";
+import { findClosestVariant } from "../../traces/render/configuration.ts";
+import { formatDuration } from "../../traces/util/format.ts";
+import { listEnabledSteps } from "../methods/exhaustive/concrete-steps.ts";
+import { UsageError } from "../usage-error.ts";
 import { cutBranch, extendBranch, getTip, switchVariant, type Branch } from "./branch.ts";
 import {
   deliverEverything,
