@@ -143,7 +143,13 @@ const findingsFields = {
 export type LogFindings = InferReadonly<ReturnType<typeof strictObject<typeof findingsFields>>>;
 
 /** A cell of the comparison. `status` is absent for a measurement, as opposed to a verdict. */
-const cell = strictObject({ text, status: Type.Optional(stringEnum("pass", "fail", "unknown")) });
+const cell = strictObject({
+  text,
+  status: Type.Optional(stringEnum("pass", "fail", "unknown")),
+  /** If files were written, a failure has the path of its trace, or a command that finds one. */
+  trace: Type.Optional(text),
+  command: Type.Optional(text),
+});
 export type ComparisonCell = InferReadonly<typeof cell>;
 
 /** The results of checking the model from the state at the start of an outage. */
@@ -151,6 +157,8 @@ const improvement = strictObject({
   /** Whether PreVote would have helped. With "doesNotPrevent", it may still shorten the outage. */
   preVote: stringEnum("helps", "doesNotPrevent", "doesNotHelp", "alreadyOn", "unknown"),
   conclusion: text,
+  /** The beginning of a long conclusion, which answers the question by itself. */
+  answer: Type.Optional(text),
   /** The command that verifies that PreVote prevents the outage. */
   command: Type.Optional(text),
   /** The heading of each column, and the variant that it shows. */

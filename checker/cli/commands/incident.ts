@@ -25,7 +25,7 @@ import {
   buildIncidentReport,
   listIncidentTraces,
   isReportFileName,
-  scenarioFileName,
+  listScenarioFiles,
 } from "../../histories/incident/report.ts";
 import { WorkerPool } from "../../check/threads/worker-pool.ts";
 import { unwrapOrThrowUsageError } from "../../usage-error.ts";
@@ -210,8 +210,8 @@ async function writeReportFiles(analysis: IncidentAnalysis, directory: string): 
   const report = buildIncidentReport(analysis, directory);
   const page = buildLogPageData(logs, report, analyzed);
   const files = await renderIncidentFiles(directory, report, page, listIncidentTraces(analysis));
-  if (model !== null)
-    files.set(scenarioFileName, serializeQuorateDocument(model.scenario, directory));
+  for (const [name, scenario] of model === null ? [] : listScenarioFiles(model))
+    files.set(name, serializeQuorateDocument(scenario, directory));
   unwrapOrThrowUsageError(replaceReportFiles(directory, isReportFileName, files));
   return directory;
 }

@@ -57,6 +57,16 @@ export interface ImprovementResult {
   readonly livelock?: Trace | undefined;
   /** The slowest recovery with PreVote, if messages take no time. */
   readonly worstWithPreVote?: Trace | undefined;
+  /** The check behind each cell that fails. */
+  readonly failures?: ReadonlyMap<ComparisonCell, FailedCheck>;
+}
+
+interface FailedCheck {
+  readonly variant: string;
+  readonly options: ModelOptions;
+  readonly property: string;
+  /** Whether `livelock` is a counterexample for the cell. */
+  readonly isShownByLivelock: boolean;
 }
 
 const liveness = "EventuallyStableLeader";
@@ -313,15 +323,27 @@ function buildTable(comparison: Comparison, request: ImprovementRequest): Improv
       const estimate = findEstimate(column);
       return estimate === undefined ? unknown : { text: format(estimate) };
     });
-  const formatLiveness = (checked: PlannedCheck) => formatVerdicts(checked, [liveness]);
+  const failures = new Map<ComparisonCell, FailedCheck>();
+  function judge(checked: PlannedCheck, property: string): ComparisonCell {
+    const cell =
+      property === "ElectionRounds"
+        ? formatWorstCase(findResult(checked, property))
+        : formatVerdicts(checked, property === "safety" ? invariantNames : [property]);
+    const { variant } = checked.result.results[0]!;
+    const isShownByLivelock = checked === asItWas.progress && property === liveness;
+    if (cell.status === "fail")
+      failures.set(cell, { variant, options: checked.options, property, isShownByLivelock });
+    return cell;
+  }
   const rows = [
-    fill(`Safety (${invariantNames.length} invariants)`, ({ safety }) =>
-      formatVerdicts(safety, invariantNames),
-    ),
-    fill("Liveness (a stable leader)", ({ progress }) => formatLiveness(progress)),
-    ...harderRows.map(({ label, checks }) => ({ label, cells: checks.map(formatLiveness) })),
+    fill(`Safety (${invariantNames.length} invariants)`, ({ safety }) => judge(safety, "safety")),
+    fill("Liveness (a stable leader)", ({ progress }) => judge(progress, liveness)),
+    ...harderRows.map(({ label, checks }) => ({
+      label,
+      cells: checks.map((each) => judge(each, liveness)),
+    })),
     fill("Election rounds, worst case if no vote splits", ({ progress }) =>
-      formatWorstCase(findResult(progress, "ElectionRounds")),
+      judge(progress, "ElectionRounds"),
     ),
     fillEstimate("Recovery time, mean", ({ meanMs }) => formatEstimatedTime(meanMs, 2)),
     fillEstimate("  99th percentile", ({ p99Ms }) => formatEstimatedTime(p99Ms, 2)),
@@ -337,6 +359,7 @@ function buildTable(comparison: Comparison, request: ImprovementRequest): Improv
       ...(hasUnknown && { undecided: explainUnknownCells(comparison) }),
       bounds: describeBounds(scenario, harderRows.length > 0 ? selectDelay(scenario) : 0),
     },
+    failures,
     livelock: before[before["StepDowns"]?.claim.kind === "lasso" ? "StepDowns" : liveness],
     worstWithPreVote: verdictOf(withPreVote) === "holds" ? after["TimeToStableLeader"] : undefined,
   };
@@ -411,7 +434,7 @@ function describeBounds(scenario: ScenarioFile, delay = 0): string {
 
 /* The conclusion. */
 
-type Conclusion = Pick<IncidentImprovement, "preVote" | "conclusion" | "command">;
+type Conclusion = Pick<IncidentImprovement, "preVote" | "conclusion" | "answer" | "command">;
 
 const alreadyOn: Conclusion = { preVote: "alreadyOn", conclusion: "PreVote is already on." };
 
@@ -520,12 +543,15 @@ function recommendPreVote(
   remarks: readonly string[] = [],
 ): Conclusion {
   const advice = upgraded === null ? "Enable" : "Run etcd 3.4 or later with";
-  const conclusion = [`Yes. ${advice} --pre-vote.`, ...remarks].join(" ");
-  if (prevention === null || !isPrevented(prevention)) return { preVote: "helps", conclusion };
+  const answer = `Yes. ${advice} --pre-vote.`;
+  const conclusion = [answer, ...remarks].join(" ");
+  if (prevention === null || !isPrevented(prevention))
+    return { preVote: "helps", conclusion, answer };
   const args = toCliArguments({ ...prevention.options, property: "ElectionRounds,StepDowns" });
   return {
     preVote: "helps",
     conclusion: `${conclusion} ${describePrevention(prevention.result)}`,
+    answer,
     command: formatCommandHint(`check ${withPreVote.variant} ${args.join(" ")}`),
   };
 }

@@ -2,20 +2,56 @@
 
 import { join } from "node:path";
 
-import type { IncidentReport } from "../../../traces/format/incident.ts";
+import type { ScenarioFile } from "../../../traces/format/documents.ts";
+import type {
+  ComparisonCell,
+  IncidentImprovement,
+  IncidentReport,
+} from "../../../traces/format/incident.ts";
+import { toCliArguments } from "../../../traces/format/options.ts";
 import type { IncidentReportTrace } from "../../../traces/render/html/incident-report.tsx";
+import { quoteForShell } from "../../../traces/util/format.ts";
+import { formatCommandHint } from "../../command-hint.ts";
 import type { IncidentAnalysis } from "./incident.ts";
 
-export const scenarioFileName = "outage.scenario.json";
+type ModelResults = NonNullable<IncidentAnalysis["model"]>;
+
+/** The only other scenario that is checked is the outage's with five members. */
+const nameScenarioFile = (scenario: unknown, model: ModelResults): string =>
+  `${scenario === model.scenario ? "outage" : "five-members"}.scenario.json`;
+
+/** Returns the outage's scenario and those that the table's commands need, by file name. */
+export function listScenarioFiles(model: ModelResults): Map<string, ScenarioFile> {
+  const failed = [...(model.failures?.values() ?? [])].map(
+    ({ options }) => options.scenario as ScenarioFile,
+  );
+  return new Map([model.scenario, ...failed].map((file) => [nameScenarioFile(file, model), file]));
+}
 
 export const isReportFileName = (name: string): boolean =>
-  /^((index|logs)\.html|outage\.scenario\.json|(incident|prevote|livelock|outage-\d+)\.(html|trace\.json))$/.test(
+  /^((index|logs)\.html|(outage|five-members)\.scenario\.json|(incident|prevote|livelock|outage-\d+)\.(html|trace\.json))$/.test(
     name,
   );
 
 /** Returns the base name of the files of an outage's trace. */
 const nameTrace = (outage: number, { analyzed }: IncidentAnalysis): string =>
   outage === analyzed ? "incident" : `outage-${outage + 1}`;
+
+/** Gives each cell that fails the path of its counterexample, or the command that finds one. */
+function locateCounterexamples(model: ModelResults, directory: string): IncidentImprovement {
+  function locate(cell: ComparisonCell): ComparisonCell {
+    const failure = model.failures?.get(cell);
+    if (failure === undefined) return cell;
+    const { variant, options, property, isShownByLivelock } = failure;
+    if (isShownByLivelock && model.livelock)
+      return { ...cell, trace: join(directory, "livelock.trace.json") };
+    const scenario = join(directory, nameScenarioFile(options.scenario, model));
+    const args = [variant, ...toCliArguments({ ...options, scenario, property })];
+    return { ...cell, command: formatCommandHint(`check ${args.map(quoteForShell).join(" ")}`) };
+  }
+  const rows = model.improvement.rows.map((row) => ({ ...row, cells: row.cells.map(locate) }));
+  return { ...model.improvement, rows };
+}
 
 /** @param directory - Where the files were written, or null if they were not. */
 export function buildIncidentReport(
@@ -36,9 +72,11 @@ export function buildIncidentReport(
     })),
     analyzed,
     reproduction: analyzed === null ? null : (reproductions.get(analyzed)?.message ?? null),
-    ...(model && { improvement: model.improvement }),
+    ...(model && {
+      improvement: directory === null ? model.improvement : locateCounterexamples(model, directory),
+    }),
     ...(model === null && uncheckedAdvice && { uncheckedAdvice }),
-    scenario: locate(scenarioFileName, model !== null),
+    scenario: model && locate(nameScenarioFile(model.scenario, model), true),
     html: locate("index.html", true),
   };
 }
@@ -55,7 +93,7 @@ export function listIncidentTraces(analysis: IncidentAnalysis): IncidentReportTr
   if (model !== null) {
     const { worstWithPreVote, livelock, improvement } = model;
     if (worstWithPreVote !== undefined) {
-      const title = "Worst case with PreVote and no delay";
+      const title = "Worst case with PreVote, if no vote splits";
       traces.push({ name: "prevote", title, trace: worstWithPreVote, isDrawn: true });
     }
     if (livelock !== undefined) {

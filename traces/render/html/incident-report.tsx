@@ -6,12 +6,14 @@
 
 import type { Trace } from "../../format/documents.ts";
 import type {
+  ComparisonCell,
   IncidentImprovement,
   IncidentReport,
   LogStatement,
   LoggedOutage,
 } from "../../format/incident.ts";
 import { formatDuration, formatCountWithNoun } from "../../util/format.ts";
+import { isJsonEqual } from "../../util/json-diff.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../timeline.ts";
 import { formatCitations } from "../citations.ts";
 import { buildTraceTimeline } from "../from-trace.ts";
@@ -42,7 +44,7 @@ interface ReportProps {
 }
 
 export function IncidentReportView({ report, logs, traces }: ReportProps) {
-  const { end, outages, downtimes, violations, warnings, improvement, notes } = report;
+  const { end, outages, violations, warnings, improvement, notes } = report;
   const { outage } = logs;
   const troubles = report.states
     .filter(({ evidence }) => evidence.length > 0)
@@ -50,6 +52,13 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
   const advice = [report.remedy, report.uncheckedAdvice].flatMap((message) =>
     message ? { message, evidence: [] } : [],
   );
+  // The course of the outage already tells some of them.
+  const told = outage?.events.map(({ evidence }) => evidence) ?? [];
+  const downtimes = report.downtimes.filter(
+    ({ evidence }) => !told.some((lines) => isJsonEqual(lines, evidence)),
+  );
+  const { conclusion = "", answer = conclusion } = improvement ?? {};
+  const details = conclusion.slice(answer.length).trim();
   const linked = traces.filter(({ isDrawn }) => !isDrawn);
   const cite = (statement: LogStatement) => <Cited {...{ statement, report, logs }} />;
   const citeInParagraph = (statement: LogStatement, i: number) => <p key={i}>{cite(statement)}</p>;
@@ -65,7 +74,19 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
       )}
       {outage !== null && (
         <>
-          <p class="cause-summary">Cause: {cite(outage.cause)}</p>
+          <p class="cause-summary">Why? {cite(outage.cause)}</p>
+          {answer && (
+            <p class="cause-summary">
+              Could it be improved? <Prose text={answer} />
+            </p>
+          )}
+          {traces.some(({ name }) => name === "livelock") && (
+            <p>
+              <a href="livelock.html">Open the counterexample</a>: a livelock, in which no leader
+              ever lasts. On its page, choose “Turn PreVote on” at any step, and then “Run until
+              stable”.
+            </p>
+          )}
           <TimelineComparison {...{ report, logs, traces }} />
           <p>
             <Prose text={report.reproduction ?? ""} />
@@ -89,11 +110,11 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
           <p>{cite(end)}</p>
           {[...violations, ...troubles, ...advice].map(citeInParagraph)}
         </section>
-        {improvement !== undefined && (
+        {improvement !== undefined && (details !== "" || improvement.rows.length > 0) && (
           <section>
-            <h2>Could it be improved?</h2>
-            <p class={improvement.preVote === "helps" ? "fix" : undefined}>
-              {improvement.conclusion}
+            <h2>{improvement.preVote === "helps" ? "Why PreVote" : "What the model shows"}</h2>
+            <p class={improvement.preVote === "helps" ? "fix" : undefined} hidden={details === ""}>
+              {details}
               {improvement.command && " To verify that: "}
               {improvement.command && <code>{improvement.command}</code>}
             </p>
@@ -182,18 +203,33 @@ function ComparisonTable({ columns, rows }: IncidentImprovement) {
         </tr>
       </thead>
       <tbody>
-        {rows.map(({ label, cells }) => (
+        {rows.map(({ label, cells }, row) => (
           <tr key={label}>
             <th scope="row">{label.replace(/^ +/, "\u2003")}</th>
-            {cells.map(({ text, status }, i) => (
-              <td key={i} class={status}>
-                {text}
+            {cells.map((cell, i) => (
+              <td key={i} class={cell.status}>
+                <CellContent {...cell} id={`command-${row}-${i}`} />
               </td>
             ))}
           </tr>
         ))}
       </tbody>
     </table>
+  );
+}
+
+/** A failure opens its trace, of which the livelock's is the only one saved, or shows its command. */
+function CellContent({ text, trace, command, id }: ComparisonCell & { readonly id: string }) {
+  if (trace !== undefined) return <a href="livelock.html">{text}</a>;
+  if (command === undefined) return <>{text}</>;
+  return (
+    <>
+      <button popovertarget={id}>{text}</button>
+      <p id={id} popover="auto">
+        This command finds the counterexample, and writes its page:
+        <code class="command">{escapeInvisibleCharacters(command)}</code>
+      </p>
+    </>
   );
 }
 
