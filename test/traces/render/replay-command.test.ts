@@ -1,0 +1,27 @@
+/** Tests the command with which a page offers to replay its trace. */
+
+import assert from "node:assert/strict";
+
+import { h } from "preact";
+import { renderToString } from "preact-render-to-string";
+import { test } from "vitest";
+
+import type { Trace } from "../../../traces/format/documents.ts";
+import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
+import { TraceSummaryPanel } from "../../../traces/render/html/step-panel.tsx";
+import { figure8Trace } from "../../checker/playground/traces.ts";
+
+function readCommand(trace: Trace): string | undefined {
+  const props = { trace, timeline: buildTraceTimeline(trace), jsonPath: "a.json" };
+  return /class="command">([^<]*)/.exec(renderToString(h(TraceSummaryPanel, props)))?.[1];
+}
+
+test("a mutant is built in, so only the trace of a user's module needs --variant", () => {
+  assert.match(figure8Trace.variant, /^mutant:/);
+  assert.equal(readCommand(figure8Trace), "quorate replay a.json");
+  const rules = { ...figure8Trace.rules, module: "0123456789abcdef" };
+  assert.equal(
+    readCommand({ ...figure8Trace, variant: "own", rules }),
+    "quorate replay a.json --variant MODULE",
+  );
+});
