@@ -9,6 +9,7 @@ import { addExportCommand } from "./commands/export.ts";
 import { addReplayCommand } from "./commands/replay.ts";
 import { addIncidentCommand } from "./commands/incident.ts";
 import { addListCommand } from "./commands/list.ts";
+import { addPlayCommand } from "./commands/play.ts";
 import { addSweepCommand } from "./commands/sweep.ts";
 import { addValidateLogsCommand } from "./commands/validate.ts";
 import { escapeControlCharacters } from "./output/terminal.ts";
@@ -31,6 +32,7 @@ function describeOption(option: Option): string {
 const commands = [
   addIncidentCommand,
   addCheckCommand,
+  addPlayCommand,
   addValidateLogsCommand,
   addReplayCommand,
   addExportCommand,

@@ -41,9 +41,7 @@ export const traceExporters: readonly TraceExporter[] = [
     write: async (trace, _states, { isModuleNamed }) => {
       const pages = await import("../../traces/render/html/page.tsx");
       const script = isModuleNamed ? findModuleScript(trace.rules.module) : null;
-      return script === null
-        ? pages.renderTracePage(trace)
-        : pages.renderTracePageWithModule(trace, script);
+      return pages.renderTracePage(trace, {}, script);
     },
   },
   {

@@ -1,9 +1,11 @@
 /** An execution that departs from a trace. Nothing here knows the page or needs Node.js. */
 
-import { mapValues, omit, pick } from "es-toolkit";
+import { mapValues, omit, pick, unionBy } from "es-toolkit";
 
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
-import { overrideSearchConfig } from "../../model/cluster/config.ts";
+import { overrideSearchConfig, type NetworkModel } from "../../model/cluster/config.ts";
+import { nodeStateKey } from "../../model/cluster/member.ts";
+import { listScenarioMembers } from "../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
@@ -25,8 +27,10 @@ import { linearizableReadsInvariant } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
 
-/** The model that takes the steps from index `from` on. Each switch of the variant begins one. */
+/** The model that takes the steps from index `from` on. */
 interface Stage {
+  /** How it differs from the stage before: by a switch of the variant, or by a wider network. */
+  readonly change?: "variant" | "network";
   readonly from: number;
   readonly setup: ModelSetup;
   readonly cluster: ClusterTransitionSystem;
@@ -50,6 +54,15 @@ function widenSetup(trace: Trace): ModelSetup {
   const { soloCampaigns, ...budgets } = scenario.budgets;
   for (const name of ["crashes", "restarts", "partitions", "heals", "proposals"] as const)
     budgets[name] += allowance;
+  // Only a flapping link can be cut or healed. Those of the trace keep their direction.
+  const ids = listScenarioMembers(scenario).map(({ node }) => node);
+  const flappingLinks = unionBy(
+    [...(scenario.flappingLinks ?? []), ...(scenario.broken ?? [])],
+    ids.flatMap((from) =>
+      ids.filter((to) => to !== from).map((to) => ({ from, to, oneWay: false })),
+    ),
+    ({ from, to }) => `${from} ${to}`,
+  );
   return {
     variant,
     scenario: {
@@ -57,9 +70,8 @@ function widenSetup(trace: Trace): ModelSetup {
       name: "what-if",
       description: `A branch of a trace in the scenario ${scenario.name}.`,
       budgets,
-      targets: trace.members.map((_, i) => i + 1),
-      // Only a flapping link can heal.
-      ...(scenario.broken && { flappingLinks: scenario.flappingLinks ?? scenario.broken }),
+      targets: ids,
+      flappingLinks,
     },
     searchConfig: overrideSearchConfig(searchConfig, {
       loss: trace.network.loss + allowance,
@@ -109,7 +121,9 @@ export function getTip({ stages, steps }: Branch) {
 /** Keeps the first steps of a branch, and a switch that follows them at once. */
 export const cutBranch = ({ trace, stages, steps, shared }: Branch, count: number): Branch => ({
   trace,
-  stages: stages.filter(({ from }) => from <= count),
+  stages: stages.filter(({ from, change }) =>
+    change === "network" ? from < count : from <= count,
+  ),
   steps: steps.slice(0, count),
   shared: Math.min(shared, count),
 });
@@ -118,6 +132,74 @@ export const extendBranch = (branch: Branch, steps: readonly ClusterStepWithOutp
   ...branch,
   steps: [...branch.steps, ...steps],
 });
+
+export const hasSwitch = ({ stages }: Branch): boolean =>
+  stages.some(({ change }) => change === "variant");
+
+export const hasMessages = ({ localStates }: ModelClusterState): boolean =>
+  localStates.some(({ inbox, up, paused }) => inbox.length > 0 && up && paused === undefined);
+
+function changeNetwork(branch: Branch, network: Pick<NetworkModel, "delay" | "skew">): Branch {
+  const { setup: old, state: start } = getTip(branch);
+  const setup = { ...old, searchConfig: overrideSearchConfig(old.searchConfig, network) };
+  const cluster = createUnreducedCluster(setup);
+  const stage = { change: "network", from: branch.steps.length, setup, cluster, start } as const;
+  return { ...branch, stages: [...branch.stages, stage] };
+}
+
+/**
+ * Extends a branch by the steps that `plan` takes when neither delay nor skew hinders it. If the
+ * branch's network forbids them, it is widened as far as they need.
+ */
+export function extendOnWiderNetwork(
+  branch: Branch,
+  plan: (branch: Branch) => readonly ClusterStepWithOutputs[],
+): Branch {
+  const { setup, state } = getTip(branch);
+  const old = pick(setup.searchConfig.network, ["delay", "skew"]);
+  const raise = (bound: NetworkModel["delay"], ticks: number) =>
+    bound === "async" ? bound : Math.max(bound === "sync" ? 0 : bound, ticks);
+  const network = { ...old };
+  let before = state;
+  for (const { action, after } of plan(
+    changeNetwork(branch, { delay: raise(old.delay, allowance), skew: raise(old.skew, allowance) }),
+  )) {
+    const ages = after.localStates.flatMap(({ inbox }) => inbox.map(({ age }) => age));
+    // On a synchronous network, ticks and changes of links wait for the messages in flight.
+    const waits = action.kind === "tick" || action.kind === "pause" || "link" in action;
+    if (waits && hasMessages(before)) network.delay = raise(network.delay, Math.max(0, ...ages));
+    network.skew = raise(network.skew, Math.max(...after.shared.clocks));
+    before = after;
+  }
+  if (isJsonEqual(network, old)) return extendBranch(branch, plan(branch));
+  const widened = changeNetwork(branch, network);
+  const extended = extendBranch(widened, plan(widened));
+  // A move must not leave a branch that cannot be saved.
+  if (!hasSwitch(extended)) mergeStages(extended);
+  return extended;
+}
+
+/**
+ * Repeats a branch that has no switch on its last network, because a trace has only one.
+ *
+ * @throws UsageError if that network forbids a step. It is slower to report on a lost snapshot.
+ */
+export function mergeStages(branch: Branch): Branch {
+  const { setup, cluster } = getTip(branch);
+  const [start] = cluster.initial;
+  const steps: ClusterStepWithOutputs[] = [];
+  for (const { action, after } of branch.steps) {
+    const actor = action.member - 1;
+    const keyOf = ({ localStates }: ModelClusterState) => nodeStateKey(localStates[actor]!.node);
+    const found = listEnabledSteps(cluster, steps.at(-1)?.after ?? start, actor).find(
+      ({ step }) => isJsonEqual(step.action, action) && keyOf(step.after) === keyOf(after),
+    );
+    if (found === undefined)
+      throw new UsageError(`That needs a wider network, which forbids step ${steps.length + 1}.`);
+    steps.push(found.step);
+  }
+  return { ...branch, stages: [{ from: 0, setup, cluster, start }], steps };
+}
 
 /**
  * Lets every member go on under other rules, without a restart. If they leave a module, they lose
@@ -140,8 +222,12 @@ export function switchVariant(
     const timeout = Math.min(node.timeout, computeMaxElectionTimeout(cluster.memberRules[i]!));
     return { ...member, node: { ...node, timeout } };
   });
-  const stage = { from: branch.steps.length, setup, cluster, start: { ...state, localStates } };
-  return { ...branch, stages: [...branch.stages, stage] };
+  const [from, start] = [branch.steps.length, { ...state, localStates }];
+  // A switch under which no step was taken leaves no mark.
+  const stages = branch.stages.filter((stage) => stage.change !== "variant" || stage.from < from);
+  if (isJsonEqual(stages.at(-1)!.cluster.memberRules, cluster.memberRules))
+    return { ...branch, stages };
+  return { ...branch, stages: [...stages, { change: "variant", from, setup, cluster, start }] };
 }
 
 /** Returns the first violation of each safety invariant, earliest first. */

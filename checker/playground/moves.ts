@@ -1,16 +1,25 @@
 /** The moves that a reader can make. Each is deterministic, so a list of them identifies a branch. */
 
+import type { ClusterAction } from "../../model/cluster/actions.ts";
 import { etcdVariants } from "../../model/cluster/variants.ts";
 import { findClosestVariant } from "../../traces/render/configuration.ts";
 import { formatDuration } from "../../traces/util/format.ts";
 import { listEnabledSteps } from "../methods/exhaustive/concrete-steps.ts";
 import { UsageError } from "../usage-error.ts";
-import { cutBranch, extendBranch, getTip, switchVariant, type Branch } from "./branch.ts";
+import {
+  cutBranch,
+  extendBranch,
+  extendOnWiderNetwork,
+  getTip,
+  switchVariant,
+  type Branch,
+} from "./branch.ts";
 import {
   deliverEverything,
   horizonTimeouts,
   maxRunSteps,
   runUntilStable,
+  tickOnce,
   timeOutNext,
 } from "./runs.ts";
 
@@ -27,7 +36,7 @@ export interface Move {
   /** The number of steps that it keeps. */
   readonly after: number;
   readonly kind: keyof typeof moves;
-  /** A member's number, an index into {@link listNextSteps}, a seed, or the name of a variant. */
+  /** Members' numbers, an index into {@link listNextSteps}, a seed, a variant's name, or "off". */
   readonly argument: string;
 }
 
@@ -36,6 +45,19 @@ export function listNextSteps(branch: Branch) {
   const { cluster, state } = getTip(branch);
   return listEnabledSteps(cluster, state).map(({ step }) => step);
 }
+
+/** Takes the steps of some kind until none is left. Throws `refusal` if there is none at all. */
+const takeAll = (branch: Branch, isWanted: (action: ClusterAction) => boolean, refusal: string) =>
+  extendOnWiderNetwork(branch, (start) => {
+    let end = start;
+    for (;;) {
+      const step = listNextSteps(end).find(({ action }) => isWanted(action));
+      if (step === undefined) break;
+      end = extendBranch(end, [step]);
+    }
+    if (end === start) throw new UsageError(refusal);
+    return end.steps.slice(start.steps.length);
+  });
 
 const moves = {
   step(branch, index) {
@@ -46,7 +68,34 @@ const moves = {
   timeout(branch, id) {
     if (branch.trace.members[Number(id) - 1] === undefined)
       throw new UsageError("There is no such member.");
-    return { branch: extendBranch(branch, timeOutNext(branch, Number(id))) };
+    return { branch: extendOnWiderNetwork(branch, (start) => timeOutNext(start, Number(id))) };
+  },
+  tick: (branch, seed) => ({ branch: extendBranch(branch, tickOnce(branch, Number(seed))) }),
+  /** `group` has a digit for each member on one side. */
+  partition(branch, group) {
+    const isInside = (id: number): boolean => group.includes(String(id));
+    const { localStates } = getTip(branch).state;
+    // A member that is down takes no step, so the other end cuts their link.
+    const isCrossing = (from: number, to: number): boolean =>
+      isInside(from) !== isInside(to) && (isInside(from) || !localStates[to - 1]!.up);
+    const isWanted = (action: ClusterAction): boolean =>
+      action.kind === "cut" && isCrossing(action.member, action.link!.to);
+    const refusal = "Mark some of the members first. They need a link to the others.";
+    return { branch: takeAll(branch, isWanted, refusal) };
+  },
+  heal(branch) {
+    const healed = takeAll(
+      branch,
+      ({ kind }) => kind === "heal",
+      "No running member has lost a link.",
+    );
+    const isWhole = getTip(healed).state.localStates.every(
+      ({ isolated, broken }) => !isolated && !broken,
+    );
+    return {
+      branch: healed,
+      ...(!isWhole && { outcome: "A member that is not running has not healed its links." }),
+    };
   },
   deliver: (branch) => ({ branch: extendBranch(branch, deliverEverything(branch)) }),
   run(branch, seed) {
@@ -64,12 +113,14 @@ const moves = {
     if (variant === undefined) throw new UsageError("There is no such release.");
     return { branch: switchVariant(branch, variant, "timers") };
   },
-  prevote(branch) {
+  prevote(branch, setting) {
     const { variant } = getTip(branch).setup;
-    const rules = { ...variant.rules, preVote: true };
+    const rules = { ...variant.rules, preVote: setting !== "off" };
     const closest = findClosestVariant(rules);
     const isBuiltIn = closest.changes.length === 0 && rules.module === undefined;
-    const name = isBuiltIn ? closest.name : `${variant.name}+prevote`;
+    const name = isBuiltIn
+      ? closest.name
+      : `${variant.name.replace(/\+(no-)?prevote$/, "")}+${rules.preVote ? "" : "no-"}prevote`;
     return { branch: switchVariant(branch, { ...variant, name, rules }, "allButPreVote") };
   },
 } satisfies Record<
@@ -78,7 +129,7 @@ const moves = {
 >;
 
 /** These limits keep a link from occupying the browser for long. */
-const [maxMoves, maxNewSteps] = [200, 2 * maxRunSteps];
+const [maxMoves, maxNewSteps] = [500, 2 * maxRunSteps];
 
 /** Makes a move. Throws `UsageError`, with a reason for the reader, if it is not possible. */
 export function makeMove(previous: Position, move: Move): Position {

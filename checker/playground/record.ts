@@ -9,9 +9,10 @@ import {
 } from "../../traces/format/record.ts";
 import { buildTraceTimeline } from "../../traces/render/from-trace.ts";
 import type { ExecutionTimeline } from "../../traces/render/timeline.ts";
+import { formatCountWithNoun } from "../../traces/util/format.ts";
 import { hashDigits } from "../methods/exhaustive/concrete-steps.ts";
 import { UsageError } from "../usage-error.ts";
-import { listViolations, type Branch } from "./branch.ts";
+import { getTip, hasSwitch, listViolations, mergeStages, type Branch } from "./branch.ts";
 import { markModuleSteps } from "./modules.ts";
 
 const noViolation = {
@@ -24,7 +25,12 @@ function recordBranch(branch: Branch, hashOf: (state: ModelClusterState) => stri
   const { setup, cluster, start } = branch.stages[0]!;
   const violations = listViolations(branch);
   const machine = { members: cluster.members, initial: start, hashOf };
-  const header = recordTrace({ ...setup, ...(violations[0] ?? noViolation) }, machine, []);
+  const { searchConfig } = getTip(branch).setup;
+  const header = recordTrace(
+    { ...setup, searchConfig, ...(violations[0] ?? noViolation) },
+    machine,
+    [],
+  );
   const rulesAt = (i: number) =>
     branch.stages.findLast(({ from }) => from <= i)!.setup.variant.rules;
   const steps = branch.steps.map(createStepRecorder(header, machine, rulesAt));
@@ -52,15 +58,29 @@ export function presentBranch(branch: Branch) {
     steps,
     ...(history && { history: { ...history, lines, matchedLines: lines.length } }),
   };
-  const switches = stages.slice(1).map(({ from, setup: { variant } }) => ({
+  const changes = stages.slice(1).map(({ from, change, setup: { variant, searchConfig } }, i) => ({
     step: from,
-    text: `All members now run ${variant.name}`,
+    text:
+      change === "variant"
+        ? `All members now run ${variant.name}`
+        : describeWidening(stages[i]!.setup.searchConfig.network, searchConfig.network),
     hasLeases: variant.rules.checkQuorum,
   }));
-  const start = { step: shared, text: "The branch begins" };
-  const markers = switches[0]?.step === shared ? switches : [start, ...switches];
+  const isStartMarked = changes[0]?.step === shared || original.steps.length === 0;
+  const markers = isStartMarked
+    ? changes
+    : [{ step: shared, text: "The branch begins" }, ...changes];
   const timeline: ExecutionTimeline = { ...buildTraceTimeline(trace), markers };
   return { trace, timeline, violations };
+}
+
+function describeWidening(old: Trace["network"], { delay, skew }: Trace["network"]): string {
+  const formatTicks = (ticks: unknown): string => formatCountWithNoun(Number(ticks), "tick");
+  const bounds = [];
+  if (delay !== old.delay)
+    bounds.push(`a message may take ${delay === 0 ? "part of a tick" : formatTicks(delay)}`);
+  if (skew !== old.skew) bounds.push(`a clock may run ${formatTicks(skew)} ahead`);
+  return `The network is widened: ${bounds.join(", and ")}`;
 }
 
 /**
@@ -68,11 +88,10 @@ export function presentBranch(branch: Branch) {
  *
  * @throws UsageError if the branch switches its variant.
  */
-export async function saveBranch(branch: Branch): Promise<Trace> {
-  if (branch.stages.length > 1)
-    throw new UsageError(
-      "A trace has one variant, so a branch with a switch can only be shared as a link.",
-    );
+export async function saveBranch(staged: Branch): Promise<Trace> {
+  if (hasSwitch(staged))
+    throw new UsageError("A trace has one variant. Save a branch with a switch as a page.");
+  const branch = staged.stages.length > 1 ? mergeStages(staged) : staged;
   if (crypto.subtle === undefined)
     throw new UsageError("To save a trace, open this page from a file or over HTTPS.");
   const hashes = new Map<ModelClusterState, string>();

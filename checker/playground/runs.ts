@@ -6,14 +6,15 @@ import type { ClusterAction } from "../../model/cluster/actions.ts";
 import { edgeLabelFlags, leaderChangeLabels } from "../../model/cluster/edge-labels.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import { memoizeByObject } from "../../model/memoize.ts";
-import type { ClusterStepWithOutputs, ModelClusterState } from "../../traces/format/record.ts";
+import { isElectionType, type Message } from "../../model/raft/message.ts";
+import type { ClusterStepWithOutputs } from "../../traces/format/record.ts";
 import { applyTransition } from "../explore/successors.ts";
 import { Dice } from "../methods/dice.ts";
 import { computeExpiryChance } from "../methods/probability/steps.ts";
 import { hasLeaderWithQuorum, isLeaderFollowedByAll } from "../properties/invariants.ts";
 import { UsageError } from "../usage-error.ts";
 import { toNodeInput } from "../variants/differences.ts";
-import { getTip, type Branch } from "./branch.ts";
+import { getTip, hasMessages, type Branch } from "./branch.ts";
 
 /** A module's members may exchange messages forever, so every run ends after this many steps. */
 export const maxRunSteps = 10_000;
@@ -33,6 +34,8 @@ interface Scheduler {
   /** Decides whether a member's timeout expires, on a tick on which the model allows both. */
   readonly fires: (member: Member) => boolean;
   readonly dice: Dice;
+  /** Selects the messages that stay in flight. */
+  readonly isHeld?: (message: Message) => boolean;
 }
 
 /** A step, and its time in ticks from the start of the run. */
@@ -47,7 +50,10 @@ const isSnapshotSuccess = (action: ClusterAction): boolean =>
 const isTick = ({ kind }: ClusterAction, { paused }: Member): boolean =>
   kind === "tick" || (kind === "pause" && paused !== undefined);
 
-function* takeSteps(branch: Branch, { phases, fires, dice }: Scheduler): Generator<TimedStep> {
+function* takeSteps(
+  branch: Branch,
+  { phases, fires, dice, isHeld }: Scheduler,
+): Generator<TimedStep> {
   const { cluster } = getTip(branch);
   let { state } = getTip(branch);
   const dueAt = [...phases];
@@ -84,6 +90,7 @@ function* takeSteps(branch: Branch, { phases, fires, dice }: Scheduler): Generat
       member.inbox.map((queued) => ({ ...queued, member, arrival: drawArrival(queued) })),
     );
     for (const { member, message, arrival } of sortBy(inFlight, ["arrival"])) {
+      if (isHeld?.(message)) continue;
       const step = tryAction(
         member,
         (action) => action.kind === "deliver" && action.message === message,
@@ -116,9 +123,6 @@ function* takeSteps(branch: Branch, { phases, fires, dice }: Scheduler): Generat
   }
 }
 
-const hasMessages = ({ localStates }: ModelClusterState): boolean =>
-  localStates.some(({ inbox, up, paused }) => inbox.length > 0 && up && paused === undefined);
-
 const findLongestElectionTick = (branch: Branch): number =>
   Math.max(...getTip(branch).cluster.memberRules.map(({ electionTick }) => electionTick));
 
@@ -135,38 +139,58 @@ export function deliverEverything(branch: Branch): TimedStep[] {
   return steps;
 }
 
+/** A member whose clock is behind ticks first, but a clock that is far ahead does not wait for it. */
+const listPhases = (branch: Branch): number[] =>
+  getTip(branch).state.shared.clocks.map((clock) => Math.min(clock, 1));
+
+/** Lets each running member tick once, with random timeouts. All messages arrive. */
+export function tickOnce(branch: Branch, seed: number): TimedStep[] {
+  const { cluster } = getTip(branch);
+  const dice = new Dice(seed);
+  const fires = ({ node }: Member) => dice.drawFraction() < computeExpiryChance(cluster, node);
+  const phases = listPhases(branch).map((phase) => Math.max(0, phase) / 2);
+  const steps: TimedStep[] = [];
+  for (const step of takeSteps(branch, { phases, fires, dice })) {
+    if (step.time >= 1) break;
+    steps.push(step);
+  }
+  if (steps.length === 0) throw new UsageError("No member is running.");
+  return steps;
+}
+
 /**
- * Lets time pass until a member's election timeout expires, while the others' last as long as they can.
+ * Lets time pass until a member's election timeout expires, while the others' last as long as they
+ * can. The messages of an election stay in flight, so that its votes can split. If the member keeps
+ * hearing from a leader, or another must time out first, only its own clock runs.
  *
- * @throws UsageError if the member does not time out, or another must do so first.
+ * @throws UsageError if the member does not time out.
  */
 export function timeOutNext(branch: Branch, id: number): TimedStep[] {
   const { cluster, state } = getTip(branch);
-  const nameOf = (member: number): string => cluster.members[member - 1]!.name;
-  const maxTime = quorumTimeouts * findLongestElectionTick(branch);
-  let steps: TimedStep[] = [];
+  const { up, node } = state.localStates[id - 1]!;
+  const electionTick = findLongestElectionTick(branch);
+  const maxTime = quorumTimeouts * electionTick;
   // If the member ticks last, the others' leases have run out too. Failing that, it ticks first, and
-  // then as far ahead as the model's clocks may drift.
-  for (const offset of [0.5, -0.5, -maxTime]) {
-    const phases = state.shared.clocks.map((clock, i) => clock + (i === id - 1 ? offset : 0));
-    const scheduler = { phases, fires: ({ node }: Member) => node.id === id, dice: new Dice(0) };
-    steps = [];
-    for (const step of takeSteps(branch, scheduler)) {
+  // then alone. A leader does not, because it would step down for lack of answers.
+  for (const offset of node.role === "leader" ? [0.5, -0.5] : [0.5, -0.5, -maxTime]) {
+    const steps: TimedStep[] = [];
+    for (const step of takeSteps(branch, {
+      phases: listPhases(branch).map((phase, i) => phase + (i === id - 1 ? offset : 0)),
+      fires: (member) => member.node.id === id,
+      dice: new Dice(0),
+      isHeld: ({ type }) => offset === -maxTime || isElectionType(type),
+    })) {
       steps.push(step);
       if (isTimeout(step) && step.action.member === id) return steps;
-      if (isTimeout(step) || step.time > maxTime) break;
+      // After two election timeouts, CheckQuorum has deposed any leader that it is going to.
+      const isTimerReset = step.after.localStates[id - 1]!.node.electionElapsed === 0;
+      if (isTimeout(step) || step.time > (isTimerReset ? 2 * electionTick + 1 : maxTime)) break;
     }
   }
-  const last = steps.at(-1);
-  const { up, node } = (last?.after ?? state).localStates[id - 1]!;
   let reason = `it does not campaign within ${quorumTimeouts} election timeouts`;
   if (!up) reason = "it is down";
   else if (node.role === "leader") reason = "it is the leader";
-  else if (last && isTimeout(last))
-    reason = `the timeout of ${nameOf(last.action.member)} expires first`;
-  else if (node.lead !== 0 && node.electionElapsed <= 1)
-    reason = `it keeps hearing from ${nameOf(node.lead)}`;
-  throw new UsageError(`${nameOf(id)} does not time out next: ${reason}.`);
+  throw new UsageError(`${cluster.members[id - 1]!.name} does not time out: ${reason}.`);
 }
 
 const isTimeout = ({ edgeLabels }: TimedStep): boolean =>

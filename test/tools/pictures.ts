@@ -8,37 +8,30 @@ import { join } from "node:path";
 
 import type { Page } from "playwright-core";
 
+import { resolveVariant } from "../../checker/check/options/setup.ts";
+import { listStarts } from "../../checker/playground/starts.ts";
+import { renderTracePage } from "../../traces/render/html/page.tsx";
 import { repositoryRoot } from "../support/repository.ts";
-import {
-  branchAfter,
-  closeBrowser,
-  openHtmlInBrowser,
-  pressButton,
-} from "../integration/viewer/browser.ts";
+import { closeBrowser, openHtmlInBrowser } from "../integration/viewer/browser.ts";
 import { generateIncidentCaseStudyFiles } from "../traces/render/report.ts";
 
-/** Upgrades the incident's cluster after the first campaign, and samples what follows. */
-async function askWhatIf(page: Page): Promise<void> {
-  await branchAfter(page, 14);
-  await page.selectOption(".what-if select", "etcd-3.4+prevote");
-  await pressButton(page, "Switch to");
-  await pressButton(page, "Run 100 times");
-  await pressButton(page, "Show the longest");
-  await branchAfter(page, 14);
-  await pressButton(page, "Run 100 times");
-  await page.waitForSelector(".histogram");
+/** Parts a leader and one follower from the majority, which elects another leader. */
+async function teachMinority(page: Page): Promise<void> {
+  await page.getByLabel("Start", { exact: true }).selectOption("A leader in the minority");
+  for (const key of "m2mp1r3td") await page.keyboard.press(key);
 }
 
+const starts = listStarts(resolveVariant("raft-basic"), {});
 const report = generateIncidentCaseStudyFiles();
 const pictures = [
   { file: "incident.png", html: report["index.html"], selector: ".comparison", width: 1060 },
   { file: "livelock.png", html: report["livelock.html"], selector: ".shell", width: 1366 },
   {
     file: "what-if.png",
-    html: report["incident.html"],
+    html: await renderTracePage(starts[0]!.trace, { starts }),
     selector: ".shell",
     width: 1366,
-    prepare: askWhatIf,
+    prepare: teachMinority,
   },
 ];
 try {

@@ -62,8 +62,10 @@ function describeStart({ scenarioSettings }: Trace): string {
   const parts = [origin, cluster === undefined ? `${size}, term ${term}` : size];
   if (voters !== undefined) parts.push(formatCountWithNoun(voters.length, "voter"));
   for (const [state, links = []] of Object.entries({ broken, flapping: flappingLinks })) {
-    for (const { from, to, oneWay } of links)
-      parts.push(`${from}${oneWay ? "->" : "--"}${to} ${state}`);
+    const names = links.map(({ from, to, oneWay }) => `${from}${oneWay ? "->" : "--"}${to}`);
+    if (state === "flapping" && names.length === members * (members - 1))
+      parts.push("any link may break");
+    else parts.push(...names.map((name) => `${name} ${state}`));
   }
   return parts.join(", ");
 }

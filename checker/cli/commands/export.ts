@@ -38,7 +38,7 @@ export function addExportCommand(program: Command, { out, note }: CommandContext
 }
 
 /** Writes in place, because the user may name a device or a link, which a rename would replace. */
-function saveExport(file: string, text: string): void {
+export function saveExport(file: string, text: string): void {
   try {
     ensureDirectory(dirname(file));
     writeFileSync(file, text);

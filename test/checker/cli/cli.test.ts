@@ -115,7 +115,7 @@ test("help lists the commands and documents the exit codes", async () => {
   assert.equal(code, 0);
   assert.deepEqual(
     [...out.slice(0, out.indexOf("Examples:")).matchAll(/^ {2}(\w+)/gm)].map(([, name]) => name),
-    ["incident", "check", "validate", "replay", "export", "sweep", "list", "help"],
+    ["incident", "check", "play", "validate", "replay", "export", "sweep", "list", "help"],
   );
   assert.match(out, /Exit codes: 0 /);
   assert.deepEqual(

@@ -21,12 +21,14 @@ import {
 } from "../../../checker/playground/moves.ts";
 import { presentBranch, saveBranch } from "../../../checker/playground/record.ts";
 import { runUntilStable } from "../../../checker/playground/runs.ts";
+import { listStarts } from "../../../checker/playground/starts.ts";
 import { Dice } from "../../../checker/methods/dice.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { Simulator } from "../../../checker/methods/probability/simulator.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import { findModuleScript } from "../../../checker/variants/load.ts";
+import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import {
   getVariantModuleTransitions,
@@ -62,11 +64,18 @@ function playRandomly(start: Position, dice: Dice, others: Move["kind"][] = []):
       "step",
       "step",
       "timeout",
+      "timeout",
       "deliver",
       "run",
+      "tick",
+      "partition",
+      "heal",
       ...others,
     ] as const);
-    const number = kind === "timeout" ? 1 + dice.roll(3) : dice.roll(listNextSteps(branch).length);
+    const number =
+      kind === "timeout" || kind === "partition"
+        ? 1 + dice.roll(3)
+        : dice.roll(listNextSteps(branch).length);
     const argument = kind === "release" ? dice.pick(etcdVariants).name : String(number);
     const after = dice.happens(20) ? dice.roll(branch.steps.length + 1) : branch.steps.length;
     try {
@@ -113,6 +122,20 @@ test.for([
     assert.equal(found.ok || found.error, true, JSON.stringify(options));
   }
 });
+
+test.for(scenarioNames)(
+  "a random branch of the playground in %s replays",
+  async (scenario, context) => {
+    const dice = createDice(context);
+    const [first, ...classics] = listStarts(dice.pick(etcdVariants), { scenario });
+    for (const { trace } of [first!, dice.pick(classics)]) {
+      const position = playRandomly({ branch: openBranch(trace), moves: [] }, dice);
+      const saved = parseTrace(JSON.stringify(await saveBranch(position.branch)));
+      const found = verifyTrace(saved, findInvariant(saved.claim.property));
+      assert.equal(found.ok || found.error, true, formatLink(position));
+    }
+  },
+);
 
 test("a switch between releases violates no invariant", (context) => {
   const dice = createDice(context);

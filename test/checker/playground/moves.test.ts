@@ -19,7 +19,7 @@ test("the chosen member times out next, or the move says why it does not", async
   assert.equal(getTip(branch).state.localStates[0]!.node.role, "candidate");
   assert.ok(verifyTrace(await saveBranch(branch), null).ok);
   const end = incidentTrace.steps.length;
-  assert.throws(() => play(`${end}.timeout.2`), /mn-1 does not time out next: it keeps hearing/);
+  assert.throws(() => play(`${end}.timeout.1`), /mn-0 does not time out: it is the leader/);
 });
 
 test("a switch is marked, leaves the earlier steps as they were, and cannot be saved", async () => {

@@ -84,8 +84,7 @@ export const waitForText = (page: Page, selector: string, text: RegExp): Promise
 
 /** Chooses the step after which "What if" goes on, by keyboard. */
 export async function branchAfter(page: Page, step: number): Promise<void> {
-  for (const key of ["w", "ControlOrMeta+a", ...String(step), "Enter"])
-    await page.keyboard.press(key);
+  for (const key of ["g", ...String(step), "Enter"]) await page.keyboard.press(key);
 }
 
 /** Presses a button by keyboard. `group` names the member or message to which it belongs. */

@@ -9,7 +9,7 @@ import { afterAll, describe, test } from "vitest";
 import type { ScenarioFile, UserProperty } from "../../../checker/api.ts";
 import { renderTracePage } from "../../../traces/render/html/page.tsx";
 import { check } from "../../support/api.ts";
-import { closeBrowser, openHtmlInBrowser } from "./browser.ts";
+import { closeBrowser, openHtmlInBrowser, pressButton, waitForText } from "./browser.ts";
 import { generateIncidentCaseStudyFiles } from "../../traces/render/report.ts";
 
 const report = once(async () => generateIncidentCaseStudyFiles());
@@ -289,6 +289,40 @@ describe("HTML report layout", () => {
     assert.match(await page.innerText(".state"), /broken links\s+↔ mn-1, ↔ sn-2\s.*→ sn-2/s);
     assert.equal(await page.locator(".drawing .cycle").count(), 2);
     assert.ok((await page.locator('.drawing [data-icon="preCampaign"]').count()) > 0);
+    await page.close();
+  });
+
+  test("index.html gives both answers first, and each failure leads to a counterexample", async () => {
+    const page = await openReport("index.html", 1366);
+    const [why, improvement, invitation] = await page.locator(".report > p").allInnerTexts();
+    assert.match(why!, /^Why\? mn-1 rejoined/);
+    assert.equal(improvement, "Could it be improved? Yes. Run etcd 3.4 or later with --pre-vote.");
+    assert.match(invitation!, /counterexample.*Turn PreVote on/);
+    assert.doesNotMatch(await page.innerText(".report"), /Stops and starts/i);
+    assert.match(await page.locator(".track h3").last().innerText(), /if no vote splits/);
+    assert.equal(await page.locator(".fail a").first().getAttribute("href"), "livelock.html");
+    assert.equal(await page.locator(".fail:not(:has(a, button))").count(), 0);
+    await page.locator("tr:has-text('five members') button").first().click();
+    const [, variant = "", file = "", property = ""] =
+      /check (\S+) --scenario \S+\/(\S+) --property (\S+)$/.exec(
+        await page.innerText(":popover-open"),
+      ) ?? [];
+    const scenario = JSON.parse((await report())[file]!) as ScenarioFile;
+    const { traces } = await check({ variant, scenario }, { properties: [property] });
+    assert.deepEqual(
+      [traces[property]!.claim.kind, traces[property]!.members.length],
+      ["lasso", 5],
+    );
+    await page.close();
+  });
+
+  test("livelock.html shows its own variant, and goes on with PreVote to a stable leader", async () => {
+    const page = await openReport("livelock.html", 1366);
+    assert.equal(await page.getByLabel("Variant").inputValue(), "etcd-3.1.4");
+    assert.ok((await page.locator(".what-if option").count()) <= 5);
+    await pressButton(page, "Turn PreVote on");
+    await pressButton(page, "Run 100 times");
+    await waitForText(page, ".spread", /^Time to a stable leader: .* longest/);
     await page.close();
   });
 

@@ -2,14 +2,13 @@
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 
 import { once } from "es-toolkit";
-import type { Page } from "playwright-core";
 import { afterAll, describe, test } from "vitest";
 
 import { renderTracePage } from "../../../traces/render/html/page.tsx";
+import { assertAccessible, saveAndReplay, withPage } from "./assertions.ts";
 import {
   branchAfter,
   closeBrowser,
@@ -17,8 +16,6 @@ import {
   openHtmlInBrowser,
   waitForText,
   readSelectedStep,
-  type BrowserPageOptions,
-  type MonitoredBrowserPage,
 } from "./browser.ts";
 import {
   injectMarkupIntoTrace,
@@ -43,43 +40,6 @@ async function findStepDownNumber(): Promise<number> {
   const { steps } = await stepDownTrace;
   return (
     steps.findIndex(({ log }) => log.some((line) => line.includes(" changed leader from "))) + 1
-  );
-}
-
-/**
- * Runs a callback on a new page, then asserts that there were no errors and no network requests.
- */
-async function withPage(
-  html: string,
-  options: BrowserPageOptions,
-  act: (opened: MonitoredBrowserPage) => Promise<void>,
-): Promise<void> {
-  const opened = await openHtmlInBrowser(html, options);
-  await act(opened);
-  assert.deepEqual(opened.errors, []);
-  assert.deepEqual(
-    opened.requests.filter((address) => !/^(blob|data):/.test(address)),
-    [],
-  );
-  await opened.page.close();
-}
-
-const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
-
-/**
- * Asserts that axe finds no violation. The dark scheme changes only colors, so only contrast is
- * checked there.
- */
-async function assertAccessible(page: Page, scheme: "light" | "dark" = "light"): Promise<void> {
-  const axeOptions = scheme === "light" ? "{}" : '{ runOnly: ["color-contrast"] }';
-  // The page's security policy blocks injected scripts, but not evaluation through the debugger.
-  const found = await page.evaluate(
-    `(() => { ${axe}; return axe.run(document, ${axeOptions}); })()`,
-  );
-  const { violations } = found as { violations: { id: string; nodes: { html: string }[] }[] };
-  assert.deepEqual(
-    violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html ?? ""}`),
-    [],
   );
 }
 
@@ -218,22 +178,12 @@ describe("interactive HTML report", () => {
 });
 
 describe("What if", () => {
-  async function saveAndReplay(page: Page, ...options: string[]): Promise<string> {
-    const [download] = await Promise.all([
-      page.waitForEvent("download"),
-      pressButton(page, "Save"),
-    ]);
-    const { code, out } = await runQuorate("replay", await download.path(), ...options);
-    assert.equal(code, 0, out);
-    return out;
-  }
-
   test("the guide's lesson on Figure 8 has its three endings", async () => {
     await withPage(await renderTracePage(figure8Trace), {}, async ({ page }) => {
       async function crashAndElect(fate: "Lose" | "Deliver"): Promise<void> {
         await pressButton(page, "crashes", "mn-0");
         await pressButton(page, fate, "mn-0 → mn-1: entry 3");
-        await pressButton(page, "times out next", "sn-2");
+        await pressButton(page, "times out", "sn-2");
         await pressButton(page, "Deliver everything");
       }
       await page.press(".what-if summary", "Enter");
@@ -249,7 +199,6 @@ describe("What if", () => {
 
       await branchAfter(page, 5);
       await page.selectOption(".what-if select", "raft-basic");
-      await pressButton(page, "Switch to");
       await pressButton(page, "Deliver", "mn-1 → mn-0: ack of 2");
       await crashAndElect("Lose");
       await waitForText(page, ".row", /overwrites its entry 2/);
@@ -262,16 +211,15 @@ describe("What if", () => {
       const readRows = () => page.locator(".rows li").allTextContents();
       const original = await readRows();
       await branchAfter(page, 14);
-      for (const key of ["Tab", "Tab", "Tab", "Tab", "Tab", "Enter"])
-        await page.keyboard.press(key);
+      for (const key of [...Array<string>(7).fill("Tab"), "Enter"]) await page.keyboard.press(key);
       await waitForText(page, ":focus", /restarts/);
       await page.keyboard.press("Enter");
       await pressButton(page, "Turn PreVote on");
       await waitForText(page, ".marker", /etcd-3.4\+prevote/);
       await pressButton(page, "Run 100 times");
       await pressButton(page, "Show the longest");
-      await pressButton(page, "Save");
-      await waitForText(page, "[role=status]", /only be shared as a link/);
+      await pressButton(page, "Save trace");
+      await waitForText(page, "[role=status]", /with a switch as a page/);
       await page.locator(".row > a").first().click();
       const branched = await readRows();
       await page.reload();
@@ -291,7 +239,7 @@ describe("What if", () => {
       await renderTracePage(figure8Trace),
       { width, height: 768, scheme },
       async ({ page }) => {
-        await page.keyboard.press("w");
+        if (width < 1000) await page.keyboard.press("w");
         await page.press(".what-if summary", "Enter");
         await pressButton(page, "crashes", "sn-2");
         await pressButton(page, "Run 100 times");

@@ -140,7 +140,12 @@ export function DiagramLegend({ timeline }: { readonly timeline: ExecutionTimeli
     [true, "candidate", "striped", band],
     [true, "leader", "band leader", band],
     [states.some(({ up }) => up === false), "down", "down", line],
-    [states.some(({ isolated }) => isolated), "isolated", "isolated", "M5 0V16M19 0V16"],
+    [
+      states.some(({ isolated, broken }) => isolated || broken),
+      "links cut",
+      "isolated",
+      "M5 0V16M19 0V16",
+    ],
     [true, "knows a leader", "lead", line],
     [hasLeases, "lease: ignores vote requests", "lead lease", line],
     [kinds.includes("falseLead"), "its leader was not elected", "lead false", line],

@@ -22,7 +22,7 @@ export function LogTable({ before, after }: Pick<TimelineStep, "before" | "after
     .flatMap((last, i) =>
       last - ends[i]! > maxRepeatedBoxes ? [last] : range(ends[i]! + 1, last + 1),
     );
-  if (columns.length === 0) return null;
+  if (rows.length === 0) return null;
 
   function drawEntry({ log, old, commit }: (typeof rows)[number], index: number) {
     if (index <= log.base.last)
@@ -41,7 +41,7 @@ export function LogTable({ before, after }: Pick<TimelineStep, "before" | "after
   }
 
   return (
-    <>
+    <div class="member-logs">
       <div class="table-scroll from-end" tabIndex={0} role="group" aria-label="Log of each member">
         <table class="logs">
           <tbody>
@@ -65,6 +65,6 @@ export function LogTable({ before, after }: Pick<TimelineStep, "before" | "after
         </table>
       </div>
       <p class="muted">Terms of entries. Solid: committed. Underlined: new.</p>
-    </>
+    </div>
   );
 }

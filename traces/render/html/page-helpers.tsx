@@ -113,7 +113,11 @@ export function useKeyboardShortcuts(actions: Readonly<Record<string, () => void
     const onKeyDown = (event: KeyboardEvent): void => {
       const action = latest.current[event.key];
       if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
-      if ((event.target as Element).matches("input, select")) return;
+      // A field keeps the keys that it needs, but not the letters.
+      const isOwn = (event.target as Element).matches(
+        event.key.length > 1 ? "select, [type=number]" : "[type=number]",
+      );
+      if (isOwn && !/^[a-z?]$/.test(event.key)) return;
       event.preventDefault();
       action();
     };

@@ -182,15 +182,6 @@ function LeadShape({ span: { from, to, value }, x, geometry, y }: LaneShapeProps
   return <path class={isFalse ? "lead false" : style} d={`M${side} ${top}V${bottom}`} />;
 }
 
-/** For each outcome, the fraction of the distance to the receiver that the arrow covers. */
-const reachByOutcome: Readonly<Record<SequenceDiagramMessage["outcome"], number>> = {
-  delivered: 1,
-  ignored: 1,
-  lost: 0.62,
-  dropped: 0.4,
-  inFlight: 0.4,
-};
-
 /** A message with its end points, in pixels. */
 interface ArrowRoute {
   readonly arrow: SequenceDiagramMessage;
@@ -212,10 +203,10 @@ function routeArrow(
   if (from < 0 || to < 0 || from === to) return null;
   const side = Math.sign(to - from) * (geometry.band / 2);
   const [x1, y1] = [computeLaneCenterX(geometry, from) + side, y(sendStep)];
-  const x2 = x1 + (computeLaneCenterX(geometry, to) - side - x1) * reachByOutcome[outcome];
-  const y2 =
-    y1 +
-    (endStep === null || outcome === "dropped" ? 12 : (y(endStep) - y1) * reachByOutcome[outcome]);
+  // The cross of a lost message lies beside its receiver's band, not on it.
+  const gap = outcome === "lost" || outcome === "dropped" ? 5 * Math.sign(side) : 0;
+  const x2 = computeLaneCenterX(geometry, to) - side - gap;
+  const y2 = endStep === null || outcome === "dropped" ? y1 + 12 : y(endStep);
   return { arrow, x1, y1, x2, y2, isSelected: sendStep === selected || endStep === selected };
 }
 
@@ -349,8 +340,9 @@ export const buildSequenceDiagramLanes = (
     };
   });
 
-const bandOf = (state: PartialMemberState): RoleBand =>
-  pick({ up: true, isolated: false, ...state }, ["term", "role", "up", "isolated"]);
+function bandOf({ up = true, isolated = false, broken, ...state }: PartialMemberState): RoleBand {
+  return { ...pick(state, ["term", "role"]), up, isolated: isolated || broken !== undefined };
+}
 
 function leadOf(
   fields: PartialMemberState,

@@ -1,0 +1,40 @@
+/** `quorate play`: writes a page in which the reader drives a cluster by hand. */
+
+import { join } from "node:path";
+
+import type { Command } from "commander";
+
+import { sanitizeFileName } from "../../../traces/format/write.ts";
+import { resolveVariant } from "../../check/options/setup.ts";
+import { listStarts } from "../../playground/starts.ts";
+import { UsageError } from "../../usage-error.ts";
+import { findModuleScript, isLibraryVariant } from "../../variants/load.ts";
+import { saveExport } from "./export.ts";
+import { createIntegerParser, type CommandContext } from "./options.ts";
+
+export function addPlayCommand(program: Command, { out }: CommandContext): void {
+  program
+    .command("play")
+    .description("write a page in which you drive a cluster by hand")
+    .argument("[variant]", 'a name from "quorate list variants", or a file', "raft-basic")
+    .option("--members <n>", "cluster size, from 2 to 7", createIntegerParser(2))
+    .option("--scenario <name>", 'start from a name in "quorate list scenarios", or a .json file')
+    .option("--out <file>", "the file to write (default: traces-out/play/VARIANT.html)")
+    .action(
+      async (name: string, options: { members?: number; scenario?: string; out?: string }) => {
+        const variant = resolveVariant(name);
+        if (isLibraryVariant(variant))
+          throw new UsageError(
+            `${name}: Go code cannot run in a page; expected a release or a module.`,
+          );
+        const fileName = `${sanitizeFileName(variant.name)}.html`;
+        const { out: file = join("traces-out", "play", fileName), ...model } = options;
+        const starts = listStarts(variant, model);
+        const script = findModuleScript(variant.rules.module);
+        const { renderTracePage } = await import("../../../traces/render/html/page.tsx");
+        saveExport(file, await renderTracePage(starts[0]!.trace, { starts }, script));
+        const note = script === null ? "" : " It contains the module's code.";
+        out(`Open ${file} in a browser.${note}`);
+      },
+    );
+}
