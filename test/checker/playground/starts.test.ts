@@ -7,7 +7,7 @@ import { test } from "vitest";
 
 import { parseTrace } from "../../../checker/api.ts";
 import { resolveVariant } from "../../../checker/check/options/setup.ts";
-import { verifyTrace } from "../../../checker/check/replay.ts";
+import { verifyTrace } from "../../../checker/replay/verify.ts";
 import { cutBranch, getTip, openBranch } from "../../../checker/playground/branch.ts";
 import {
   listNextSteps,
