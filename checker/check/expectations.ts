@@ -40,6 +40,8 @@ export function followsFromLivelock(
 ): boolean {
   const property = findProperty(name);
   if (verdict !== "violated" || !property || !presupposesStableLeader(property)) return false;
+  // An execution that exceeds a limit does so without the livelock.
+  if (property.kind === "counter") return cause !== undefined;
   const isSameScope = (other: PropertyResult) =>
     other.variant === variant && other.question === question;
   return cause !== undefined || results.some((other) => other.cause && isSameScope(other));
@@ -102,8 +104,14 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
         variant === result.variant && listNamed(name).includes(property) && !optional,
     );
     if (expected === undefined || (result.optional && required.length > 0)) return result;
+    // A quick check may have omitted the very question that would meet it.
+    const mayBeOmitted = results.some(
+      (other) => other.variant === result.variant && other.notChecked === "quick",
+    );
     const isMetElsewhere =
-      result.verdict !== expected && required.some(({ verdict }) => verdict === expected);
+      result.verdict !== expected &&
+      ((mayBeOmitted && expected === "violated") ||
+        required.some(({ verdict }) => verdict === expected));
     return isMetElsewhere ? result : { ...result, expected };
   });
 }

@@ -38,11 +38,21 @@ export const repetition: Method<Property, "trace"> = {
   kind: "sample",
   scopes: ["trace"],
   plan: ({ properties }) => [properties.slice(0, 1)],
-  run: ({ scope: { trace }, setup, properties }) =>
-    Promise.resolve({
-      findings: [repeatCounterexample(trace, setup.variant, properties[0]!)],
-      searches: [{ states: trace.steps.length, executions: 1, stopReason: null }],
-    }),
+  async run({ scope: { trace }, setup, properties: [property] }, budget) {
+    await budget.pollOrThrow(0);
+    const finding = repeatCounterexample(trace, setup.variant, property!);
+    const searches = [{ states: trace.steps.length, executions: 1, stopReason: null }];
+    if (trace.claim.kind !== "trap" || finding.violation !== null)
+      return { findings: [finding], searches };
+    // The variant may reach this goal only because it now fails at another.
+    const steps = trace.steps.slice(0, trace.claim.step! + 1);
+    const others = recoveryGoals.filter(({ name }) => name !== trace.claim.goal);
+    const trapped = others
+      .map(({ name: goal }) => ({ ...trace, claim: { ...trace.claim, goal }, steps }))
+      .map((each) => repeatCounterexample(each, setup.variant, property!))
+      .find(({ violation }) => violation !== null);
+    return { findings: [trapped ?? finding], searches };
+  },
 };
 
 function repeatCounterexample(original: Trace, variant: RaftVariant, property: Property): Finding {

@@ -46,7 +46,10 @@ export const recoveryGoals: readonly RecoveryGoal[] = [
     task: "commit a write",
     request: "propose",
     budgets: { proposals: 1 },
-    isServed: (before, after) => after.node.commit > before.node.commit,
+    // A follower's commit index also rises when it learns of older entries.
+    isServed: (before, after) =>
+      [before, after].some(({ node }) => node.role === "leader") &&
+      after.node.commit > before.node.commit,
   },
   {
     name: "read",

@@ -1,5 +1,7 @@
 /** Plans `replay --on`, which puts the question of a trace to another variant. */
 
+import { attempt } from "es-toolkit";
+
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import type { PlanItem } from "../check/plan-item.ts";
@@ -8,6 +10,7 @@ import { askAboutTrace } from "../check/questions.ts";
 import { followTrace } from "../methods/repetition.ts";
 import { eventuallyStableLeader } from "../properties/progress-properties.ts";
 import { findProperty, type Property } from "../properties/properties.ts";
+import { UnhostableModuleError } from "../variants/step-call.ts";
 
 /**
  * Returns the question for `variant`, or null if the trace raises none. A match of logs without a
@@ -34,8 +37,12 @@ export interface Comparison {
   readonly positions: readonly (number | null)[];
 }
 
-export function compareSteps(original: Trace, variant: RaftVariant): Comparison {
-  const { positions, record } = followTrace(original, variant);
+/** Returns null if the trace's scenario cannot host the variant. */
+export function compareSteps(original: Trace, variant: RaftVariant): Comparison | null {
+  const [error, followed] = attempt(() => followTrace(original, variant));
+  if (error instanceof UnhostableModuleError) return null;
+  if (followed === null) throw error;
+  const { positions, record } = followed;
   const claim = { kind: "walk", property: original.claim.property } as const;
   return { positions, trace: record({ claim, reason: "" }) };
 }

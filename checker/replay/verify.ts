@@ -75,7 +75,7 @@ function deriveClaim(
   states: readonly ModelClusterState[],
   property: Property | null,
 ): Demonstration | string {
-  const { kind, property: name, propertyFile } = trace.claim;
+  const { kind, property: name } = trace.claim;
   if (goal !== undefined) {
     const step = trace.steps.findIndex(({ action }) => action.kind === "stopFaults");
     if (step === -1) return "faults never stop";
@@ -87,20 +87,17 @@ function deriveClaim(
     const reason = "the execution claims no result";
     return { claim: { kind, property: name }, reason, isViolation: false };
   }
-  if (property === null && propertyFile === undefined)
-    return `"${name}" is not a property; "quorate list properties" shows them`;
+  const mismatch = findKindMismatch(trace, property);
+  if (mismatch !== null) return mismatch;
   const unloaded = { reason: trace.reason, unverified: "the property is user-defined" };
   if (kind === "counterexample" && property === null) {
     const step = trace.steps.length === 0 ? null : trace.steps.length - 1;
     return { claim: { kind, property: name, step }, isViolation: true, ...unloaded };
   }
-  if (kind === "counterexample" && property !== null && "checkState" in property) {
+  if (property !== null && "checkState" in property) {
     const found = findFirstViolation(cluster, property, states);
     return found === null ? `none violates ${name}` : { ...found, isViolation: true };
   }
-  const isAboutProgress = property === null || ["progress", "eventually"].includes(property.kind);
-  if (!isAboutProgress || kind === "counterexample" || kind === "trap")
-    return `a ${kind} cannot violate ${name}`;
   const flaw = findFlawOfModel(trace);
   if (flaw !== null) return `there is no ${kind}: ${flaw}`;
 
@@ -118,6 +115,20 @@ function deriveClaim(
   return kind === "deadlock"
     ? "there is no deadlock: only the trace's bounds can keep time from passing"
     : `the ${kind === "lasso" ? "cycle" : "execution"} does not violate ${name}`;
+}
+
+/** Says why no trace of its kind can concern the property that a trace names, or returns null. */
+export function findKindMismatch({ claim }: Trace, property: Property | null): string | null {
+  const { kind, property: name, propertyFile, goal } = claim;
+  if (kind === "walk") return null;
+  if (property === null && propertyFile === undefined)
+    return `"${name}" is not a property; "quorate list properties" shows them`;
+  let isFitting = kind !== "trap" && goal === undefined;
+  if (property?.kind === "trap") isFitting = kind === "trap" && goal !== undefined;
+  else if (property?.kind === "recovery") isFitting = false;
+  else if (property !== null)
+    isFitting &&= "checkState" in property === (kind === "counterexample");
+  return isFitting ? null : `a ${kind} cannot violate ${name}`;
 }
 
 /** Says why no check would record a trace about progress in this model, or returns null. */

@@ -140,7 +140,7 @@ export const commitTo = <R extends Result>(
 ): R =>
   continueStep("commitTo", result, input, rules, (raft) => {
     const { node } = raft;
-    if (typeof index !== "number" || index > lastIndex(node.log))
+    if (!Number.isInteger(index) || index > lastIndex(node.log))
       rejectCall("commitTo", "index must be that of an entry in the log");
     if (index <= node.commit) return;
     node.commit = index as LogIndex;

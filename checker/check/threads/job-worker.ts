@@ -4,7 +4,7 @@ import { parentPort } from "node:worker_threads";
 
 import type { ProgressReporter } from "../../explore/progress-reporter.ts";
 import { UsageError } from "../../usage-error.ts";
-import { answerQuestion } from "../answer.ts";
+import { answerItem } from "../base.ts";
 import { startBudget } from "../limits.ts";
 import { restoreQuestion, serializeRun } from "./job.ts";
 import type { WorkerRequest, WorkerResponse } from "./worker-pool.ts";
@@ -24,7 +24,7 @@ async function handleRequest(request: WorkerRequest): Promise<void> {
     isInterrupted: () => Atomics.load(request.interrupted, 0) === 1,
   });
   try {
-    const runs = await answerQuestion(restoreQuestion(request.question), budget, (partial) =>
+    const runs = await answerItem(restoreQuestion(request.question), budget, (partial) =>
       post({ kind: "partial", runs: partial.map(serializeRun) }),
     );
     post({ kind: "done", runs: runs.map(serializeRun) });

@@ -17,7 +17,7 @@ import { check, buildUnstartedResult, type QuestionRunner } from "../../check/ch
 import { acceptExpectedViolations, parseExpectedVerdicts } from "../../check/expectations.ts";
 import { getDefaultMaxSeconds, validateSearchLimits } from "../../check/limits.ts";
 import type { Plan } from "../../check/plan-item.ts";
-import { answerQuestion } from "../../check/answer.ts";
+import { answerItem } from "../../check/base.ts";
 import { resolvePlan } from "../../check/plan.ts";
 import { buildCheckReport, type CheckResult } from "../../check/results.ts";
 import { loadProperties } from "../../check/options/user-files.ts";
@@ -221,9 +221,7 @@ async function checkVariants(
   const sharesTimeLimit = mayHang.slice(0, -1).includes(true) && budget.remainingMs < Infinity;
   const mustBeEndable = sharesTimeLimit && !hasPropertyFile(checks.flat());
   const usesThisThread = !hasModule || (threads === 1 && !mustBeEndable);
-  const runners = range(threads).map((i) =>
-    i === 0 && usesThisThread ? answerQuestion : pool.answer,
-  );
+  const runners = range(threads).map((i) => (i === 0 && usesThisThread ? answerItem : pool.answer));
   const lanes = Math.min(threads, checks.length);
   // The variants run in batches of `lanes`, and each batch has an equal part of the time limit.
   const batches = Math.ceil(checks.length / lanes);

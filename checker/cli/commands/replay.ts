@@ -26,11 +26,14 @@ import {
 } from "../../check/options/user-files.ts";
 import { buildCheckReport } from "../../check/results.ts";
 import { exitCodes } from "../../check/verdict.ts";
-import { findProperty } from "../../properties/properties.ts";
-import { eventuallyRecovers } from "../../properties/recovery.ts";
+import { findProperty, type Property } from "../../properties/properties.ts";
 import { compareSteps, planForVariant } from "../../replay/other-variant.ts";
 import { findMisusedName } from "../../replay/trace-names.ts";
-import { assertTraceUsesVariantModule, verifyTrace } from "../../replay/verify.ts";
+import {
+  assertTraceUsesVariantModule,
+  findKindMismatch,
+  verifyTrace,
+} from "../../replay/verify.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
 import { hasUserModule } from "../../variants/mutants.ts";
 import { formatFields } from "../output/bounds.ts";
@@ -87,7 +90,9 @@ export function addReplayCommand(program: Command, { out, setExitCode }: Command
         ...(options.format === "json" && { json: true }),
       });
       if (unused !== undefined) throw new UsageError(`${unused} has no effect without --on.`);
-      const codes = paths.map((path) => runReplayCommand(path, out, options));
+      const codes = paths.map((path) =>
+        runReplayCommand(path, out, selectOptions(path, options, paths)),
+      );
       setExitCode([exitCodes.fail, exitCodes.unknown].find((code) => codes.includes(code)) ?? 0);
     });
 }
@@ -110,13 +115,22 @@ async function replayOnVariant(
 ): Promise<number> {
   const startSearches = startCommandClock(options);
   const replays = paths.map((path, i) => {
-    const { trace, property } = readUsableTrace(path, options, paths.length > 1);
+    const own = selectOptions(path, options, paths);
+    const { trace, property } = readUsableTrace(path, own);
     const { variant, args } = resolveOtherVariant(trace, name);
     const item = planForVariant(trace, variant, property);
     const plan = item && [
       paths.length > 1 ? { ...item, id: `trace-${i + 1}`, scopeName: path } : item,
     ];
-    return { path, trace, variant, args, plan, result: plan && buildUnstartedResult(plan) };
+    return {
+      path,
+      trace,
+      variant,
+      args,
+      traceArgs: toCliArguments(own),
+      plan,
+      result: plan && buildUnstartedResult(plan),
+    };
   });
   const buildReport = (some: typeof replays): CheckReport => ({
     ...buildCheckReport(some.flatMap(({ result }) => result ?? [])),
@@ -147,7 +161,12 @@ async function replayOnVariant(
     setPartialReport(() => summarize(false));
     const { variant, plan } = replay;
     const variants = new Map([[variant.name, name]]);
-    const request = { variants, properties: plan[0]!.properties, modelOptions: {} };
+    const request = {
+      variants,
+      properties: plan[0]!.properties,
+      modelOptions: {},
+      source: replay.path,
+    };
     savers.push(new TraceFileSaver(options.out ?? false, request));
     const share = budget.allot(replays.length, replays.length - i - 1);
     const result = await check(plan, share, undefined, (partial) => {
@@ -162,12 +181,23 @@ async function replayOnVariant(
   return exitCode;
 }
 
-/**
- * Reads a trace for `--on`, and verifies as much of it as is possible.
- *
- * @param isOneOfMany - Whether `--property` and `--variant` may be meant for other traces.
- */
-function readUsableTrace(path: string, options: TraceOptions, isOneOfMany: boolean) {
+/** Among several traces, `--property` and `--variant` apply to those that need these files. */
+function selectOptions(
+  path: string,
+  options: TraceOptions,
+  paths: readonly string[],
+): TraceOptions {
+  const { property, variant } = options;
+  if (paths.length === 1) return pickDefined(options, ["property", "variant"]);
+  const { claim, rules } = readTraceFile(path);
+  return {
+    ...(property && claim.propertyFile && { property }),
+    ...(variant && resolveVariant(variant).rules.module === rules.module && { variant }),
+  };
+}
+
+/** Reads a trace for `--on`, and verifies as much of it as is possible. */
+function readUsableTrace(path: string, options: TraceOptions) {
   const { property: file, variant } = options;
   const trace = readTraceFile(path, variant);
   const { propertyFile } = trace.claim;
@@ -175,8 +205,7 @@ function readUsableTrace(path: string, options: TraceOptions, isOneOfMany: boole
     throw new UsageError(
       `--on: ${trace.claim.property} is not built in. Add --property ${quoteForShell(propertyFile)}.`,
     );
-  const usesFile = file !== undefined && (propertyFile !== undefined || !isOneOfMany);
-  const property = usesFile ? loadUserProperty(trace, file) : null;
+  const property = file === undefined ? null : loadUserProperty(trace, file);
   // A module is usually mended in place, so the one that recorded the trace may be gone.
   const isVerifiable = variant !== undefined || !hasUserModule(trace.rules);
   const verified = isVerifiable ? verifyTrace(trace, property) : null;
@@ -240,17 +269,9 @@ export function runReplayCommand(
 }
 
 /** Describes what keeps a trace from being repeated, as far as that shows without its module. */
-function findUnusablePart(trace: Trace, property: object | null): string | null {
-  const { kind, property: name } = trace.claim;
-  const known = property ?? findProperty(name);
-  if (kind !== "walk" && known === null) return `claim.property: "${name}" is not a property.`;
-  const isInvariant = known !== null && "checkState" in known;
-  const isTrap = known === eventuallyRecovers && trace.claim.goal !== undefined;
-  if (
-    kind !== "walk" &&
-    (isInvariant !== (kind === "counterexample") || isTrap !== (kind === "trap"))
-  )
-    return `claim: a ${kind} cannot violate ${name}.`;
+function findUnusablePart(trace: Trace, given: Property | null): string | null {
+  const mismatch = findKindMismatch(trace, given ?? findProperty(trace.claim.property));
+  if (mismatch !== null) return `claim: ${mismatch}.`;
   try {
     formatCounterexample(trace);
   } catch {

@@ -62,10 +62,12 @@ function describeAccepted(results: readonly ScopedResult[], count = 1): string |
   if (causes.length === 0) return null;
   const text = `${formatList(uniq(causes.map((each) => describeOutcome(each, count))))}, as expected`;
   const added = causes.find(
-    ({ verdict, base }) => verdict === "violated" && base?.verdict === "holds",
+    (each) => each.verdict === "violated" && each.base !== undefined && !isSharedWithBase(each),
   );
   if (added === undefined || count > 1) return text;
-  return `${text}. That includes a new violation: it ${describeWhere(added)}`;
+  return added.base!.verdict === "holds"
+    ? `${text}. That includes a new violation: it ${describeWhere(added)}`
+    : `${text}. That may be new: ${added.base!.variant} was not found to violate ${added.property} in the same way`;
 }
 
 function describeOutcome(culprit: ScopedResult, count = 1): string {

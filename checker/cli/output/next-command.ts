@@ -84,7 +84,10 @@ export function formatNextCommand(report: CheckReport, given: CheckArguments): s
 
 /** Returns the changes that leave only those options which select a cluster and its samples. */
 const keepOnlyCluster = ({ modelOptions }: CheckArguments) =>
-  mapValues({ ...omit(modelOptions, sampleOptions), property: null }, () => undefined);
+  mapValues(
+    { ...omit(modelOptions, sampleOptions), property: null, maxSeconds: null },
+    () => undefined,
+  );
 
 /** A lack of progress is often the lesser effect of a bug that can also lose data. */
 function suggestSafety(
@@ -96,7 +99,8 @@ function suggestSafety(
   const sample = safety.find(({ check }) => check?.kind === "sample")?.basis;
   const isBarelySearched =
     sample?.isPartial && safety.every(({ verdict }) => verdict === "unknown");
-  if (!isBarelySearched || findInvariant(culprit.property)?.kind === "reads") return null;
+  if (!isBarelySearched || culprit.verdict !== "violated") return null;
+  if (findInvariant(culprit.property)?.kind === "reads") return null;
   return {
     purpose: `Safety was barely searched (${formatWithThousandsSeparators(sample.states)} random steps). To search it in full`,
     // Without a bound on delays, a default check asks nothing about progress.
@@ -141,7 +145,10 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
     changes: { effort: 10 * (modelOptions.effort ?? 1) },
   };
   if (modelOptions.quick)
-    return { purpose: "To take all the samples", changes: { quick: undefined } };
+    return {
+      purpose: "To take all the samples",
+      changes: { quick: undefined, maxSeconds: undefined },
+    };
   if (culprit.suspected) return sampleMore;
   if (culprit.notChecked === "cannotHost")
     return {
@@ -166,7 +173,7 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
     .flat()
     .find((item) => item.setup.variant.name === culprit.variant)!;
   const isNarrowForChange = setup.variant.base !== undefined && !isAboutChange;
-  if (isNarrowForChange && isSafetyResult(culprit) && search?.stopReason !== "interrupted")
+  if (isNarrowForChange && isSafetyResult(culprit) && (!hasStopped || search.stopReason === "time"))
     return defaultCheck;
   if (hasStopped && check?.kind === "anyNetwork" && modelOptions.maxEntries === undefined)
     return {

@@ -28,6 +28,8 @@ interface ReplayAnswer {
   readonly variant: { readonly name: string };
   /** The arguments of `check` that select that variant. */
   readonly args: readonly string[];
+  /** The arguments of `replay` with which the trace is read. */
+  readonly traceArgs: readonly string[];
   /** It has no results if the trace raises no question. */
   readonly report: CheckReport;
   readonly findTrace: (result: PropertyResult) => Trace | undefined;
@@ -71,7 +73,9 @@ export function formatReplayTable(report: CheckReport, answers: readonly ReplayA
     pass: `${variant.name} passes all ${all}. That says nothing about other executions.`,
   }[report.verdict];
   const [worst] = [...fail, ...unknown];
-  const next = worst ? ["replay", worst.path, "--on", args[0]!] : ["check", ...args];
+  const next = worst
+    ? ["replay", worst.path, "--on", args[0]!, ...worst.traceArgs]
+    : ["check", ...args];
   return [
     ...formatVerdict(report, headline),
     ...[...fail, ...unknown, ...pass].flatMap((answer) => [

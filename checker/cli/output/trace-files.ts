@@ -28,6 +28,8 @@ interface Request {
   readonly variants: ReadonlyMap<string, string>;
   readonly properties: readonly Property[];
   readonly modelOptions: ModelOptions;
+  /** The path of the trace whose question is asked, if any. */
+  readonly source?: string;
 }
 
 const toPageName = (traceName: string): string => traceName.replace(/\.trace\.json$/, ".html");
@@ -125,12 +127,13 @@ export class TraceFileSaver {
     { question: id, verdict }: PropertyResult,
     trace: Trace,
   ): { name: string; question: string } {
-    const { variants, properties, modelOptions } = this.#request;
+    const { variants, properties, modelOptions, source } = this.#request;
     const variant = variants.get(trace.variant)!;
     const property = properties.find(({ name }) => name === trace.claim.property);
     const paths = [
       findCheckoutDirectory(variant) ?? /^.*\.(json|[cm]?[jt]s)\b/.exec(variant)?.[0],
       property && "origin" in property ? property.origin : undefined,
+      ...(source === undefined ? [] : [source]),
     ].map((path) => path && resolve(path));
     const check = checks.find((each) => each.question === id)!;
     const settings = isSampledScope(check)

@@ -286,10 +286,8 @@ function findLongestRecovery(
  *
  * @param environment - The shared state before the step.
  */
-export const countExtraTickIfMidRound = (
-  { clocks }: ClusterEnvironment,
-  edgeLabels: number,
-): number => Number((edgeLabels & edgeLabelFlags.time) === 0 && clocks.some((ticks) => ticks > 0));
+const countExtraTickIfMidRound = ({ clocks }: ClusterEnvironment, edgeLabels: number): number =>
+  Number((edgeLabels & edgeLabelFlags.time) === 0 && clocks.some((ticks) => ticks > 0));
 
 function toWorstCaseFinding(violation: string, result: WorstCasePath): GraphFinding {
   if (result.kind === "bounded") {

@@ -67,6 +67,21 @@ test("one flag accepts a livelock of the base, and the report advises another ba
   );
 });
 
+test("a livelock of the base does not hide a module's own bug in another start", async () => {
+  for (const expected of [undefined, "EventuallyStableLeader"])
+    expect(
+      await report(findCase("drops-in-pairs.mjs"), isAmong("generated-starts"), expected),
+    ).toMatch(/^FAIL drops-in-pairs violates EventuallyCommitted with .*, unlike etcd-3.4/);
+});
+
+test("expecting a livelock does not accept an execution that exceeds a limit", async () => {
+  const { code } = await runQuorate(
+    ...["check", "etcd-3.4", "--election-tick", "3", "--expect", "EventuallyStableLeader=violated"],
+    ...["--property", "EventuallyStableLeader,StepDowns:0"],
+  );
+  expect(code).toBe(1);
+});
+
 test("an accepted livelock that the base does not have is pointed out", async () => {
   const variant = join(import.meta.dirname, "../variants/cases/everyday/fixed-timeout.variant.mjs");
   expect(await report(variant, isAmong("split-votes"), "EventuallyStableLeader")).toMatch(

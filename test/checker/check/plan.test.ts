@@ -245,6 +245,15 @@ test("a quick check is the start of a full one, which says when that much has pa
   );
 });
 
+test("a quick check need not meet the violation that is expected", async () => {
+  const { result } = await checkAndListNotes(
+    resolvePlan(json, { quick: true }),
+    createRunner(() => false),
+  );
+  const expectations = new Map([["EventuallyStableLeader", "violated" as const]]);
+  expect(buildCheckReport([result], expectations).verdict).toBe("pass");
+});
+
 test.for<[string, ModelOptions]>([
   ["etcd-3.6", {}],
   [json, { scenario: "rejoin" }],

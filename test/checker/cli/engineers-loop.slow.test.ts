@@ -51,7 +51,7 @@ test("the commands after a replay or an unfinished search find the bug", async (
     readdirSync(out).find((name) => name.endsWith(".json"))!,
   );
   const replayed = await runQuorate("replay", trace, "--on", broken);
-  const cutShort = await runQuorate("check", broken, ...narrow, "--max-states", "100");
+  const cutShort = await runQuorate("check", broken, ...narrow, "--max-seconds", "1ms");
   expect([replayed.code, cutShort.code]).toEqual([0, 3]);
   for (const { out } of [replayed, cutShort])
     expect((await follow(out)).out).toMatch(/^FAIL +forget-vote violates ElectionSafety/);

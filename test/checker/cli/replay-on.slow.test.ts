@@ -64,6 +64,23 @@ test.for([
   },
 );
 
+test("a trap remains although a follower can still learn of an older commit", async () => {
+  const variant = "test/checker/variants/cases/stuck/cockroach-12323.variant.mjs";
+  const { traces } = await check({ variant }, { properties: ["EventuallyRecovers"] });
+  const path = save("quiet.json", traces["EventuallyRecovers"]);
+  assert.equal((await runQuorate("replay", path, "--on", `${cases}/still-quiet.mjs`)).code, 1);
+});
+
+test("a module that the trace's scenario cannot host is undecided", async () => {
+  const variant = "test/checker/variants/cases/safe/restate-2657.variant.mjs";
+  const finite = await check({ variant: "etcd-3.4" }, { properties: ["StepDowns:0"] });
+  for (const path of [incident, save("unhosted.json", finite.traces["StepDowns:0"])])
+    assert.match(
+      (await runQuorate("replay", path, "--on", variant)).out,
+      /^UNKNOWN [^]*cannot\s+host/,
+    );
+});
+
 test("a search that is cut short is unknown", async () => {
   const args = ["replay", incident, "--on", "etcd-3.4+no-tick-advance", "--max-states", "5"];
   const { code, out } = await runQuorate(...args);

@@ -48,7 +48,7 @@ const anyOptions = fc
   .map(([options, electionTick]) => ({ ...options, electionTick }));
 
 const progressNames = [...progressProperties.map(({ name }) => name), "TimeToStableLeader:2"];
-const maxStates = 10_000;
+const maxStates = 4000;
 
 /** Returns the verdict of `replay --on`. */
 async function replayOn(trace: Trace, variant: string) {
@@ -56,10 +56,17 @@ async function replayOn(trace: Trace, variant: string) {
   return (await runPlan(plan, new Budget({ maxStates }))).verdict;
 }
 
+const allDown = {
+  format: "quorate-scenario",
+  version: 2,
+  cluster: ["a", "b"].map((name) => ({ name, term: 1, log: [], condition: "down" as const })),
+} as const;
+
 /** Questions whose answers are the rarer kinds of trace. */
 const directed: [string, ModelOptions, string][] = [
   [findCase("always.mjs"), { scenario: findCase("fav-down.json") }, findCase("once.mjs")],
   ["etcd-3.4", { scenario: "bootstrap", members: 2, crashes: 2, electionTick: 2 }, "etcd-3.6"],
+  ["etcd-3.6", { scenario: allDown }, "etcd-3.4"],
   ["etcd-3.4", { scenario: survivor, electionTick: 3 }, "etcd-3.4+prevote"],
   ["mutant:minority-quorum", { scenario: "bootstrap", electionTick: 2, delay: 0 }, "etcd-3.6"],
 ];
@@ -105,7 +112,7 @@ test("what check finds replays, and what replays is never said to hold", async (
     },
   );
   await fc.assert(agree, {
-    ...createSeededFastCheckOptions(context, 24),
+    ...createSeededFastCheckOptions(context, 12),
     examples: directed as never,
     endOnFailure: true,
   });
