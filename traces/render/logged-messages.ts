@@ -14,6 +14,7 @@ import {
   type HistoryEvent,
   type CausallyOrderedEvents,
 } from "../logs/history/causal-order.ts";
+import { readReceipt } from "../logs/history/message-edges.ts";
 import type { SequenceDiagramMessage } from "./timeline.ts";
 
 /** The log lines that a member printed while handling one tick or message. */
@@ -161,34 +162,10 @@ function parseSend({ kind, fields }: ParsedRaftLine): string | null {
   }
 }
 
-function parseReceipt({ kind, fields }: ParsedRaftLine): LoggedMessage | null {
-  switch (kind) {
-    case "higherTerm":
-    case "lowerTerm": {
-      const { from, type, messageTerm: term } = fields;
-      return { from, type, term, outcome: kind === "lowerTerm" ? "ignored" : "delivered" };
-    }
-    case "leaseNotExpired":
-      return { from: fields.from, type: fields.type, term: 0, outcome: "ignored" };
-    case "castVote":
-    case "rejectedVote":
-    case "receivedVote":
-    case "receivedVoteRejection":
-      // For a pre-vote, etcd logs the receiver's term, so the term of the message is unknown.
-      return {
-        from: fields.from,
-        type: fields.type,
-        term: fields.type.includes("Pre") ? 0 : fields.term,
-        outcome: "delivered",
-      };
-    case "startedElectionForTransfer":
-      return { from: fields.from, type: "MsgTimeoutNow", term: fields.term, outcome: "delivered" };
-    // These lines do not include the message type. Assume MsgApp, which is the first message that a
-    // new leader sends.
-    case "electedLeader":
-    case "changedLeader":
-      return { from: fields.lead, type: "MsgApp", term: fields.term, outcome: "delivered" };
-    default:
-      return null;
-  }
+function parseReceipt(parsed: ParsedRaftLine): LoggedMessage | null {
+  const receipt = readReceipt(parsed);
+  if (receipt === null) return null;
+  const outcome = ["lowerTerm", "leaseNotExpired"].includes(parsed.kind) ? "ignored" : "delivered";
+  // The first message that a new leader sends is a MsgApp.
+  return { from: receipt.from, type: receipt.type ?? "MsgApp", term: receipt.term ?? 0, outcome };
 }

@@ -10,6 +10,7 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import { isQuorumActive } from "../../../model/raft/timers.ts";
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
+import { readReceipt } from "../../../traces/logs/history/message-edges.ts";
 import {
   beginsMidElection,
   campaignLineKinds,
@@ -17,7 +18,7 @@ import {
   type EpisodeLine,
   type LogEpisode,
 } from "./episodes.ts";
-import { getNumericLogField, getStringLogField } from "../conformance/expected-lines.ts";
+import { getNumericLogField } from "../conformance/expected-lines.ts";
 import { listLoggedLastEntries, type LoggedLastEntry } from "./initial-state.ts";
 import type { EpisodeTimingConstraints, ExecutionTime, LineReference } from "./timing.ts";
 
@@ -348,18 +349,14 @@ export class LookAhead {
   }
 
   private readArrival(line: EpisodeLine, reference: LineReference): LoggedArrival | null {
-    const isLeaderChange = line.kind === "electedLeader" || line.kind === "changedLeader";
-    const sender = getStringLogField(line, isLeaderChange ? "lead" : "from");
-    const from = this.members.findIndex(({ id }) => id === sender);
-    if (from === -1 || from === reference.member) return null;
-    const type = getStringLogField(line, "type");
-    const term = getNumericLogField(line, "messageTerm" in line.fields ? "messageTerm" : "term");
+    const receipt = readReceipt(line.line.parsed);
+    const from = this.members.findIndex(({ id }) => id === receipt?.from);
+    if (receipt === null || from === -1 || from === reference.member) return null;
+    const { type, term } = receipt;
     const arrival = { ...reference, line, from, type, term };
-    if (isLeaderChange) return { ...arrival, type: null };
-    if (line.kind === "startedElectionForTransfer") return { ...arrival, type: "MsgTimeoutNow" };
-    if ("messageTerm" in line.fields) return arrival;
-    if (line.kind === "leaseNotExpired" || type.startsWith("MsgPreVote"))
-      return { ...arrival, term: null };
+    if (term === null || "messageTerm" in line.fields || !type?.startsWith("MsgVote"))
+      return arrival;
+    // A vote request that raised the term was counted at the line that reports the higher term.
     const termChange = this.members[reference.member]!.lines![reference.index - 2];
     const isCounted = termChange?.kind === "higherTerm" && termChange.fields["type"] === type;
     return isCounted ? null : arrival;

@@ -1,6 +1,11 @@
-/** Matches each line that logs a received message with the sender's lines for that message. */
+/**
+ * Matches each line that logs a received message with the sender's lines for that message. These
+ * edges determine the offsets of the clocks, so they must follow from terms alone. The diagram and
+ * the search for a trace share {@link readReceipt}, but also guess senders from the corrected times.
+ */
 
 import { isLeaderMessageType } from "../../format/election-events.ts";
+import type { ParsedRaftLine } from "../../format/raft-lines.ts";
 import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
 
 /** A message, with the sender's and the receiver's log lines for it. */
@@ -25,9 +30,11 @@ export function findSendReceiveEdges({ members }: LogHistory): readonly SendRece
   const sentMessages = new Map(members.map((member) => [member.id, indexSentMessages(member)]));
   return members.flatMap((member) =>
     member.raft.flatMap((received): readonly SendReceiveEdge[] => {
-      const receipt = identifyReceivedMessage(member.id, received);
-      const sent = receipt === null ? undefined : sentMessages.get(receipt.from)?.get(receipt.key);
-      if (receipt === null || sent === undefined || receipt.from === member.id) return [];
+      const receipt = readReceipt(received.parsed);
+      if (receipt === null || receipt.from === member.id) return [];
+      const key = identifyMessage(member.id, receipt, received.parsed);
+      const sent = key === null ? undefined : sentMessages.get(receipt.from)?.get(key);
+      if (sent === undefined) return [];
       const isCertain = received.parsed.kind !== "leaseNotExpired";
       return [{ from: receipt.from, sent, to: member.id, received, isCertain }];
     }),
@@ -74,50 +81,49 @@ function indexSentMessages({ raft }: MemberHistory): ReadonlyMap<string, readonl
   return found;
 }
 
-interface Receipt {
+/** What a receiver's line says about a message. */
+export interface Receipt {
   readonly from: string;
-  readonly key: string;
+  /** It is null for any message of a leader. */
+  readonly type: string | null;
+  /** It is null if the line shows only the receiver's term. */
+  readonly term: number | null;
 }
 
-/**
- * Returns the sender and key of the message whose receipt a line logs, or null if there is none or
- * it cannot be identified.
- */
-function identifyReceivedMessage(receiverId: string, { parsed }: RaftLogLine): Receipt | null {
-  switch (parsed.kind) {
+/** Returns the message whose receipt a line logs, or null if there is none. */
+export function readReceipt({ kind, fields }: ParsedRaftLine): Receipt | null {
+  switch (kind) {
     case "higherTerm":
-    case "lowerTerm": {
-      const { type, from, messageTerm: term } = parsed.fields;
-      if (type === "MsgVote") return { from, key: `request MsgVote ${receiverId} ${term}` };
-      if (type === "MsgPreVote")
-        return { from, key: `request MsgPreVote ${receiverId} ${term - 1}` };
-      return { from, key: `${isLeaderMessageType(type) ? "lead" : "term"} ${term}` };
-    }
-    case "leaseNotExpired": {
-      // The line shows the receiver's term, not the request's, so match by the candidate's last
-      // entry.
-      const { type, from, messageLogTerm, messageIndex } = parsed.fields;
-      return { from, key: `request ${type} ${receiverId} ${messageLogTerm}/${messageIndex}` };
-    }
+    case "lowerTerm":
+      return { from: fields.from, type: fields.type, term: fields.messageTerm };
+    case "leaseNotExpired":
     case "castVote":
-    case "rejectedVote": {
-      // For a pre-vote the line shows the voter's term, not the request's, so it cannot be matched.
-      const { type, from, term } = parsed.fields;
-      return type === "MsgVote" ? { from, key: `request MsgVote ${receiverId} ${term}` } : null;
-    }
+    case "rejectedVote":
     case "receivedVote":
     case "receivedVoteRejection": {
-      const { type, from, term } = parsed.fields;
-      return type === "MsgVoteResp"
-        ? { from, key: `response MsgVote ${receiverId} ${term}` }
-        : null;
+      const hasTerm = kind !== "leaseNotExpired" && !fields.type.startsWith("MsgPreVote");
+      return { from: fields.from, type: fields.type, term: hasTerm ? fields.term : null };
     }
+    case "startedElectionForTransfer":
+      return { from: fields.from, type: "MsgTimeoutNow", term: fields.term };
     case "electedLeader":
     case "changedLeader":
-      return { from: parsed.fields.lead, key: `lead ${parsed.fields.term}` };
+      return { from: fields.lead, type: null, term: fields.term };
     default:
       return null;
   }
+}
+
+/** Returns the key under which the sender's lines index a message, or null if they cannot. */
+function identifyMessage(to: string, { type, term }: Receipt, { kind, fields }: ParsedRaftLine) {
+  // That line lacks the request's term, but shows the candidate's last entry.
+  if (kind === "leaseNotExpired")
+    return `request ${type} ${to} ${fields.messageLogTerm}/${fields.messageIndex}`;
+  if (term === null || kind === "startedElectionForTransfer") return null;
+  if (type === "MsgVote") return `request MsgVote ${to} ${term}`;
+  if (type === "MsgPreVote") return `request MsgPreVote ${to} ${term - 1}`;
+  if (kind.startsWith("receivedVote")) return `response MsgVote ${to} ${term}`;
+  return `${type === null || isLeaderMessageType(type) ? "lead" : "term"} ${term}`;
 }
 
 /** The kinds of line that only a leader writes: replication progress and leadership transfers. */
