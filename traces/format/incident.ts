@@ -116,7 +116,8 @@ const findingsFields = {
   leader: textOrNull,
   end: strictObject({
     ...statementFields,
-    state: stringEnum("leads", "none", "unknown"),
+    /** It is "split" if members with different histories each have a leader. */
+    state: stringEnum("leads", "split", "none", "unknown"),
     term: countOrNull,
   }),
   /** The files that contain lines of etcd. */
@@ -125,7 +126,11 @@ const findingsFields = {
   members: Type.Array(strictObject({ name: text, id: text, version: textOrNull })),
   /** The members at the end of the logs, with or without a log. */
   states: Type.Array(memberState),
-  /** How to get a quorum back, if the logs end without one. */
+  /** Where members began a new history of Raft or lost their log, and what may be lost. */
+  repairs: Type.Array(strictObject(statementFields)),
+  /** A clause for each alarm, such as NOSPACE, whose end no line shows. */
+  alarms: Type.Array(text),
+  /** What to do first, if the logs end with diverged histories or without a quorum. */
   remedy: textOrNull,
   /** The periods in which one member had no leader, other than the outages. */
   lapses: Type.Array(strictObject(statementFields)),

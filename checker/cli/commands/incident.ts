@@ -44,7 +44,7 @@ import {
   listSettledLines,
 } from "../output/incident-screen.ts";
 import { reportReading, setPartialReport, startCommandClock } from "../output/supervisor.ts";
-import type { IncidentReport } from "../../../traces/format/incident.ts";
+import type { IncidentReport, LogFindings } from "../../../traces/format/incident.ts";
 
 export interface IncidentCommandOptions extends IncidentOptions {
   readonly maxSeconds?: number;
@@ -90,7 +90,10 @@ export function addIncidentCommand(program: Command, { out, setExitCode }: Comma
 /** Only states bound the searches for the default log, so that its table never depends on speed. */
 const maxStatesForDefaultLog = 5_000_000;
 
-function formatRetryCommand(paths: readonly string[], options: IncidentCommandOptions): string {
+export function formatRetryCommand(
+  paths: readonly string[],
+  options: IncidentCommandOptions,
+): string {
   const maxSeconds = 10 * Math.max(options.maxSeconds ?? 0, defaultMaxSeconds);
   const args = [
     ...paths,
@@ -116,8 +119,8 @@ function readDefaultLog(): LogSource {
 /**
  * Prints the analysis of an incident, and writes its HTML report, traces and scenario.
  *
- * @returns The exit code: 1 if the logs violate an invariant, 3 if Raft's lines were not read, the
- *   analyzed outage has no trace, or a result of the model is unknown, and otherwise 0.
+ * @returns The exit code: 1 if the logs violate an invariant or end with two clusters, 3 if a file
+ *   or Raft's lines were not read, the analyzed outage has no trace, or a result of the model is unknown, and otherwise 0.
  * @throws UsageError if the logs are unreadable, or a file cannot be written.
  */
 export async function runIncidentCommand(
@@ -151,7 +154,7 @@ export async function runIncidentCommand(
     if (lines.length > 0) out(lines.join("\n"));
     printedLines += lines.length;
     isInTable ||= lines.length > 0 && report.improvement !== undefined;
-    const exitCode = report.violations.length > 0 ? 1 : 3;
+    const exitCode = showsFailure(report) ? 1 : 3;
     setPartialReport(() => ({ text: formatRemainder(report), exitCode }));
   }
   showProgress(described);
@@ -181,10 +184,14 @@ export async function runIncidentCommand(
     if (text !== "") out(text);
   }
   const { findings, analyzed, model } = analysis;
-  if (findings.violations.length > 0) return 1;
+  if (showsFailure(findings)) return 1;
+  if (history.otherClusterMembers?.[0] !== undefined) return 3;
   if (findings.unread !== null || model?.improvement.undecided !== undefined) return 3;
   return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
 }
+
+const showsFailure = ({ violations, end }: LogFindings): boolean =>
+  violations.length > 0 || end.state === "split";
 
 /** Gives `analyze` this thread to run checks on and, if there is a second core, a worker thread. */
 async function runOnTwoThreads(

@@ -80,9 +80,12 @@ export async function runValidateLogsCommand(
   const startSearches = startCommandClock(options);
   const { classifyFiles } = await import("../../../traces/jepsen/client-files.ts");
   const { parseMemberAlias } = await import("../../../traces/logs/ingest/members.ts");
+  const { notText } = await import("../../../traces/logs/ingest/lines.ts");
   const { readHistoryFromFiles } = await import("../../../traces/logs/ingest/read-files.ts");
   const { hasLinesToValidate, validateLogsAgainstVariants } =
     await import("../../histories/conformance/select-variant.ts");
+  const { analyzeLogHistory } = await import("../../histories/incident/analysis.ts");
+  const { describeRepairs } = await import("../../histories/incident/repairs.ts");
   const { listSkipNotes, validateClientHistories } = await import("./validate-histories.ts");
   const files = unwrapOrThrowUsageError(await classifyFiles(paths));
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
@@ -109,8 +112,20 @@ export async function runValidateLogsCommand(
   const [history, startMs] = [unwrapOrThrowUsageError(read), Date.now()];
   const budget = startSearches(defaultMaxSeconds);
   setPartialReport(() => ({ text: "", exitCode: exitCodes.unknown }));
-  const validation = await validateLogsAgainstVariants(history, options, budget);
-  const notes = [...(validation.notes ?? []), ...listSkipNotes(hasHistories ? [] : rest)];
+  // Jepsen saves plots and binary files beside the logs.
+  const unreadable = history.unreadable!.filter(
+    ({ reason }) => !hasHistories || reason !== notText,
+  );
+  const validation = await validateLogsAgainstVariants({ ...history, unreadable }, options, budget);
+  const skipped = rest.filter(({ name }) => history.otherFiles!.includes(name));
+  const repairs = describeRepairs(analyzeLogHistory(history)).map(({ message }) =>
+    message.slice(0, -1),
+  );
+  const notes = [
+    ...repairs,
+    ...(validation.notes ?? []),
+    ...listSkipNotes(hasHistories ? [] : skipped),
+  ];
   const report = { ...validation, notes, run: { seconds: (Date.now() - startMs) / 1000 } };
   if (options.format === "text") out(formatValidationReport(report) + (hasHistories ? "\n" : ""));
   if (hasHistories) return validateClientHistories(rest, options, out, report);

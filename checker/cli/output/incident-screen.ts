@@ -116,14 +116,14 @@ export function formatLogFindings(report: IncidentReport, mayHaveTable = true): 
       write(`It began ${outage.maxDurationMs === outage.durationMs ? "at" : "by"} ${outage.time}.`),
     );
   // An error that ended a process is quoted even if it belongs to no outage, or to another one.
-  const quoted = new Set(outage?.events.flatMap(({ evidence }) => evidence[0]?.message ?? []));
-  const exits = report.downtimes.filter(({ exit, evidence, ongoing }) =>
+  const exits = report.downtimes.filter(({ exit, evidence, message, ongoing }) =>
     exit === "crashed" || exit === "reportedByHost"
-      ? !quoted.has(evidence[0]!.message)
+      ? message.includes(`"${evidence[0]!.message}"`)
       : outage === null && (!ongoing || exit === "removed"),
   );
   const sections = [
     { head, noun: "violation", items: violations.map(preferLast) },
+    { noun: "repair", items: report.repairs.map(preferLast), minItems: minVitalItems },
     { head: [write(end)], noun: "exit", items: exits.map(preferLast) },
     { noun: "such period", items: lapses.map(preferLast) },
     ...listStates(report, write),
@@ -143,7 +143,7 @@ const isUnhealthy = ({ state }: LastMemberState) => state !== "healthy" && state
 /** Lists the last known state of every member and the remedy, unless no member is in trouble. */
 function listStates(report: IncidentReport, write: Writer): Section[] {
   const { states, remedy } = report;
-  if (!states.some(isUnhealthy)) return [];
+  if (!states.some(isUnhealthy) && remedy === null) return [];
   const names = states.map(({ member }) => member).map(createRenamer(report));
   const width = Math.max(...names.map(({ length }) => length));
   const items = states.map((state, i) => ({
@@ -168,7 +168,9 @@ function listEvents({ cause, events, time }: LoggedOutage, write: Writer): Secti
   const items = events.map((event, i) => {
     const prefix = event.time === null ? "  " : `  ${event.time}  `;
     const rank = event === first ? -1 : Math.min(i, events.length - i);
-    return { ...write(event, prefix, " ".repeat(prefix.length)), rank };
+    // A fatal error is quoted only here, so it is omitted last.
+    const isQuote = event.message.includes(`"${event.evidence[0]?.message}"`);
+    return { ...write(event, prefix, " ".repeat(prefix.length)), rank: isQuote ? -1 : rank };
   });
   return { head: [write(""), write(cause, "Cause: ")], noun: "event", items, minItems: 2 };
 }

@@ -14,6 +14,7 @@ import type {
   MemberHistory,
   RaftLogLine,
 } from "../../../traces/logs/history/history.ts";
+import { splitByLineage } from "../../../traces/logs/history/lineages.ts";
 import {
   collectLoggedFacts,
   type LogEndFact,
@@ -60,10 +61,14 @@ const createViolation = (
 
 /**
  * Returns all invariant violations that the logs prove. The list is empty for a healthy cluster.
+ * Raft promises nothing across a restore or a new bootstrap, so each lineage is checked alone.
  */
-export function findInvariantViolationsInLogs(
+export const findInvariantViolationsInLogs = (
   history: LogHistory,
-): readonly InvariantViolationInLogs[] {
+): readonly InvariantViolationInLogs[] =>
+  splitByLineage(history, true).flatMap(findViolationsInLineage);
+
+function findViolationsInLineage(history: LogHistory): InvariantViolationInLogs[] {
   const { members } = history;
   const names = new Map([...history.absent, ...members].map(({ id, name }) => [id, name]));
   const nameOf = (id: string): string => names.get(id) ?? id;

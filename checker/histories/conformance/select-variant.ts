@@ -1,10 +1,11 @@
 /** Derives the verdict on logs: from Raft's invariants, and from the variant that matches best. */
 
-import { maxBy } from "es-toolkit";
+import { mapValues, maxBy, uniq } from "es-toolkit";
 
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { LogValidationReport } from "../../../traces/format/documents.ts";
 import type { LogHistory } from "../../../traces/logs/history/history.ts";
+import { splitByLineage } from "../../../traces/logs/history/lineages.ts";
 import { listMembersSeenInLogs } from "./expected-lines.ts";
 import { findInvariantViolationsInLogs } from "./log-invariants.ts";
 import { inferElectionTick } from "../../../traces/logs/history/timers.ts";
@@ -31,6 +32,9 @@ export async function validateLogsAgainstVariants(
   const unchecked = (history.otherClusterMembers ?? []).map(
     (name) => `${name} belongs to another cluster, so its log needs a command of its own`,
   );
+  for (const { file, reason } of history.unreadable ?? [])
+    unchecked.push(`${file} cannot be read (${reason})`);
+  const lineages = splitByLineage(history);
   /** Validates against each variant in turn, and yields to the event loop in between. */
   const validateEach = async (names: readonly string[], allowsAnyGap = false) => {
     const results: VariantValidation[] = [];
@@ -38,7 +42,9 @@ export async function validateLogsAgainstVariants(
       await budget.yieldIfDue();
       const resolved = assertNotVariantModule(resolveVariant(name), "validate");
       const target = { variant: resolved, electionTick: ticks, allowsAnyGap };
-      results.push(validateHistory(history, target, budget));
+      results.push(
+        lineages.map((lineage) => validateHistory(lineage, target, budget)).reduce(combine),
+      );
     }
     return results;
   };
@@ -88,6 +94,17 @@ export async function validateLogsAgainstVariants(
     violations,
     otherConformingVariants: isPartial ? [] : others.map((other) => other.variant),
     notes: [...stopNotes, ...unchecked, ...(found.notes ?? [])],
+  };
+}
+
+/** Combines the results of two lineages. The worse verdict counts, and else the earlier one. */
+function combine(a: VariantValidation, b: VariantValidation): VariantValidation {
+  const rank = ({ verdict }: VariantValidation) => ["unknown", "nonconforming"].indexOf(verdict);
+  return {
+    ...maxBy([a, b], rank),
+    lines: mapValues(a.lines, (count, key) => count + b.lines[key]),
+    steps: a.steps + b.steps,
+    notes: uniq([...(a.notes ?? []), ...(b.notes ?? [])]),
   };
 }
 

@@ -216,7 +216,8 @@ function inferLoggedFields(
   const votes = inferVotes({ ...node, role }, precondition, rules);
   const changed =
     role !== node.role ||
-    vote !== node.vote ||
+    // A restored snapshot comes with a vote in term 1.
+    (vote !== node.vote && node.term !== 1) ||
     (logsLeaders && lead !== node.lead) ||
     votes !== node.votes;
   return { node: { ...node, role, vote, lead, votes }, changed };

@@ -12,6 +12,7 @@ import {
   type LeaderOutage,
   type LeaderTenure,
 } from "./leadership.ts";
+import { followMainLineage, type FinalGroups } from "./groups.ts";
 import { findMemberDowntimes, type LogEvidence } from "./lifecycle.ts";
 import { collectLogObservations } from "../../../traces/logs/history/observations.ts";
 import { resolveTimers, type TimerOptions } from "../../../traces/logs/history/timers.ts";
@@ -21,7 +22,7 @@ import { formatLocalDate, formatTimeOfDay } from "../../../traces/logs/history/t
 /**
  * The observations from the logs, together with the downtimes, leaders and outages inferred from them.
  */
-export interface LogAnalysis extends LogEvidence {
+export interface LogAnalysis extends LogEvidence, FinalGroups {
   readonly tenures: readonly LeaderTenure[];
   readonly outages: readonly LeaderOutage[];
   readonly leader: FinalLeaderStatus;
@@ -39,11 +40,19 @@ export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}
     logged = collectLogObservations(history, tickMs * electionTick);
   }
   const observations = { ...logged, ...deriveThresholds(logged.electionMs) };
-  const logs = { ...observations, downtimes: findMemberDowntimes(observations) };
+  const logs = followMainLineage({ ...observations, downtimes: findMemberDowntimes(observations) });
   const tenures = findLeaderTenures(logs);
   const names = new Map(
     [...history.absent, ...history.members].map(({ id, name }) => [id, name ?? id]),
   );
+  // A name that two IDs share identifies neither, unless a new history made one succeed the other.
+  for (const { first, previous, lineage } of logs.periods) {
+    const ids =
+      previous && previous.lineage !== lineage ? [previous.first.member.id, first.member.id] : [];
+    const name = logs.serverEvents("name").find(({ member }) => member === first.member)?.line
+      .event.name;
+    for (const id of ids) if (names.get(id) === id && name !== undefined) names.set(id, name);
+  }
   const nameOf = (id: string): string => sanitizeToSingleLine(names.get(id) ?? id);
   return {
     ...logs,

@@ -25,6 +25,7 @@ import {
   findDisconnectedMembers,
   findRemoval,
   findStall,
+  isFailedAttempt,
   listMembers,
   type MemberDowntime,
   type ProcessExitKind,
@@ -188,7 +189,10 @@ function findQuorumDown({ outage, downtimes, analysis }: OutageContext): Cause |
     .filter(({ startMs, exit }) => startMs <= onsetEndMs && exit !== "removed")
     .map((downtime) => ({
       downtime,
-      startMs: downtime.exitLine === null ? downtime.earliestStartMs : downtime.exitMs,
+      startMs:
+        downtime.exitLine === null || isFailedAttempt(downtime.exitLine)
+          ? downtime.earliestStartMs
+          : downtime.exitMs,
       endMs: downtime.endMs,
     }));
   const concurrent = [outage.startMs, ...periods.map(({ startMs }) => startMs)]
@@ -522,7 +526,7 @@ function describeExits({ downtimes, analysis, nameOf }: OutageContext): Statemen
     let message = describeDowntime(downtime, false, analysis);
     if (exitLine === null) message = `${nameOf(member)} restarted; no line shows its exit.`;
     else if (exit === "unlogged")
-      message += ` ${nameOf(exitLine.member.id)} saw its connection close.`;
+      message += ` ${nameOf(exitLine.member.id)} ${isFailedAttempt(exitLine) ? "could not connect to it" : "saw its connection close"}.`;
     return { message, lines: listDowntimeLines(downtime) };
   });
 }
@@ -533,7 +537,10 @@ function describeDisconnections(context: OutageContext): Statement[] {
   return analysis.history.absent.flatMap(({ id }) => {
     const line = findDisconnection(id, context);
     if (line === undefined) return [];
-    const message = `${nameOf(line.member.id)} saw its connection to ${nameOf(id)} close.`;
+    const fact = isFailedAttempt(line)
+      ? `could not connect to ${nameOf(id)}`
+      : `saw its connection to ${nameOf(id)} close`;
+    const message = `${nameOf(line.member.id)} ${fact}.`;
     return [{ message, lines: [line] }];
   });
 }

@@ -3,9 +3,8 @@
 import type { CitedLogLine } from "../../../traces/format/incident.ts";
 import { formatLogTimeOfDay, sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
 import type { HistoryEvent } from "../../../traces/logs/history/causal-order.ts";
-import type { MemberDowntime, ProcessExitKind } from "./lifecycle.ts";
-
-const maxCitedLength = 300;
+import { shortenMessage } from "../../../traces/logs/ingest/server-warnings.ts";
+import { isFailedAttempt, type MemberDowntime, type ProcessExitKind } from "./lifecycle.ts";
 
 export const replaceIdsWithNames = (text: string, { nameOf }: LogAnalysis): string =>
   text.replaceAll(/\b[0-9a-f]{8,16}\b/g, nameOf);
@@ -15,7 +14,7 @@ export function citeLine({ member, line }: HistoryEvent, analysis: LogAnalysis):
   const text =
     line.source === "server" && line.event.kind === "panic" ? line.event.message : line.text;
   return {
-    message: sanitizeToSingleLine(replaceIdsWithNames(text.slice(0, maxCitedLength), analysis)),
+    message: sanitizeToSingleLine(replaceIdsWithNames(shortenMessage(text), analysis)),
     member: member.name,
     ...line.location,
   };
@@ -49,6 +48,8 @@ export function describeDowntime(
 ): string {
   let text = `${analysis.nameOf(member)} ${exitPhrases[exit]}`;
   if (showsExitTime && earliestStartMs === startMs) text += formatAtTime(startMs, analysis);
+  else if (isFailedAttempt(exitLine))
+    text += showsExitTime ? formatAtTime(startMs, analysis, "by") : " by then";
   if (exitLine !== null && (exit === "crashed" || exit === "reportedByHost"))
     text += ` ("${citeLine(exitLine, analysis).message}")`;
   if (restartLine !== null) text += `. It restarted${formatAtTime(endMs, analysis)}`;

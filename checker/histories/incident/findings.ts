@@ -1,11 +1,13 @@
 /** States what the logs show about leaders, outages and restarts, and cites the lines. */
 
-import { maxBy } from "es-toolkit";
+import { basename } from "node:path";
+
+import { maxBy, uniqBy } from "es-toolkit";
 
 import type { LogFindings, LoggedOutage } from "../../../traces/format/incident.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "../../../traces/util/format.ts";
 import { describeUnreadInput } from "../../../traces/logs/ingest/unread.ts";
-import { adviseOnQuorum } from "./advice.ts";
+import { adviseOnDivergence, adviseOnQuorum } from "./advice.ts";
 import { describeOutageCourse } from "./causes.ts";
 import { citeLine, describeDowntime, listDowntimeLines, replaceIdsWithNames } from "./citations.ts";
 import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
@@ -13,7 +15,8 @@ import { containsTime, isIntervalOngoing } from "../../../traces/logs/history/in
 import { findInvariantViolationsInLogs } from "../conformance/log-invariants.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { describeLapses, findLastStates } from "./member-states.ts";
-import { quoteWarnings } from "./warnings.ts";
+import { describeRepairs } from "./repairs.ts";
+import { describeRaisedAlarms, quoteWarnings } from "./warnings.ts";
 
 /** States the results of an analysis. Its `outages` correspond to {@link listReportedOutages}. */
 export function collectLogFindings(analysis: LogAnalysis): LogFindings {
@@ -21,14 +24,17 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
   const outages = listReportedOutages(analysis);
   const described = outages.map((outage) => describeOutage(outage, analysis));
   const states = findLastStates(analysis);
+  const end = describeEnd(analysis);
   return {
     unread: describeUnreadInput(history),
-    leader: leader.member === null ? null : nameOf(leader.member),
-    end: describeEnd(analysis),
+    leader: end.state === "leads" ? nameOf(leader.member!) : null,
+    end,
     files: history.sources.map(({ file }) => file),
     members: history.members.map(({ name, id, version }) => ({ name, id, version })),
     states: [...states.values()],
-    remedy: adviseOnQuorum(states, analysis),
+    repairs: describeRepairs(analysis),
+    alarms: describeRaisedAlarms(analysis),
+    remedy: adviseOnDivergence(analysis) ?? adviseOnQuorum(states, analysis),
     lapses: describeLapses(
       outages.map((outage, i) => ({ ...outage, cause: described[i]!.cause })),
       analysis,
@@ -135,6 +141,25 @@ export function findDefaultOutage({ outages }: LogFindings): LoggedOutage | unde
 function describeEnd(analysis: LogAnalysis): LogFindings["end"] {
   const { leader, tenures, nameOf } = analysis;
   const { state, term } = leader;
+  const led = uniqBy(
+    analysis.groups.filter(({ isLed }) => isLed),
+    (group) => group.claim?.leader ?? group,
+  );
+  if (led.length > 1) {
+    const parts = led.map(({ claim, members }) => {
+      const others = analysis.formatNames(members.filter((id) => id !== claim?.leader));
+      return claim
+        ? `${nameOf(claim.leader)} leads ${others || "alone"}`
+        : `${others} still had a leader`;
+    });
+    const evidence = led.flatMap(({ claim }) => (claim ? citeLine(claim.event, analysis) : []));
+    return {
+      state: "split",
+      term: null,
+      message: `At the end of their logs, ${parts.join(", and ")}.`,
+      evidence,
+    };
+  }
   if (leader.member === null) {
     const message =
       state === "none"
@@ -280,7 +305,7 @@ const minNotedOffsetMs = 1000;
 
 function listNotes(outages: readonly LeaderOutage[], analysis: LogAnalysis): string[] {
   const { history, order, listVoters, nameOf, formatNames } = analysis;
-  const { absent, otherClusterMembers = [], sources, unreadable = [] } = history;
+  const { absent, otherClusterMembers = [], sources, unreadable = [], otherFiles = [] } = history;
   const notes: string[] = [];
   const times = [...outages.map(({ startMs }) => startMs), Infinity];
   const missing = absent.filter(
@@ -307,8 +332,8 @@ function listNotes(outages: readonly LeaderOutage[], analysis: LogAnalysis): str
         `${file}: ${formatCountWithNoun(unknownCount, "Raft line")} in an unknown format, starting with line ${unknown[0].line}.`,
       );
   }
-  return [
-    ...notes,
-    ...unreadable.map(({ file, reason }) => `${file}: cannot be read (${reason}).`),
-  ];
+  for (const { file, reason } of unreadable)
+    if (!sources.some((source) => source.file === file))
+      notes.push(`${file}: cannot be read (${reason}).`);
+  return [...notes, ...new Set(otherFiles.map((file) => `${basename(file)} has no line of etcd.`))];
 }

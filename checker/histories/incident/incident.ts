@@ -4,7 +4,7 @@
  */
 
 import type { ScenarioFile } from "../../../traces/format/documents.ts";
-import type { LogFindings } from "../../../traces/format/incident.ts";
+import type { LogFindings, LogStatement } from "../../../traces/format/incident.ts";
 import { listOutageEvents } from "./causes.ts";
 import {
   collectLogFindings,
@@ -65,10 +65,49 @@ export function describeIncident(history: LogHistory, options: IncidentOptions):
   const logs = analyzeLogHistory(history, options);
   let findings = collectLogFindings(logs);
   const analyzed = selectOutage(findings, options.outage);
-  const title = `${findLoggedRelease(findings) ?? "etcd"}: ${summarize(findings, analyzed, logs)}`;
+  const title = `${findLoggedRelease(findings) ?? "etcd"}: ${composeHeadline(findings, analyzed, logs)}`;
   if (analyzed !== null)
     findings = { ...findings, warnings: quoteWarnings(listReportedOutages(logs)[analyzed]!, logs) };
-  return { title, logs, findings, analyzed, reproductions: new Map(), model: null };
+  return {
+    title,
+    logs,
+    findings: quoteErrorsOnce(findings, analyzed),
+    analyzed,
+    reproductions: new Map(),
+    model: null,
+  };
+}
+
+/** Keeps only the first quotation of each fatal error: in the cause, the outage's events, or an exit. */
+function quoteErrorsOnce(findings: LogFindings, analyzed: number | null): LogFindings {
+  const quoted = new Set<string>();
+  const shorten = <Statement extends LogStatement>(statement: Statement): Statement => {
+    const error = `"${statement.evidence[0]?.message}"`;
+    if (quoted.has(error))
+      return { ...statement, message: statement.message.replace(` (${error})`, "") };
+    if (statement.message.includes(error)) quoted.add(error);
+    return statement;
+  };
+  const outages = findings.outages.map((outage, i) =>
+    i === analyzed
+      ? { ...outage, cause: shorten(outage.cause), events: outage.events.map(shorten) }
+      : outage,
+  );
+  return { ...findings, outages, downtimes: findings.downtimes.map(shorten) };
+}
+
+/** What is still wrong at the end of the logs comes before the outage. */
+function composeHeadline(
+  findings: LogFindings,
+  analyzed: number | null,
+  logs: LogAnalysis,
+): string {
+  const { alarms } = findings;
+  if (findings.end.state === "split")
+    return ["the members form separate clusters, each with a leader", ...alarms].join("; ");
+  const summary = [...alarms, summarize(findings, analyzed, logs)].join("; ");
+  const isRenewed = logs.periods.some(({ lineage, data }) => lineage !== 0 && data !== null);
+  return isRenewed ? `${summary.replace(/\.$/, "")}. A new history began.` : summary;
 }
 
 function summarize(findings: LogFindings, analyzed: number | null, logs: LogAnalysis): string {
@@ -76,7 +115,7 @@ function summarize(findings: LogFindings, analyzed: number | null, logs: LogAnal
   if (analyzed === null) {
     if (unread !== null) return "it is unknown whether there was an outage";
     const missing = logs.claims.length + logs.electionEvents.length > 0 ? "outage" : "election";
-    return `the logs show no ${missing}${warnings.some(({ serious }) => serious) ? ", but serious warnings" : ""}`;
+    return `the logs show no ${missing}${findings.alarms.length === 0 && warnings.some(({ serious }) => serious) ? ", but serious warnings" : ""}`;
   }
   const { length, cause, ongoing, time, previousLeader } = outages[analyzed]!;
   const period = listReportedOutages(logs)[analyzed]!;
@@ -90,7 +129,7 @@ function summarize(findings: LogFindings, analyzed: number | null, logs: LogAnal
   const since =
     time === null
       ? ""
-      : ` since ${time}${previousLeader === null ? " or earlier" : ""}${duration && ","}`;
+      : ` since ${time}${previousLeader === null || period.earliestStartMs < period.startMs - logs.maxTimeoutMs ? " or earlier" : ""}${duration && ","}`;
   const outlook = isClusterStillDown(period, logs)
     ? "The outage goes on"
     : "The others may have one";

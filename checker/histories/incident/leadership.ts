@@ -12,6 +12,7 @@ import {
   findLogEndMs,
   findRemoval,
   findStall,
+  isFailedAttempt,
   listMembers,
   type LogEvidence,
 } from "./lifecycle.ts";
@@ -25,6 +26,7 @@ import {
   sliceByTime,
   type TimeInterval,
 } from "../../../traces/logs/history/intervals.ts";
+import { firstLeaderTerm } from "../../../traces/logs/history/lineages.ts";
 import type {
   LoggedLeaderClaim,
   MemberLeaderlessInterval,
@@ -77,9 +79,6 @@ export interface FinalLeaderStatus {
   readonly member: string | null;
   readonly term: number | null;
 }
-
-/** A new etcd cluster starts in term 1, so no leader precedes one of this term. */
-const firstLeaderTerm = 2;
 
 /** Returns the leader tenures in chronological order. They do not overlap. */
 export function findLeaderTenures(logs: LogEvidence): LeaderTenure[] {
@@ -164,11 +163,10 @@ function findTenureEnd(tenure: LeaderTenure, logs: LogEvidence): number {
 
   // Use the exit time, because a leader that is shutting down keeps serving while it tries to
   // transfer leadership.
-  const exitMs =
-    logs.downtimes.find(({ member, startMs }) => member === leader && startMs >= tenure.startMs)
-      ?.exitMs ??
-    findRemoval(leader, logs)?.timeMs ??
-    Infinity;
+  const down = logs.downtimes.find(
+    ({ member, startMs }) => member === leader && startMs >= tenure.startMs,
+  );
+  const exitMs = down?.exitMs ?? findRemoval(leader, logs)?.timeMs ?? Infinity;
   const noticed = { ...tenure, endMs: stepDown?.startMs ?? tenure.endMs };
   const silenceMs = findSilence(noticed, losses, logs) ?? Infinity;
   endMs = Math.min(endMs, silenceMs < exitMs - reactionMs ? silenceMs : exitMs);
@@ -187,7 +185,8 @@ function findTenureEnd(tenure: LeaderTenure, logs: LogEvidence): number {
       return endMs;
     return Math.min(endMs, inferFailureTime(tenure, timeout, logs));
   }
-  if (endMs < tenure.endMs || endMs === Infinity) return endMs;
+  const isOnlyBound = endMs === exitMs && isFailedAttempt(down?.exitLine ?? null);
+  if ((endMs < tenure.endMs && !isOnlyBound) || endMs === Infinity) return endMs;
   const restarts = listBlindRestarts(tenure, endMs, logs);
   if (restarts.length > 0) return Math.max(lastSignMs, ...restarts.map(({ startMs }) => startMs));
   return findDisconnectionTime(tenure, endMs, logs);

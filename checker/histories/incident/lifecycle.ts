@@ -32,7 +32,7 @@ export interface MemberDowntime extends TimeInterval {
   readonly exit: ProcessExitKind;
   /**
    * The earliest possible time of the exit. It is earlier than `startMs` if neither the member nor
-   * a peer logged the exit.
+   * a peer logged the exit, or the peer only failed to connect.
    */
   readonly earliestStartMs: number;
   /** The time until which the member took part in Raft. A shutdown lasts from `startMs` to then. */
@@ -66,13 +66,15 @@ function findDowntimesOfMember(
   // If the log begins with a restart, the previous process is known to exist but has no lines.
   const beginsWithRestart =
     member.processes[0]?.begins &&
+    observations.periods.find(({ first }) => first.member === member)?.previous === undefined &&
     !beginsWithFirstStart(member) &&
     processes[0]?.some(showsExistingData);
   if (beginsWithRestart) processes.unshift([]);
 
+  const successor = findSuccessor(member.id, observations);
   const downtimes: MemberDowntime[] = [];
   for (const [i, lines] of processes.entries()) {
-    const restartLine = processes[i + 1]?.[0] ?? null;
+    const restartLine = processes[i + 1]?.[0] ?? successor ?? null;
     const lastLineMs = lines.at(-1)?.timeMs ?? -Infinity;
     const endMs = restartLine?.timeMs ?? Infinity;
     // If the member logs on after its host reports an exit, the report is about another process.
@@ -86,7 +88,8 @@ function findDowntimesOfMember(
     if (exitLine === null && restartLine === null) continue;
     // A filtered log can make the first lines of a startup look like a process of their own.
     const isFragment = i === 0 && !lines.some(isRaftHistoryEvent) && ownLine === undefined;
-    if (isFragment && restartLine !== null && !processes[1]!.some(showsExistingData)) continue;
+    if (isFragment && restartLine !== null && processes[1]?.some(showsExistingData) === false)
+      continue;
 
     // Panics and reboot markers have no timestamp, so use the time at which a peer noticed the exit.
     const timedLine = ownLine?.ms == null ? peerLine : ownLine;
@@ -94,7 +97,7 @@ function findDowntimesOfMember(
     downtimes.push({
       member: member.id,
       exit: (ownLine && classifyExit(ownLine, member.id)) ?? "unlogged",
-      earliestStartMs: timedLine === undefined ? lastLineMs : startMs,
+      earliestStartMs: timedLine === undefined || isFailedAttempt(timedLine) ? lastLineMs : startMs,
       startMs,
       exitMs: Math.max(startMs, lastLineMs),
       endMs,
@@ -104,6 +107,17 @@ function findDowntimesOfMember(
   }
   return downtimes;
 }
+
+/** Returns the first line that a member wrote under the new ID that a new history gave it. */
+export const findSuccessor = (id: string, { periods }: TimedObservations) =>
+  periods.find(
+    ({ previous, first, lineage }) =>
+      previous?.first.member.id === id && first.member.id !== id && previous.lineage !== lineage,
+  )?.first;
+
+/** A refused connection shows that a process is gone, but not since when. */
+export const isFailedAttempt = (event: HistoryEvent | null): boolean =>
+  event !== null && isClosedConnection(event) && event.line.event.isAttempt;
 
 /** Returns the kind of exit that a line of `member` announces, or null. */
 function classifyExit({ line }: HistoryEvent, member: string): ProcessExitKind | null {
@@ -127,25 +141,44 @@ function classifyExit({ line }: HistoryEvent, member: string): ProcessExitKind |
 function showsExistingData({ line }: HistoryEvent): boolean {
   if (line.source === "raft")
     return line.parsed.kind === "newRaft" && line.parsed.fields.lastIndex > 0;
-  return line.event.kind === "started" && line.event.mode === "restart";
+  return line.event.kind === "started" && ["restart", "forced"].includes(line.event.mode);
 }
 
-/** Returns the time of a member's last line of any kind, or -Infinity if that is unknown. */
-export function findLogEndMs(member: string, { summaries, history, order }: TimedObservations) {
+/** Returns the time of a member's last info line, or also warning, or -Infinity if that is unknown. */
+export function findLogEndMs(
+  member: string,
+  { summaries, history, order }: TimedObservations,
+  countsWarnings = false,
+) {
   const last = summaries.get(member)?.events.at(-1);
   if (last?.line.timestamp == null) return -Infinity;
   const { location, timestamp } = last.line;
   const isShared = order.all.some(
     (any) => any.member.id !== member && any.line.location.file === location.file,
   );
-  const { lastInfoTimes } = history.sources.find(({ file }) => file === location.file)!;
-  const end = lastInfoTimes?.find(({ basis }) => basis === timestamp.basis);
+  const { lastInfoTimes, serverWarnings } = history.sources.find(
+    ({ file }) => file === location.file,
+  )!;
+  const warning = (countsWarnings && lastInfoTimes && serverWarnings.at(-1)?.timestamp) || [];
+  const ends = (lastInfoTimes ?? [])
+    .concat(warning)
+    .filter(({ basis }) => basis === timestamp.basis);
+  const end = countsWarnings ? maxBy(ends, ({ ms }) => ms) : ends[0];
   return isShared || end === undefined ? -Infinity : last.timeMs + end.ms - timestamp.ms;
 }
 
 /** Returns the first line of any log that reports the removal of a member from the cluster. */
-export const findRemoval = (member: string, { serverEvents }: TimedObservations) =>
-  serverEvents("removed").find((line) => findRemovedMember(line) === member);
+export function findRemoval(member: string, { serverEvents, periods }: TimedObservations) {
+  const removal = serverEvents("removed").find((line) => findRemovedMember(line) === member);
+  // A forced new cluster drops its peers as it starts. They remain members of the old one.
+  const isForced = periods.some(
+    ({ data, first }) =>
+      data === "forced" &&
+      first.member === removal?.member &&
+      first.line.process === removal.line.process,
+  );
+  return isForced ? undefined : removal;
+}
 
 /** Returns the longest stall that a member reports for the election timeout from `startMs`. */
 export function findStall(
@@ -173,13 +206,14 @@ const maxProbeAgeMs = 6000;
 export function findClosedConnection(
   member: string,
   silence: TimeInterval,
-  { order, summaries, serverEvents }: TimedObservations,
+  { order, summaries, serverEvents, failoverMs }: TimedObservations,
 ): HistoryEvent | undefined {
   // Running members close their connections to a member that they remove.
-  const removed = new Set(serverEvents("removed").map(findRemovedMember));
+  const removals = serverEvents("removed").toReversed();
+  const removedMs = new Map(removals.map((line) => [findRemovedMember(line), line.timeMs]));
   return sliceByTime(order.all, silence.startMs, silence.endMs).find((report) => {
     if (!isClosedConnection(report) || report.line.event.peer !== member) return false;
-    if (removed.has(report.member.id)) return false;
+    if (report.timeMs > (removedMs.get(report.member.id) ?? Infinity) - failoverMs) return false;
     const contacts = summaries.get(report.member.id)!.contacts.get(member) ?? [];
     const sinceContactMs =
       report.timeMs - (findLastUpToTime(contacts, report.timeMs)?.timeMs ?? -Infinity);

@@ -17,7 +17,14 @@ import { formatDuration } from "../../../traces/util/format.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import { citeLine, exitPhrases, formatAtTime } from "./citations.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { findClosedConnection, findLastContactMs, findRemoval, listMembers } from "./lifecycle.ts";
+import {
+  findClosedConnection,
+  findLastContactMs,
+  findRemoval,
+  findSuccessor,
+  isFailedAttempt,
+  listMembers,
+} from "./lifecycle.ts";
 
 type State = Pick<LastMemberState, "state" | "message"> & { readonly line?: HistoryEvent };
 
@@ -26,7 +33,8 @@ export function findLastStates(logs: LogAnalysis): Map<string, LastMemberState> 
   const voters = logs.listVoters(Infinity) ?? logs.history.absent.map(({ id }) => id);
   const states = new Map<string, LastMemberState>();
   for (const id of new Set([...logs.summaries.keys(), ...voters])) {
-    if (findRemoval(id, logs) !== undefined) continue;
+    const isInOtherLineage = logs.summaries.has(id) && logs.lineageOf(id) !== logs.mainLineage;
+    if (findSuccessor(id, logs) ?? (!isInOtherLineage && findRemoval(id, logs))) continue;
     const { line, ...state } =
       findDown(id, logs) ??
       findLeaderless(id, logs) ??
@@ -44,7 +52,8 @@ function findDown(id: string, logs: LogAnalysis): State | null {
   // Its log may end before a restart that the others saw.
   if (down === undefined || findLastContactMs(id, Infinity, logs) > down.exitMs + logs.failoverMs)
     return null;
-  const message = exitPhrases[down.exit] + formatAtTime(down.startMs, logs);
+  const preposition = isFailedAttempt(down.exitLine) ? "by" : "at";
+  const message = exitPhrases[down.exit] + formatAtTime(down.startMs, logs, preposition);
   return { state: "down", message, line: down.exitLine! };
 }
 
@@ -113,12 +122,14 @@ function findBehind(id: string, logs: LogAnalysis): State | null {
 }
 
 function findRole(id: string, logs: LogAnalysis): State {
-  const { summaries, leader, nameOf } = logs;
+  const { summaries, nameOf } = logs;
+  const leader =
+    logs.groups.find(({ members }) => members.includes(id))?.claim?.leader ?? logs.leader.member;
   const claim = summaries.get(id)?.claims.at(-1);
-  if (id === leader.member) return { state: "healthy", message: "leads" };
+  if (id === leader) return { state: "healthy", message: "leads" };
   if (claim === undefined)
     return { state: "unknown", message: summaries.has(id) ? "its log names no leader" : "no log" };
-  if (claim.leader === leader.member)
+  if (claim.leader === leader)
     return { state: "healthy", message: `follows ${nameOf(claim.leader)}` };
   const role = claim.leader === id ? "led" : `followed ${nameOf(claim.leader)}`;
   const message = `${role}${formatAtTime(claim.event.timeMs, logs)}, and has logged no later leader`;

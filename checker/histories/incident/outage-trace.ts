@@ -13,6 +13,7 @@ import { maxClusterSize } from "../../../traces/format/model-schema.ts";
 import { listOutageEvents } from "./causes.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import type { SourceLocation } from "../../../traces/logs/history/history.ts";
+import { containsTime } from "../../../traces/logs/history/intervals.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { filterElectionEventsByKind } from "../../../traces/logs/history/observations.ts";
 import { formatCountWithNoun, formatList } from "../../../traces/util/format.ts";
@@ -73,6 +74,11 @@ export class OutageTraceFinder {
   async find(outage: LeaderOutage, budget: Budget): Promise<OutageReproduction> {
     const { next } = outage;
     const missing = (reason: string) => ({ message: `Not reproduced: ${reason}.`, trace: null });
+    const isRepaired = this.#analysis.periods.some(
+      ({ data, lineage, first }) =>
+        data !== null && lineage !== 0 && containsTime(outage, first.timeMs),
+    );
+    if (isRepaired) return missing("a member began a new history, which the model does not cover");
     const events = listOutageEvents(outage, this.#analysis);
     const byEpisode = groupToMap(events, ({ event }) => this.#episodeByLine.get(event.line));
     const episode =

@@ -2,11 +2,12 @@
 
 import { basename } from "node:path";
 
-import { partition, sortBy, sumBy, uniqBy } from "es-toolkit";
+import { partition, sortBy, sumBy, uniq, uniqBy } from "es-toolkit";
 
 import type { LoggedWarning } from "../../../traces/format/incident.ts";
 import type { ServerWarning } from "../../../traces/logs/history/history.ts";
 import type { TimeInterval } from "../../../traces/logs/history/intervals.ts";
+import { toComparableVersion } from "../../../traces/logs/history/versions.ts";
 import { formatCountWithNoun, formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import { sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
@@ -51,6 +52,24 @@ function placeWarnings({ history, order }: LogAnalysis): PlacedWarning[] {
   );
 }
 
+/** Describes the alarms that a line shows as raised, unless they were disarmed or restored away since. */
+export function describeRaisedAlarms(analysis: LogAnalysis): string[] {
+  const { serverEvents, periods, mainLineage, history } = analysis;
+  const origin = periods.find(
+    ({ lineage, data }) => lineage === mainLineage && lineage > 0 && data !== "forced",
+  );
+  const logsEnd = history.members.every(({ version }) => (toComparableVersion(version) ?? 0) < 306);
+  const signs = placeWarnings(analysis).filter(({ alarm }) => alarm !== null);
+  return uniqBy(signs.toReversed(), ({ alarm }) => alarm).flatMap(({ alarm, timeMs }) => {
+    const disarmed = serverEvents("alarmDisarmed").findLast(
+      ({ line }) => line.event.alarm === alarm,
+    );
+    if ([origin?.first, disarmed].some((end) => end && end.timeMs >= (timeMs ?? 0))) return [];
+    if (logsEnd) return `the ${alarm} alarm is still raised`;
+    return `the ${alarm} alarm was still raised${formatAtTime(timeMs ?? Infinity, analysis)} (this release logs no disarming)`;
+  });
+}
+
 /**
  * Groups the warnings from around a period by message, the most frequent first. An outage makes every
  * member complain, so what only the previous leader logged precedes the rest. Warnings about the
@@ -86,12 +105,20 @@ export function quoteWarnings(
   const isRoutine = (warning: PlacedWarning) => warning.isAboutPeer || isDuring(downtimes)(warning);
   const isSerious = (warning: PlacedWarning): boolean =>
     warning.severity === "serious" || (warning.severity === "error" && !isRoutine(warning));
+  // A server that fails to start logs the same error as a warning first.
+  const errors = uniq(analysis.serverEvents("panic").map(({ line }) => line.event.message));
+  const repeatsFatalError = ({ text }: PlacedWarning): boolean =>
+    text.includes(": ") &&
+    errors.some((error) => error.endsWith(text.slice(text.indexOf(": ")).split("…").at(-1)!));
   const rank = (group: readonly PlacedWarning[]): number => {
     if (isSerious(group[0]!)) return group[0]!.severity === "serious" ? -2 : -1;
     if (group.every(isRoutine)) return 2;
     return group.every(({ member }) => member === leader) ? 0 : 1;
   };
-  const [serious, others] = partition(placeWarnings(analysis), isSerious);
+  const [serious, others] = partition(
+    placeWarnings(analysis).filter((warning) => !repeatsFatalError(warning)),
+    isSerious,
+  );
   const around = others.filter(
     ({ timeMs }) =>
       timeMs === null || (period.startMs - marginMs <= timeMs && timeMs <= period.endMs + marginMs),

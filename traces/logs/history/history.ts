@@ -19,8 +19,10 @@ export interface LogHistory {
   /** The number of voters, or null if the logs do not show it. */
   readonly clusterSize: number | null;
   readonly sources: readonly FileParseReport[];
-  /** The files and directories that failed before they gave a line of etcd. */
+  /** The files and directories that could not be read, or not to their end. */
   readonly unreadable?: readonly { readonly file: string; readonly reason: string }[];
+  /** The files that were read, but have no line of etcd. */
+  readonly otherFiles?: readonly string[];
 }
 
 export interface MemberHistory {
@@ -136,19 +138,25 @@ export type ServerLogEvent =
   | { readonly kind: "setting"; readonly settings: Partial<LoggedServerSettings> }
   /**
    * The process started. The mode is "began" if the line does not show whether the member has
-   * existing data.
+   * existing data, and "forced" for a restart with --force-new-cluster.
    */
-  | { readonly kind: "started"; readonly mode: "new" | "restart" | "began" }
+  | {
+      readonly kind: "started";
+      readonly mode: "new" | "restart" | "forced" | "began";
+      readonly clusterId: string | undefined;
+    }
   | { readonly kind: "tickAdvance"; readonly skipped: boolean }
   | { readonly kind: "peerActive" | "streamUp"; readonly peer: string }
   /**
    * A connection to a peer failed. `isClosedByPeer` is true if the peer's host closed or refused it,
    * as the kernel does once a process has exited. A broken link causes timeouts instead.
+   * `isAttempt` is true if the connection was never established, so the exit may be long past.
    */
   | {
       readonly kind: "peerInactive" | "streamLost" | "peerUnhealthy";
       readonly peer: string;
       readonly isClosedByPeer: boolean;
+      readonly isAttempt: boolean;
     }
   /** A peer is too far behind for the leader's log. `isSent` is true once it has the snapshot. */
   | { readonly kind: "snapshot"; readonly peer: string; readonly isSent: boolean }
@@ -158,6 +166,7 @@ export type ServerLogEvent =
   | { readonly kind: "removed"; readonly member: string | null }
   /** For the `durationMs` before this line, the member waited for its disk or sent no heartbeat. */
   | { readonly kind: "stalled"; readonly durationMs: number }
+  | { readonly kind: "alarmDisarmed"; readonly alarm: string }
   | { readonly kind: "stopping" }
   /** The journal marks a reboot of the host. */
   | { readonly kind: "rebooted" }
@@ -201,6 +210,8 @@ export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "t
   /** The pod, container or host that the line or its file names, or null. */
   readonly origin: string | null;
   readonly isAboutPeer: boolean;
+  /** The alarm that the line shows to be raised, such as "NOSPACE", or null. */
+  readonly alarm: string | null;
   /** "serious" is a known threat to the data or the service. "error" is any other of zap's errors. */
   readonly severity: "serious" | "error" | "warning";
   readonly count: number;

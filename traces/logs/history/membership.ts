@@ -1,7 +1,7 @@
 /** Determines who the voters were at each time, from configurations, campaigns and removals. */
 
 import type { CausallyOrderedEvents, HistoryEvent } from "./causal-order.ts";
-import type { MemberHistory, RaftLogLine } from "./history.ts";
+import type { MemberAlias, MemberHistory, MemberWithoutLog, RaftLogLine } from "./history.ts";
 import { findFirstAfterTime } from "./intervals.ts";
 
 const isStartupLine = ({ kind, fields }: RaftLogLine["parsed"]): boolean =>
@@ -22,7 +22,7 @@ const isReplayUnfinished = (raft: readonly RaftLogLine[], i: number): boolean =>
     );
 
 /** Returns the lines of a member that complete a list of the voters, each with the voters' IDs. */
-export function listLoggedVoters({ id, raft }: MemberHistory): Map<RaftLogLine, readonly string[]> {
+function listLoggedVoters({ id, raft }: MemberHistory): Map<RaftLogLine, readonly string[]> {
   const lists = new Map<RaftLogLine, readonly string[]>();
   let campaign: string[] = [];
   let isStarting = true;
@@ -78,7 +78,7 @@ export function createVoterLookup(
       if (removal.timeMs <= timeMs) voters.delete(findRemovedMember(removal)!);
       else if (removal.timeMs < list.timeMs) voters.add(findRemovedMember(removal)!);
     }
-    return [...voters];
+    return voters.size === 0 ? null : [...voters];
   };
 }
 
@@ -87,3 +87,47 @@ export const findRemovedMember = ({ member, line }: HistoryEvent): string | null
   line.source === "server" && line.event.kind === "removed"
     ? (line.event.member ?? member.id)
     : null;
+
+/** Returns the member IDs that a member's log mentions, including its own. */
+export function listMentionedIds({ id, raft, server }: MemberHistory): ReadonlySet<string> {
+  const mentioned = new Set([id]);
+  for (const { parsed } of raft) {
+    const fields = parsed.fields as Readonly<Record<string, unknown>>;
+    for (const key of ["from", "to", "lead", "vote"]) {
+      const peer = fields[key];
+      if (typeof peer === "string" && peer !== "0") mentioned.add(peer);
+    }
+  }
+  for (const { event } of server) if ("peer" in event) mentioned.add(event.peer);
+  return mentioned;
+}
+
+/** Returns the members that the logs or the user mention, but whose own log is missing. */
+export function listMembersWithoutLog(
+  members: readonly MemberHistory[],
+  names: ReadonlyMap<string, string | null>,
+  userAliases: readonly MemberAlias[],
+): readonly MemberWithoutLog[] {
+  const present = new Set(members.map(({ id }) => id));
+  const loggedIds = members.flatMap((member) => [...listMentionedIds(member)]);
+  const configuredIds = members
+    .flatMap(({ raft }) => raft)
+    .flatMap(({ parsed: { kind, fields } }) =>
+      kind === "switchedConfiguration" ? [...fields.voters, ...fields.learners] : [],
+    );
+  const mentioned = new Set([...userAliases.map(({ id }) => id), ...loggedIds, ...configuredIds]);
+  return [...mentioned]
+    .filter((id) => !present.has(id))
+    .toSorted()
+    .map((id) => ({ id, name: names.get(id) ?? null }));
+}
+
+/** Returns the number of voters that was last logged, or else the odd one that fits the quorum. */
+export function inferClusterSize(members: readonly MemberHistory[]): number | null {
+  const voters = members.flatMap((member) => [...listLoggedVoters(member).values()]).at(-1);
+  const quorum = members
+    .flatMap(({ raft }) => raft)
+    .flatMap(({ parsed: { fields } }) => ("quorum" in fields ? fields.quorum : []))
+    .at(-1);
+  return voters?.length ?? (quorum ? quorum * 2 - 1 : null);
+}

@@ -15,6 +15,7 @@ import {
 } from "./causal-order.ts";
 import type { LogHistory, MemberHistory, RaftLogLine, ServerLogEvent } from "./history.ts";
 import { compareByStartTime } from "./intervals.ts";
+import { findLineages, type Lineages } from "./lineages.ts";
 import {
   MemberLogSummary,
   type LoggedLeaderClaim,
@@ -26,7 +27,7 @@ import { createVoterLookup } from "./membership.ts";
 import { defaultElectionMs, findLoggedTimerMs } from "./timers.ts";
 import type { ElectionEvent } from "../../format/election-events.ts";
 
-export interface LogObservations {
+export interface LogObservations extends Lineages {
   readonly history: LogHistory;
   /** The election timeout in milliseconds, or etcd's default if no log states it. */
   readonly electionMs: number;
@@ -86,6 +87,7 @@ export function collectLogObservations(
 
   return {
     history,
+    ...findLineages(history, order),
     listVoters,
     hasAllLogs: (timeMs) =>
       listVoters(timeMs)?.every((id) => order.byMember.has(id)) ??

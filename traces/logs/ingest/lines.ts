@@ -17,11 +17,11 @@ const maxLineBytes = 4 << 20;
 const newline = 10;
 
 /**
- * Passes each line of a file to `onLine`, even an unfinished one if reading fails. A binary file has
- * no lines. Lines are decoded separately, so a retained line does not pin its chunk in memory.
+ * Passes each line of a file to `onLine`, even an unfinished one if reading fails.
+ * Lines are decoded separately, so a retained line does not pin its chunk in memory.
  *
  * @param warnings - Receives the problems with the file's encoding.
- * @throws Error if the file cannot be read, or its gzip stream is damaged or expands too much.
+ * @throws Error if the file cannot be read or is not text, or its gzip stream is damaged or expands too much.
  */
 export async function readLines(
   chunks: FileChunks,
@@ -38,7 +38,7 @@ export async function readLines(
     onLine(stripTerminalCodes(decoder.decode(bytes.subarray(0, maxLineBytes))));
   };
   try {
-    for await (const bytes of convertToUtf8(decompress(chunks), warnings)) {
+    for await (const bytes of convertToUtf8(decompress(chunks))) {
       let from = 0;
       for (let end; (end = bytes.indexOf(newline, from)) !== -1; from = end + 1)
         endLine(bytes.subarray(from, end));
@@ -53,18 +53,15 @@ export async function readLines(
   }
 }
 
-/** Yields text as UTF-8. For any other content, it yields nothing and adds a warning. */
-async function* convertToUtf8(
-  chunks: AsyncIterable<Buffer>,
-  warnings: string[],
-): AsyncGenerator<Buffer> {
+/** Yields text as UTF-8. For any other content, it throws. */
+async function* convertToUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let utf16: TextDecoder | null | undefined;
   for await (const chunk of chunks) {
     if (utf16 === undefined) {
       const encoding = { fffe: "utf-16le", feff: "utf-16be" }[chunk.toString("hex", 0, 2)];
       utf16 = encoding === undefined ? null : new TextDecoder(encoding);
       const problem = utf16 === null ? describeUnsupportedFormat(chunk) : null;
-      if (problem !== null) return void warnings.push(problem);
+      if (problem !== null) throw new Error(problem);
     }
     yield utf16 === null ? chunk : Buffer.from(utf16.decode(chunk, { stream: true }));
   }
@@ -96,7 +93,9 @@ export async function* decompress(chunks: FileChunks): AsyncGenerator<Buffer> {
   }
 }
 
-/** Returns a warning if the start of a file is not text, or else null. */
+export const notText = "not a text file";
+
+/** Returns the problem if the start of a file is not text, or else null. */
 function describeUnsupportedFormat(chunk: Buffer): string | null {
   const magic = chunk.toString("hex", 0, 4);
   if (magic === "504b0304" || chunk.toString("latin1", 257, 262) === "ustar")
@@ -105,13 +104,16 @@ function describeUnsupportedFormat(chunk: Buffer): string | null {
     zstd: "28b52ffd",
     xz: "fd377a58",
     bzip2: "425a68",
+    lz4: "04224d18",
   }))
     if (magic.startsWith(prefix))
       return `${program} compression is not supported; decompress the file with ${program} -d`;
   // A third may be control characters, because a power loss can leave NUL bytes in a log.
   const head = chunk.subarray(0, 4096);
   const controls = head.filter((byte) => byte < 9 || (byte > 13 && byte < 27));
-  return 3 * controls.length <= head.length ? null : "not a text file";
+  // Compressed data is random, so about 40% of its bytes are invalid in UTF-8.
+  const invalid = head.toString().split("\uFFFD").length - 1;
+  return 3 * (controls.length + invalid) <= head.length ? null : notText;
 }
 
 /** Strips a trailing carriage return and ANSI escape sequences. */

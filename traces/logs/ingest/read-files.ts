@@ -1,7 +1,7 @@
 /** Reads logs from local files, directory trees and standard input. */
 
 import { createReadStream, readdirSync, realpathSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 
 import { err, type Result } from "../../util/result.ts";
 import type { LogHistory } from "../history/history.ts";
@@ -48,8 +48,8 @@ export function openSource(source: LogSource): StreamedLogFile[] {
 
 /**
  * Lists the files under a path, sorted by name. Symlinks to files, which are common in Kubernetes
- * log directories, are followed and deduplicated. Symlinks to directories are skipped, because they
- * can form cycles. An entry that cannot be inspected is listed, so that its reader reports why.
+ * log directories, are followed and deduplicated. Symlinks to directories are not followed, because
+ * they can form cycles. Any entry that may hide a log is listed, so that its reader reports why.
  */
 function listFilesRecursively(root: string): readonly string[] {
   if (!statSync(root).isDirectory()) return [root];
@@ -59,9 +59,12 @@ function listFilesRecursively(root: string): readonly string[] {
       const path = join(directory, entry.name);
       try {
         if (entry.isDirectory()) addEntries(path);
-        else if (statSync(path, { throwIfNoEntry: false })?.isFile() === true) {
-          const real = realpathSync(path);
-          if (!filesByRealPath.has(real)) filesByRealPath.set(real, path);
+        else {
+          const [real, stats] = [realpathSync(path), statSync(path)];
+          const leadsOutside =
+            stats.isDirectory() && relative(realpathSync(root), real).startsWith("..");
+          if ((stats.isFile() || leadsOutside) && !filesByRealPath.has(real))
+            filesByRealPath.set(real, path);
         }
       } catch {
         filesByRealPath.set(path, path);

@@ -1,18 +1,17 @@
 /** Builds a {@link LogHistory} from streams of log data. */
 
-import { partition, sortBy, sumBy } from "es-toolkit";
+import { difference, partition, sortBy, sumBy } from "es-toolkit";
 
 import { groupToMap } from "../../util/group.ts";
 import { err, type Result } from "../../util/result.ts";
 import { formatValueForError } from "../../format/read.ts";
-import type {
-  LogHistory,
-  MemberAlias,
-  MemberHistory,
-  MemberWithoutLog,
-  SourceLocation,
-} from "../history/history.ts";
-import { listLoggedVoters } from "../history/membership.ts";
+import type { LogHistory, MemberAlias, MemberHistory, SourceLocation } from "../history/history.ts";
+import { findPredecessor } from "../history/lineages.ts";
+import {
+  inferClusterSize,
+  listMembersWithoutLog,
+  listMentionedIds,
+} from "../history/membership.ts";
 import type { ParsedLogFile } from "./record.ts";
 import type { FileChunks } from "./lines.ts";
 import { parseLogFiles } from "./log-file.ts";
@@ -65,8 +64,11 @@ export async function readHistoryFromStreams(
     ({ report, isEtcdLog }) => isEtcdLog || report.server > 0 || isMostlyUnread(report),
   );
   const history = buildHistory(selectRaftGroup(rollOverNewYear(etcdLogs)), readErrors, options);
+  const otherFiles = difference(logs, etcdLogs)
+    .map(({ report }) => report.file)
+    .filter((file) => !readErrors.has(file));
   if (etcdLogs.some(({ isEtcdLog }) => isEtcdLog) || history.members.length > 0)
-    return { ok: true, value: history };
+    return { ok: true, value: { ...history, otherFiles } };
   return err(describeUnsupportedInput(logs, readErrors));
 }
 
@@ -101,10 +103,9 @@ function describeUnsupportedInput(
     return [...readErrors].map(([file, why]) => `${file}: cannot be read (${why}).`).join(" ");
   if (logs.length === 0) return `no files found. ${expected}`;
   const location = logs.length === 1 ? logs[0]!.report.file : `${logs.length} files`;
-  if (logs.every(({ report }) => report.lines === 0)) {
-    const [problem = "the input is empty"] = logs.flatMap(({ report }) => report.warnings);
-    return `${location}: ${problem}. ${expected}`;
-  }
+  if (logs.every(({ report }) => report.lines === 0))
+    return `${location}: the input is empty. ${expected}`;
+
   const message = `${location}: found no Raft log lines, such as "… became follower at term 2". ${expected}`;
   const [closest] = logs.flatMap(({ report }) => report.unknown);
   if (closest === undefined) return message;
@@ -157,9 +158,7 @@ function buildHistory(
       .map(({ name, id }) => (sorted.some((member) => member.name === name) ? id : name)),
     absent: listMembersWithoutLog(sorted, names, options.members ?? []),
     clusterSize: inferClusterSize(sorted),
-    unreadable: [...readErrors]
-      .filter(([file]) => !logs.some(({ report }) => report.file === file))
-      .map(([file, reason]) => ({ file, reason })),
+    unreadable: [...readErrors].map(([file, reason]) => ({ file, reason })),
     sources: logs.map(({ report }) => report),
   };
 }
@@ -172,7 +171,7 @@ const maxMembers = 200;
 
 /**
  * Groups members into clusters, starting with the cluster that has the most Raft lines. Members
- * belong together if they mention each other or a common peer. A member that mentions no peer joins
+ * belong together if they mention each other or a common peer, or if one continues the other's log. A member that mentions no peer joins
  * the first cluster.
  */
 function groupIntoClusters(
@@ -181,7 +180,7 @@ function groupIntoClusters(
   let clusters: { ids: ReadonlySet<string>; members: readonly MemberHistory[] }[] = [];
   const [withoutPeers, withPeers] = partition(members, (m) => listMentionedIds(m).size < 2);
   for (const member of withPeers) {
-    const ids = [...listMentionedIds(member)];
+    const ids = [...listMentionedIds(member), findPredecessor(member, members)?.id ?? member.id];
     const [linked, apart] = partition(clusters, (other) => ids.some((id) => other.ids.has(id)));
     const merged = [...linked.toReversed().flatMap((other) => other.members), member];
     const all = new Set([...ids, ...linked.flatMap((other) => [...other.ids])]);
@@ -208,48 +207,4 @@ function groupIntoClusters(
     [...largest, ...fragments.flatMap((fragment) => fragment.members), ...withoutPeers],
     ...others,
   ];
-}
-
-/** Returns the member IDs that a member's log mentions, including its own. */
-function listMentionedIds({ id, raft, server }: MemberHistory): ReadonlySet<string> {
-  const mentioned = new Set([id]);
-  for (const { parsed } of raft) {
-    const fields = parsed.fields as Readonly<Record<string, unknown>>;
-    for (const key of ["from", "to", "lead", "vote"]) {
-      const peer = fields[key];
-      if (typeof peer === "string" && peer !== "0") mentioned.add(peer);
-    }
-  }
-  for (const { event } of server) if ("peer" in event) mentioned.add(event.peer);
-  return mentioned;
-}
-
-/** Returns the members that the logs or the user mention, but whose own log is missing. */
-function listMembersWithoutLog(
-  members: readonly MemberHistory[],
-  names: ReadonlyMap<string, string>,
-  userAliases: readonly MemberAlias[],
-): readonly MemberWithoutLog[] {
-  const present = new Set(members.map(({ id }) => id));
-  const loggedIds = members.flatMap((member) => [...listMentionedIds(member)]);
-  const configuredIds = members
-    .flatMap(({ raft }) => raft)
-    .flatMap(({ parsed: { kind, fields } }) =>
-      kind === "switchedConfiguration" ? [...fields.voters, ...fields.learners] : [],
-    );
-  const mentioned = new Set([...userAliases.map(({ id }) => id), ...loggedIds, ...configuredIds]);
-  return [...mentioned]
-    .filter((id) => !present.has(id))
-    .toSorted()
-    .map((id) => ({ id, name: names.get(id) ?? null }));
-}
-
-/** Returns the number of voters that was last logged, or else the odd one that fits the quorum. */
-function inferClusterSize(members: readonly MemberHistory[]): number | null {
-  const voters = members.flatMap((member) => [...listLoggedVoters(member).values()]).at(-1);
-  const quorum = members
-    .flatMap(({ raft }) => raft)
-    .flatMap(({ parsed: { fields } }) => ("quorum" in fields ? fields.quorum : []))
-    .at(-1);
-  return voters?.length ?? (quorum ? quorum * 2 - 1 : null);
 }

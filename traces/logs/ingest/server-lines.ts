@@ -29,6 +29,8 @@ const zapFieldsByValue = {
   version: ["local-server-version"],
   duration: ["took", "exceeded-duration"],
   interval: ["heartbeat-interval"],
+  cluster: ["cluster-id"],
+  alarm: ["alarm"],
   name: [],
   list: [],
   why: [],
@@ -46,11 +48,17 @@ const peerFailureEvent =
   ({ peer, error = "" }) => {
     if (error.includes("permanently removed")) return { kind: "removed", member: null };
     if (peer === undefined) return null;
-    return { kind, peer, isClosedByPeer: /EOF|connection refused|actively refused/.test(error) };
+    const isClosedByPeer = /EOF|connection refused|actively refused/.test(error);
+    return {
+      kind,
+      peer,
+      isClosedByPeer,
+      isAttempt: kind === "peerUnhealthy" || !error.includes("EOF"),
+    };
   };
 const startEvent =
-  (mode: "new" | "restart" | "began"): EventFactory =>
-  () => ({ kind: "started", mode });
+  (mode: "new" | "restart" | "forced" | "began"): EventFactory =>
+  ({ cluster }) => ({ kind: "started", mode, clusterId: cluster });
 const tickAdvanceEvent =
   (skipped: boolean): EventFactory =>
   () => ({ kind: "tickAdvance", skipped });
@@ -71,6 +79,7 @@ const snapshotEvent =
 export const closingMessage = "closing etcd server";
 
 const peerIdGroup = "(?<peer>[0-9a-f]{1,16})";
+const inCluster = "(?:[0-9a-f]+ in cluster (?<cluster>[0-9a-f]+))?";
 
 /**
  * Each row has an event factory and the lines that it applies to. A string is the exact message of
@@ -157,9 +166,18 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
   ],
   [timerEvent("heartbeatMs"), /^heartbeat = (?<duration>\S+)/],
   [timerEvent("electionMs"), /^election = (?<duration>\S+)/],
-  [startEvent("new"), "starting local member", /^starting member /],
-  [startEvent("restart"), "restarting local member", /^restarting member /],
-  [startEvent("restart"), "forcing restart member", /^forcing restart of member /],
+  [startEvent("new"), "starting local member", pattern`^starting member ${inCluster}`],
+  [startEvent("restart"), "restarting local member", pattern`^restarting member ${inCluster}`],
+  [
+    startEvent("forced"),
+    "forcing restart member",
+    pattern`^forcing restart of member ${inCluster}`,
+  ],
+  [
+    ({ alarm = "" }) => ({ kind: "alarmDisarmed", alarm }),
+    "alarm disarmed",
+    /^alarm disarmed .*?(?<alarm>NOSPACE|CORRUPT)/,
+  ],
   [
     tickAdvanceEvent(false),
     "initialized peer connections; fast-forwarding election ticks",
@@ -214,7 +232,7 @@ for (const [event, ...matchers] of eventTable) {
 const serverLinePrefilter = new RegExp(
   "became|TCP streaming|health check|is unhealthy|failed to |[vV]ersion|removed|added member|initial cluster|" +
     "heartbeat = |election|name = |published|starting |forcing restart|ETCD_NAME|fast-forwarding|database snapshot|" +
-    "^-- (?:Re)?[Bb]oot|signal|is stopped|sync duration|panic|fatal|process exited|oom-kill|OOM killer|Kill|" +
+    "^-- (?:Re)?[Bb]oot|signal|is stopped|sync duration|panic|fatal|process exited|oom-kill|OOM killer|Kill|disarmed|" +
     String.raw`^[A-Za-z][\w.-]*: [0-9a-f]{12,16}$`,
 );
 
@@ -373,7 +391,7 @@ export function parseLocalMemberId(
 }
 
 const localMemberIdPatterns: readonly RegExp[] = [
-  /^(?:re)?starting member (?<local>[0-9a-f]{1,16}) in cluster/,
+  /^(?:(?:re)?starting|forcing restart of) member (?<local>[0-9a-f]{1,16}) in cluster/,
   /^(?<local>[0-9a-f]{1,16}) (?:as single-node|initial\w+ peer connection)/,
 ];
 

@@ -14,7 +14,7 @@ const textPrefix =
   /^.{0,300}?(?:(?<![^\s])[WE] \\?\| [\w./-]+: |\t(?:warn|error|WARN|ERROR)\t(?:\S+\t)*?\S+\.go:\d+\t)/;
 
 /** The text of a warning, and the prefix that its logger added. */
-export type ParsedWarning = Pick<ServerWarning, "message" | "text" | "severity"> & {
+export type ParsedWarning = Pick<ServerWarning, "message" | "text" | "severity" | "alarm"> & {
   readonly prefix: string;
 };
 
@@ -43,7 +43,9 @@ export function parseServerWarning(
     (level === "error" || /\terror\t/i.test(prefix)) && !text.includes("cannot detect storage");
   let severity: ServerWarning["severity"] = isError ? "error" : "warning";
   // The keys of a request are quoted, and may contain any word.
-  const problems = text.replaceAll(/(?:key|range_end):\S+/g, "").match(seriousProblem) ?? [];
+  const unquoted = text.replaceAll(/(?:key|range_end):\S+/g, "");
+  const problems = unquoted.match(seriousProblem) ?? [];
+  const alarm = alarmSigns.find(([, sign]) => sign.test(unquoted))?.[0] ?? null;
   if (problems.length > 0) severity = "serious";
   // One message, such as "alarm raised", can report different problems.
   const message = [body.replaceAll(embeddedValue, "#"), ...problems].join(" ");
@@ -51,10 +53,23 @@ export function parseServerWarning(
   return {
     prefix: prefix.replace(/\S+\t$/, ""),
     message,
-    text: text.slice(0, maxLength),
+    text: shortenMessage(text),
     severity,
+    alarm,
   };
 }
+
+/** etcd logs an alarm once. While it lasts, requests and health checks fail with these errors. */
+const alarmSigns = [
+  [
+    "NOSPACE",
+    /(?:alarm raised|due to an alarm).*NOSPACE|alarm NOSPACE raised|quota; raising alarm|etcdserver: no space/,
+  ],
+  [
+    "CORRUPT",
+    /(?:alarm raised|due to an alarm).*CORRUPT|alarm CORRUPT raised|etcdserver: corrupt cluster/,
+  ],
+] as const;
 
 const seriousProblem = new RegExp(
   [
@@ -67,6 +82,12 @@ const seriousProblem = new RegExp(
 );
 
 const maxLength = 300;
+
+/** Cuts the middle out of a long message, since Go puts the reason for an error at the end. */
+export const shortenMessage = (text: string): string =>
+  text.length <= maxLength
+    ? text
+    : `${text.slice(0, 0.2 * maxLength)}…${text.slice(1 - 0.8 * maxLength)}`;
 
 /** Matches what capnslog embeds in a message: IDs, numbers, and text in quotes or parentheses. */
 const embeddedValue = /\b[0-9a-f]{8,}\b|\d[\d.]*(?:[nµm]?s\b)?|"(?:[^"\\]|\\.)*"?|\([^)]*\)?/g;

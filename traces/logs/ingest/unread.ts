@@ -28,10 +28,11 @@ export function describeUnreadInput(history: LogHistory): string | null {
     (source) => isMostlyUnread(source) || (verbose.length === 0 && source.unknownCount > 0),
   );
   if (unread !== undefined) return describeUnreadFile(unread);
+  const files = formatList(unreadable.map(({ file }) => file));
+  if (unreadable.length > 0)
+    return `${formatCountWithNoun(unreadable.length, "file")} could not be read: make ${files} readable, or leave ${unreadable.length === 1 ? "it" : "them"} out.`;
   // Any other file adds nothing if Raft's lines were read for every member.
   if (verbose.length > 0 && verbose.length === members.length + absent.length) return null;
-  if (unreadable[0] !== undefined)
-    return `A file could not be read: make ${unreadable[0].file} readable, or leave it out.`;
   const verboseFiles = new Set(
     verbose.flatMap(({ raft, server }) =>
       [...raft, ...server].map(({ location }) => location.file),

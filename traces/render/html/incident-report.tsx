@@ -108,7 +108,7 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
             </>
           )}
           <p>{cite(end)}</p>
-          {[...violations, ...troubles, ...advice].map(citeInParagraph)}
+          {[...report.repairs, ...violations, ...troubles, ...advice].map(citeInParagraph)}
         </section>
         {improvement !== undefined && (details !== "" || improvement.rows.length > 0) && (
           <section>

@@ -88,8 +88,12 @@ test("throws UsageError for unreadable logs and invalid options", async (context
 
 test("does not exit 0 if a log of another cluster is left unchecked", async (context) => {
   const directory = createTempDirectory(context);
+  // Under one name or URL, the later log would be that of the same member with new data.
   for (const seed of [4021506, 4021510])
-    writeFileSync(join(directory, `${seed}.log`), findRecording(seed).logs[0]!.text);
+    writeFileSync(
+      join(directory, `${seed}.log`),
+      findRecording(seed).logs[0]!.text.replaceAll(/kv|http:\/\//g, `$&${seed}-`),
+    );
   const { code, out } = await run([directory], {});
   assert.equal(code, 3);
   assert.match(out, /belongs to another cluster/);

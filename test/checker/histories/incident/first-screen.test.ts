@@ -22,7 +22,10 @@ async function show(files: LogFiles): Promise<string> {
 }
 
 test.for([
-  ["start-hides-errors.log", /^etcd 3.5.21: the logs show no outage.*NOSPACE.*no space/],
+  [
+    "start-hides-errors.log",
+    /^etcd 3.5.21: the NOSPACE alarm is still raised; .*no outage.*NOSPACE.*no space/,
+  ],
   ["leader-removed.log", /1\.7 s .*at 03:00:00.*Cause: The leader, b, was removed/],
   [
     "ongoing.log",
