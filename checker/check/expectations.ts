@@ -35,13 +35,13 @@ export const markAccepted = (
 
 /** Tests whether a property is violated in any case, because no leader becomes stable in its scope. */
 export function followsFromLivelock(
-  { variant, question, property: name, verdict, cause }: PropertyResult,
+  { variant, question, property: name, verdict, cause, start }: PropertyResult,
   results: readonly PropertyResult[],
 ): boolean {
   const property = findProperty(name);
   if (verdict !== "violated" || !property || !presupposesStableLeader(property)) return false;
-  // An execution that exceeds a limit does so without the livelock.
-  if (property.kind === "counter") return cause !== undefined;
+  // An execution that exceeds a limit, or that has a start of its own, does without the livelock.
+  if (property.kind === "counter" || start !== undefined) return cause !== undefined;
   const isSameScope = (other: PropertyResult) =>
     other.variant === variant && other.question === question;
   return cause !== undefined || results.some((other) => other.cause && isSameScope(other));

@@ -199,7 +199,7 @@ test("a module whose states never repeat is undecided", async () => {
   assert.match(out, /^UNKNOWN +counter leaves StableLeaderReachable undecided/);
 });
 
-test("a deadlock remains only if messages still keep time from passing", async () => {
+test("a deadlock is no pass while messages still keep time from passing", async () => {
   const echo = save(
     "echo.mjs",
     `export const variant = { extends: "etcd-3.1.4", step(node, input, rules, base) {
@@ -215,8 +215,12 @@ test("a deadlock remains only if messages still keep time from passing", async (
     claim: { kind: "deadlock", property: "StableLeaderReachable" },
     steps: trace.steps.slice(0, trace.steps.findIndex(({ sent }) => sent.length > 0) + 1),
   });
-  assert.equal((await runQuorate("replay", path, "--on", echo)).code, 1);
-  assert.equal((await runQuorate("replay", path, "--on", "etcd-3.1.4")).code, 0);
+  // The leader is never deposed, so `check` finds no violation either.
+  assert.match(
+    (await runQuorate("replay", path, "--on", echo)).out,
+    /^UNKNOWN [^]*time\s+can\s+stop/,
+  );
+  assert.equal((await runQuorate("replay", path, "--on", "etcd-3.4+prevote")).code, 0);
 });
 
 test("a trace that misquotes its log is invalid input", async () => {
