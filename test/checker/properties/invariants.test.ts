@@ -298,6 +298,25 @@ test("a property is relevant only in states that could violate it", () => {
   }
 });
 
+test("a violation says so if two entries differ only in their contents", () => {
+  const write = buildLog([1, 1]);
+  const change = { kind: "remove", member: asNodeId(2) } as const;
+  const removal = { ...write, runs: [{ ...write.runs[0]!, change }] };
+  const [a, b] = [
+    { log: write, commit: 2 },
+    { log: removal, commit: 2 },
+  ];
+  assert.equal(
+    checkMembers(invariants.logMatchingInvariant, a, b),
+    "member 1 and member 2 have entries of term 1 with different contents at index 2",
+  );
+  assert.match(checkMembers(invariants.stateMachineSafetyInvariant, a, b)!, /different contents$/);
+  assert.match(
+    checkStep(invariants.committedEntriesSurviveInvariant, a, b)!,
+    /its entry at index 2 changed its contents$/,
+  );
+});
+
 /** Expands a log into a map from each known index to its term. */
 function termsByIndex({ base, runs }: RaftLog): ReadonlyMap<number, number> {
   const known = new Map<number, number>([[base.last, base.term]]);
@@ -325,8 +344,8 @@ test("two logs are compared at exactly the indexes that both contain", (context)
       .sort(([x], [y]) => x - y);
     const expected = both.map(([index, termInA]) => [index, termInA, termsOfB.get(index)]);
     const actual = Array.from({ length: to + 1 }, (_, index) =>
-      [true, false].flatMap((hasEqualTerms) => {
-        const overlap = findLogOverlap(a, b, index, index, hasEqualTerms);
+      (["sameTerm", "conflict"] as const).flatMap((wanted) => {
+        const overlap = findLogOverlap(a, b, index, index, wanted);
         return overlap === undefined ? [] : [[overlap.first, ...overlap.terms]];
       }),
     ).flat();

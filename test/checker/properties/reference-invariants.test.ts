@@ -5,7 +5,9 @@
  */
 
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 
+import { omit } from "es-toolkit";
 import fc from "fast-check";
 import { test } from "vitest";
 
@@ -16,6 +18,9 @@ import { mutantVariants } from "../../../checker/variants/mutants.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { asLogIndex, asNodeId, asTerm, noIndex, noTerm } from "../../../model/raft/ids.ts";
+import { appendSingleEntry } from "../../../model/raft/log.ts";
+import { compactLog } from "../../../model/raft/membership.ts";
 import type { RaftLog } from "../../../model/raft/node.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { buildModelSetup } from "../../support/model.ts";
@@ -35,11 +40,17 @@ function termAt({ base, runs }: RaftLog, index: number): number | undefined {
   return [base, ...runs].find(({ last }) => index <= last)?.term;
 }
 
+/** Returns all that an entry holds besides its term, or undefined if it is compacted or missing. */
+function contentsAt({ base, runs }: RaftLog, index: number): object | undefined {
+  const run = index > base.last ? runs.find(({ last }) => index <= last) : undefined;
+  return run && (run.last === index ? omit(run, ["term", "last"]) : {});
+}
+
 /**
- * Returns the indexes on both sides of every term boundary. Between two such indexes, all entries
- * of a log have the same term, so it suffices to compare the logs at these indexes.
+ * Returns the indexes on both sides of the end of every run. Between two such indexes, all entries
+ * of a log are alike, so it suffices to compare the logs at these indexes.
  */
-const listTermBoundaries = (...logs: readonly RaftLog[]): readonly number[] => [
+const listRunBoundaries = (...logs: readonly RaftLog[]): readonly number[] => [
   ...new Set(
     logs.flatMap(({ base, runs }) => [base, ...runs]).flatMap(({ last }) => [last, last + 1]),
   ),
@@ -47,10 +58,12 @@ const listTermBoundaries = (...logs: readonly RaftLog[]): readonly number[] => [
 
 /** Tests whether two logs have different entries at some index up to `to`. */
 const conflictUpTo = (a: RaftLog, b: RaftLog, to: number): boolean =>
-  listTermBoundaries(a, b).some((index) => {
-    const [termA, termB] = [termAt(a, index), termAt(b, index)];
-    return index <= to && termA !== undefined && termB !== undefined && termA !== termB;
-  });
+  listRunBoundaries(a, b).some((index) =>
+    [termAt, contentsAt].some((read) => {
+      const [inA, inB] = [read(a, index), read(b, index)];
+      return index <= to && inA !== undefined && inB !== undefined && !isDeepStrictEqual(inA, inB);
+    }),
+  );
 
 const lastIndexOf = ({ base, runs }: RaftLog): number => runs.at(-1)?.last ?? base.last;
 
@@ -81,7 +94,7 @@ const referenceInvariants: Readonly<Record<string, ViolationCheck>> = {
   ),
   LogMatching: (_, state) =>
     somePair(state, ({ node: { log: a } }, { node: { log: b } }) =>
-      listTermBoundaries(a, b).some((index) => {
+      listRunBoundaries(a, b).some((index) => {
         const [termA, termB] = [termAt(a, index), termAt(b, index)];
         return termA !== undefined && termA === termB && conflictUpTo(a, b, index);
       }),
@@ -157,6 +170,47 @@ test("each invariant agrees with its reference implementation on random walks", 
     ),
     createSeededFastCheckOptions(context, runs),
   );
+});
+
+test("each invariant agrees with its reference implementation on logs that differ only in contents", () => {
+  const system = createCluster(buildModelSetup("etcd-3.6", { scenario: "leader-crash" }));
+  const [initial] = system.initial;
+  const [term, member] = [asTerm(1), asNodeId(1)];
+  const contents = [undefined, { kind: "remove", member }, { kind: "addVoter", member }] as const;
+  const logs = contents.flatMap((first) =>
+    contents.flatMap((second) => {
+      const empty = { base: { term: noTerm, last: noIndex }, runs: [] };
+      const log = appendSingleEntry(appendSingleEntry(empty, term, first), term, second);
+      return [log, compactLog(log, asLogIndex(1))];
+    }),
+  );
+  const violated = new Set<string>();
+  for (const commit of [0, 1, 2].map(asLogIndex)) {
+    const replaceLog = (old: Member, log: RaftLog): Member => ({
+      ...old,
+      node: { ...old.node, log, commit },
+    });
+    for (const [common, changed] of logs.flatMap((a) => logs.map((b) => [a, b] as const))) {
+      const before = {
+        ...initial,
+        localStates: initial.localStates.map((m) => replaceLog(m, common)),
+      };
+      const localStates = before.localStates.map((m) => (isLeader(m) ? replaceLog(m, changed) : m));
+      const after = { ...initial, localStates };
+      for (const property of safetyProperties) {
+        const isViolated = describeStepViolation(system, property, before, after) !== null;
+        assert.equal(referenceInvariants[property.name]!(before, after), isViolated, property.name);
+        if (isViolated) violated.add(property.name);
+      }
+    }
+  }
+  assert.deepEqual([...violated].sort(), [
+    "CommittedEntriesSurvive",
+    "LeaderAppendOnly",
+    "LeaderCompleteness",
+    "LogMatching",
+    "StateMachineSafety",
+  ]);
 });
 
 /** Returns the state after taking the first enabled step of each given kind, in order. */

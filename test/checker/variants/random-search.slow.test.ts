@@ -71,6 +71,14 @@ test("most searches under load find a bug of late application, and the trace sho
   assert.equal(found, 2, "two of three seeds must find it");
 });
 
+test("a change that moves to another entry violates LogMatching in that very step", async () => {
+  const { traces } = await check([resolveSample("rare/moved-change.variant.mjs")], new Budget());
+  const trace = traces["LogMatching"]!;
+  assert.match(trace.reason, /entries of term \d+ with different contents/);
+  assert.ok(trace.steps.at(-1)!.differs!.includes("log"));
+  assert.ok(replay(trace).ok);
+});
+
 test("shrinking drops late application if it plays no part", async () => {
   const { setup, ...question } = resolveSample("default-check/forget-vote.variant.ts");
   const late = { ...setup, scenario: { ...setup.scenario, appliesLate: true } } as const;
