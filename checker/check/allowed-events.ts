@@ -5,7 +5,7 @@ import {
   listBudgets,
   listTargetedBudgets,
 } from "../../model/cluster/budgets.ts";
-import type { Scenario } from "../../model/cluster/scenarios.ts";
+import { scenarioHasLateApplication, type Scenario } from "../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { MethodSearch } from "../methods/method.ts";
 import { findUnusableBudgets } from "./options/ineffective-options.ts";
@@ -45,7 +45,7 @@ export const hasTargetedFaults = ({
   listTargetedBudgets(budgets).length > 0 ||
   (unlimitedFaults === true && flappingLinks.length === 0);
 
-/** Only the random search lets a server apply an entry later than it commits it. */
+/** The fault by which a server applies an entry later than it commits it. */
 export const lateApplication = "late application";
 
 /** Names the kinds of fault and request that cannot occur. */
@@ -79,6 +79,6 @@ export function listExcludedFaults(
     if (name !== "compactions") isIncluded[nouns[1]] ??= (budgets[name] ?? 0) > 0;
   }
   isIncluded["membership changes"] ||= steps !== undefined;
-  isIncluded[lateApplication] = scenario.appliesLate === true;
+  isIncluded[lateApplication] = scenarioHasLateApplication(scenario);
   return Object.entries(isIncluded).flatMap(([name, included]) => (included ? [] : [name]));
 }

@@ -54,13 +54,14 @@ export function listCompactions(
 }
 
 function listApplyPauses(member: Member, context: TransitionContext): ModelMemberTransition[] {
-  if (!context.scenario.appliesLate) return [];
   const { id, isApplyPaused } = member.node;
   const input = { kind: "resumeApply" } as const;
   if (isApplyPaused) return expandStep(member, input, { ...input, member: id }, {}, context);
-  const node = pauseApply(member.node);
+  const node = context.scenario.appliesLate ? pauseApply(member.node) : null;
   const action = { kind: "pauseApply", member: id } as const;
-  return node === null ? [] : [createTransitionWithoutRaftStep(action, { ...member, node })];
+  if (node === null) return [];
+  const edgeLabels = edgeLabelFlags.fault | edgeLabelFlags.flap;
+  return [{ ...createTransitionWithoutRaftStep(action, { ...member, node }), edgeLabels }];
 }
 
 function listCrashes(member: Member, context: TransitionContext): ModelMemberTransition[] {

@@ -11,7 +11,11 @@ import { omitBy, pickBy } from "es-toolkit";
 import { budgetDefinitions, type BudgetName } from "./budgets.ts";
 import type { NetworkModel } from "./config.ts";
 import { mayBeDamaged } from "./damage.ts";
-import { scenarioHasMembershipChanges, type Scenario } from "./scenarios.ts";
+import {
+  scenarioHasLateApplication,
+  scenarioHasMembershipChanges,
+  type Scenario,
+} from "./scenarios.ts";
 import type { ModelSetup } from "./setup.ts";
 
 /** The features that are not simply a budget or a field, with their names in reports. */
@@ -23,6 +27,7 @@ const derivedFeatures = {
   reordering: "reordered messages",
   unfairTimeouts: "timeouts that collide forever",
   membership: "learners or membership changes",
+  lateApplication: "late application",
   staleProgress: "a leader's outdated record of its followers",
   damage: "an initial state that may lack Raft's invariants",
 };
@@ -46,6 +51,7 @@ const neutralFields = [
   "voters",
   "learners",
   "removedMembers",
+  "appliesLate",
 ] as const satisfies readonly (keyof Scenario)[];
 
 export type Feature =
@@ -78,6 +84,7 @@ export function listUncoveredFeatures(
     reordering: order !== "fifo",
     unfairTimeouts: typeof delay === "number" && fairTimeouts === false,
     membership: scenarioHasMembershipChanges(scenario) || scenario.voters !== undefined,
+    lateApplication: scenarioHasLateApplication(scenario),
     staleProgress: scenario.cluster?.some(({ progress }) => progress !== undefined) === true,
     damage: mayBeDamaged(scenario),
   };

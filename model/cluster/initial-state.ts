@@ -22,9 +22,10 @@ import type { SearchConfig } from "./config.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import { crashMember } from "./member-transition.ts";
 import { createRun, lastIndex, mergeEntryRuns, termAt } from "../raft/log.ts";
-import { compactLog, listTrackedMembers } from "../raft/membership.ts";
+import { compactLog, listTrackedMembers, pauseApply } from "../raft/membership.ts";
 import { getVariantModuleTransitions } from "./variant-modules.ts";
 import {
+  hasUnappliedEntries,
   initialStatesByScenario,
   resolveMemberRules,
   scenarioHasMembershipChanges,
@@ -90,7 +91,8 @@ function createMembers(
     const disk: PersistentState = {
       term: asTerm(spec.term),
       vote: asNodeId(spec.vote),
-      commit: asLogIndex(spec.commit),
+      // A new node has applied all that it has committed, so the rest is committed below.
+      commit: asLogIndex(spec.applied ?? spec.commit),
       log: spec.compacted === undefined ? log : compactLog(log, asLogIndex(spec.compacted)),
     };
     const id = asNodeId(processIndex + 1);
@@ -103,8 +105,12 @@ function createMembers(
         ? createLeaderNode(id, disk, progress, rules)
         : { ...follower, lead: asNodeId(spec.lead) };
     const { electionElapsed = 0 } = spec;
+    const behind = hasUnappliedEntries(spec) && {
+      ...pauseApply(node),
+      commit: asLogIndex(spec.commit),
+    };
     const member = {
-      ...createMember({ ...node, electionElapsed }),
+      ...createMember({ ...node, ...behind, electionElapsed }),
       isolated: spec.condition === "isolated",
     };
     return spec.condition === "down" ? crashMember(member) : member;
@@ -180,7 +186,7 @@ function createLeaderNode(
   const node = createNode(id, { term, vote: id, commit, log }, rules, "open");
   const tracked = listTrackedMembers(node, rules);
   const known = rules.members.filter((peer) => tracked.includes(peer));
-  // A leader accepts no membership change while another is uncommitted.
+  // A leader accepts no membership change until it has applied the previous one.
   const pending = log.runs.findLast(({ change, last }) => change !== undefined && last > commit);
   const pendingConfIndex = pending?.last ?? noIndex;
   return { ...node, role: "leader", lead: id, pendingConfIndex, progress: known.map(progress) };

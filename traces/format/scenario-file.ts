@@ -37,6 +37,7 @@ export function toScenarioFile(scenario: Scenario): ScenarioFile {
     targets: names.filter((_, i) => scenario.targets.includes(i + 1)),
     ...(startsWithNewMember(scenario) && { voters: names.slice(0, -1), learners: [] }),
     ...(scenario.voters && { voters: scenario.voters.map((id) => names[id - 1]!) }),
+    ...(scenario.learners && { learners: scenario.learners.map((id) => names[id - 1]!) }),
     ...(scenario.steps && { changes: nameMembers(scenario.steps, identities) }),
     cluster,
   };

@@ -11,6 +11,7 @@ import {
   resolveMemberRules,
   builtInScenarios,
   listScenarioConfChanges,
+  scenarioHasLateApplication,
   scenarioHasMembershipChanges,
   startsWithNewMember,
   type Scenario,
@@ -51,6 +52,11 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
   if (problem) reject("changes", problem);
   if (scenario.removedMembers !== undefined && !scenarioHasMembershipChanges(scenario))
     reject("removedMembers", "the membership never changes");
+  if (scenarioHasLateApplication(scenario) && !scenarioHasMembershipChanges(scenario))
+    reject(
+      scenario.appliesLate ? "appliesLate" : "cluster.applied",
+      "the membership never changes",
+    );
   if (given.fairTimeouts === false && typeof searchConfig.network.delay !== "number")
     throw new UsageError("--no-fair-timeouts has no effect: it applies only with --delay N.");
   const overrides = Object.values(scenario.memberOverrides ?? {});
@@ -247,6 +253,7 @@ export function rejectModelWithoutProbabilities(
   );
   if (scenario.unlimitedFaults === true) faults.push("recurring faults");
   if (scenario.steps !== undefined) faults.push("membership changes");
+  if (scenarioHasLateApplication(scenario)) faults.push("late application");
   if (faults.length > 0) {
     throw new UsageError(
       `${property}: scenario ${scenario.name} allows ${faults.join(", ")} at arbitrary times, for which the model has no probabilities. ` +

@@ -182,7 +182,13 @@ function buildScenario(text: string, where: string): Scenario {
     targets:
       targets?.map((name, i) => findMemberNumber(name, names, `${where}: targets[${i}]`)) ??
       selectDefaultTargets(base, cluster),
-    ...pickDefined(file, ["electionTick", "tickMs", "oneEntryPerAppend", "maxInflight"]),
+    ...pickDefined(file, [
+      "electionTick",
+      "tickMs",
+      "oneEntryPerAppend",
+      "maxInflight",
+      "appliesLate",
+    ]),
     ...parseFaultFields(file, names, where),
     ...(cluster === null ? {} : { cluster }),
     ...parseMembershipFields(file, names, where),
