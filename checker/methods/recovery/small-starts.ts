@@ -5,6 +5,9 @@
  * voter has won term 2, and appended entries 2 and 3. Only a minority of the voters has missed that
  * term, and entry 3 is committed only if a majority has it. A change may never reach such a state by
  * itself, but it meets one when it is rolled out to a running cluster.
+ *
+ * Most starts are drawn at random. Those in which the leader has crashed during a membership change
+ * are also listed one by one, because each bug there needs its own combination of who knows what.
  */
 
 import { compact } from "es-toolkit";
@@ -30,27 +33,50 @@ const names = [..."abcdefg"];
 /** Is true once in `odds` times. A value shrinks to the first of its choices, here and below. */
 const oneIn = (odds: number) => fc.constantFrom(...Array<boolean>(odds - 1).fill(false), true);
 
-const anyMember = fc.record({
-  isLearner: oneIn(4),
-  condition: fc.constantFrom("up", "up", "up", "down", "down", "restarted"),
-  /** A short log lacks entry 3, and an old one term 2. A conflicting one has more entries of term 1. */
-  log: fc.constantFrom("whole", "whole", "whole", "short", "old", "conflicting"),
-  /** Whether it has campaigned in vain since. */
-  isAhead: oneIn(6),
-});
+/** How far a member has got with entry 3: it lacks it, has appended it, has committed it, or has applied it. */
+const stages = ["short", "appended", "committed", "whole"] as const;
 
-const drawFields = (maxMembers: number, events: readonly (typeof laterEvents)[number][]) =>
+const drawMember = (isAny: boolean) =>
   fc.record({
-    members: fc.array(anyMember, { minLength: 2, maxLength: maxMembers }),
+    isLearner: oneIn(4),
+    condition: fc.constantFrom("up", "up", "up", "down", "down", "restarted"),
+    /** One of the `stages`. Or else an old log lacks term 2, and a conflicting one has more entries of term 1. */
+    log: fc.constantFrom(
+      "whole",
+      "whole",
+      "whole",
+      "short",
+      "old",
+      "conflicting",
+      ...(isAny ? stages : []),
+    ),
+    /** Whether it has campaigned in vain since. */
+    isAhead: oneIn(6),
+  });
+
+/** @param isAny - Whether to include the values that only listed starts and shrinking use. */
+const drawFields = (maxMembers: number, isAny: boolean) =>
+  fc.record({
+    members: fc.array(drawMember(isAny), { minLength: 2, maxLength: maxMembers }),
     /** Selects the winner of term 2 among the voters that have the whole log. */
     winner: fc.nat(maxMembers - 1),
     hasLeader: oneIn(3),
-    /** What entry 3 does to the last member, unless it is a write. */
-    change: fc.constantFrom(null, null, null, null, "remove", "addVoter"),
+    /** What entry 3 does to its subject, unless it is a write. One that joins was not even a learner. */
+    change: fc.constantFrom(
+      null,
+      null,
+      null,
+      null,
+      "remove",
+      "addVoter",
+      ...(isAny ? (["join"] as const) : []),
+    ),
     isPending: oneIn(2),
     isCompacted: oneIn(3),
     oneEntryPerAppend: oneIn(4),
-    event: fc.constantFrom(null, ...events),
+    event: fc.constantFrom(null, ...(isAny ? laterEvents : [])),
+    /** The subject of the change is the last member, or else the first. */
+    isSubjectFirst: isAny ? oneIn(2) : fc.constant(false),
   });
 
 export type SmallStart = ReturnType<typeof drawFields> extends fc.Arbitrary<infer T> ? T : never;
@@ -58,9 +84,44 @@ type StartMember = SmallStart["members"][number];
 
 /** Returns starts of up to five members, after which no fault or request occurs. */
 export const generateStarts = (seed: number, count: number): SmallStart[] =>
-  fc.sample(fc.noBias(drawFields(5, []).filter(isReachable)), { seed, numRuns: count });
+  fc.sample(fc.noBias(drawFields(5, false).filter(isReachable)), { seed, numRuns: count });
 
-const anyStart = drawFields(names.length, laterEvents).filter(isReachable);
+/**
+ * Lists the starts in which the leader is down, and two survivors are at any two stages of its last
+ * change. That promotes or adds one of them, or removes the leader or a fourth voter that is down.
+ */
+export function listInterruptedChanges(): SmallStart[] {
+  const down = { isLearner: false, condition: "down", log: "whole", isAhead: false } as const;
+  const survivors = stages.map((log) => ({ ...down, condition: "up", log }) as const);
+  const starts = survivors.flatMap((a) =>
+    survivors.flatMap((b) => {
+      const common = {
+        winner: 0,
+        hasLeader: false,
+        isPending: [a, b].every(({ log }) => log === "short" || log === "appended"),
+        isCompacted: false,
+        oneEntryPerAppend: false,
+        event: null,
+        isSubjectFirst: false,
+      };
+      const newcomer = { ...b, isLearner: true };
+      // Rules that break ties by ID need the newcomer on either side of the other survivor.
+      const additions = (["addVoter", "join"] as const).flatMap((change): SmallStart[] => [
+        { ...common, change, members: [down, a, newcomer] },
+        { ...common, change, members: [newcomer, down, a], isSubjectFirst: true },
+      ]);
+      const removal = { ...common, change: "remove" } as const;
+      return [
+        ...additions,
+        { ...removal, members: [down, a, b], isSubjectFirst: true },
+        { ...removal, members: [down, a, b, down] },
+      ];
+    }),
+  );
+  return starts.filter(isReachable);
+}
+
+const anyStart = drawFields(names.length, true).filter(isReachable);
 
 /** Returns a start that still fails, but not if any one part of it is made simpler. */
 export async function shrinkStart(
@@ -76,6 +137,10 @@ export async function shrinkStart(
 
 const isRunning = ({ condition }: StartMember): boolean => condition !== "down";
 const hasMissedTerm = ({ log }: StartMember): boolean => log === "old" || log === "conflicting";
+const hasLastEntry = (member: StartMember): boolean =>
+  member.log !== "short" && !hasMissedTerm(member);
+const findSubject = ({ members, isSubjectFirst }: SmallStart): number =>
+  isSubjectFirst ? 0 : members.length - 1;
 
 export const countRunning = ({ members }: SmallStart): number => members.filter(isRunning).length;
 
@@ -93,22 +158,31 @@ export function isReachable(start: SmallStart): boolean {
   const winner = findWinner(start);
   if (winner === undefined) return false;
   const voters = members.filter(({ isLearner }) => !isLearner);
-  const isMajority = (test: (member: StartMember) => boolean): boolean =>
-    voters.filter(test).length >= quorumSize(voters.length);
-  const [leader, last] = [members[winner]!, members.at(-1)!];
+  const isMajority = (test: (member: StartMember) => boolean, of = voters): boolean =>
+    of.filter(test).length >= quorumSize(of.length);
+  const [leader, subject] = [members[winner]!, members[findSubject(start)]!];
+  // Once its change is committed, a newcomer votes, and a removed member does not.
+  const others = members.filter((each, i) => !each.isLearner && i !== findSubject(start));
+  const isChanged = change !== null && !isPending;
+  const latest = change === "remove" ? others : [...others, subject];
   const isSoleVoter = voters.length === 1;
-  const knowsChange = !isPending && last.log === "whole";
   const flaws = [
-    !isMajority(isRunning),
+    !isMajority(isRunning, isChanged ? latest : voters),
     !isMajority((voter) => !hasMissedTerm(voter)),
-    !isPending && !isMajority(({ log }) => log === "whole"),
+    !isPending && !isMajority(hasLastEntry),
     hasLeader && (leader.condition !== "up" || leader.isAhead),
     // A sole voter commits each entry at once, and wins each election.
     isSoleVoter && (isPending || members.some(({ log }) => log === "conflicting")),
     members.some(({ isAhead, isLearner }) => isAhead && (isLearner || isSoleVoter)),
-    change === "addVoter" && !last.isLearner,
-    // A member that has applied its removal stops.
-    change === "remove" && (winner === members.length - 1 || knowsChange),
+    (change === "addVoter" || change === "join") && !subject.isLearner,
+    // The leader sends nothing to a newcomer until it has applied the change.
+    change === "join" && isPending,
+    // A member that has applied its removal stops. The winner is the first to commit.
+    change === "remove" &&
+      isRunning(subject) &&
+      (winner === findSubject(start) || (isChanged && hasLastEntry(subject))),
+    // Late application shows only in the membership, and a restart ends it.
+    members.some(({ log, condition }) => log === "committed" && !(isChanged && condition === "up")),
   ];
   return !flaws.includes(true);
 }
@@ -136,6 +210,9 @@ export function toScenario(start: SmallStart, { tickMs, electionTick }: Scenario
     oneEntryPerAppend,
     cluster,
     ...(voters.length < ids.length && { voters }),
+    ...(start.change === "join" && {
+      learners: ids.filter((_, i) => members[i]!.isLearner && i !== findSubject(start)),
+    }),
   };
 }
 
@@ -144,17 +221,21 @@ function describeMember(start: SmallStart, position: number): InitialMemberSpec 
   const member = members[position]!;
   const winner = findWinner(start)! + 1;
   const first = { term: 1, last: 1 };
+  const kind = change === "join" ? "addVoter" : change;
   const third = {
     term: 2,
     last: 3,
-    ...(change && { change: { kind: change, member: asNodeId(members.length) } }),
+    ...(kind && { change: { kind, member: asNodeId(findSubject(start) + 1) } }),
   };
   const { log, commit } = {
     whole: { log: [first, third], commit: isPending ? 2 : 3 },
+    committed: { log: [first, third], commit: 3 },
+    appended: { log: [first, third], commit: 2 },
     short: { log: [first, { term: 2, last: 2 }], commit: 2 },
     old: { log: [first], commit: 1 },
     conflicting: { log: [{ term: 1, last: 4 }], commit: 1 },
   }[member.log];
+  const applied = member.log === "committed" ? 2 : commit;
   const term = member.isAhead ? 4 : log.at(-1)!.term;
   const leads = hasLeader && position + 1 === winner;
   return {
@@ -166,7 +247,8 @@ function describeMember(start: SmallStart, position: number): InitialMemberSpec 
     lead: hasLeader && term === 2 && member.condition === "up" ? winner : 0,
     commit,
     log,
-    ...(isCompacted && { compacted: commit }),
+    ...(applied < commit && { applied }),
+    ...(isCompacted && { compacted: applied }),
   };
 }
 
@@ -180,7 +262,9 @@ export function summarizeStart(start: SmallStart): string {
     const down = members.filter((each) => each.isLearner === isLearner && !isRunning(each));
     return down.length > 0 ? `${all} (${down.length} down)` : all;
   };
-  const entry = change ? { remove: "removal", addVoter: "promotion" }[change] : "write";
+  const entry = change
+    ? { remove: "removal", addVoter: "promotion", join: "addition" }[change]
+    : "write";
   return formatList(
     compact([
       countWithDown("voter", false),
@@ -188,6 +272,8 @@ export function summarizeStart(start: SmallStart): string {
       count("restarted member", ({ condition }) => condition === "restarted"),
       count("lagging log", ({ log }) => log === "short" || log === "old"),
       count("conflicting log", ({ log }) => log === "conflicting"),
+      count("lagging commit index", ({ log }) => log === "appended" && !isPending),
+      count("late application", ({ log }) => log === "committed"),
       count("higher term", ({ isAhead }) => isAhead),
       (change !== null || isPending) && `a ${isPending ? "pending" : "committed"} ${entry}`,
       isCompacted && "compacted logs",

@@ -1,0 +1,64 @@
+/** Tests the generated starts in which the leader has crashed during a membership change. */
+
+import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
+
+import { replay } from "../../../checker/api.ts";
+import { check } from "../../../checker/check/check.ts";
+import { buildModel } from "../../../checker/check/options/setup.ts";
+import { parseScenarioDocument } from "../../../checker/check/options/user-files.ts";
+import { resolvePlan } from "../../../checker/check/plan.ts";
+import { Budget } from "../../../checker/explore/budget.ts";
+import {
+  listInterruptedChanges,
+  toScenario,
+} from "../../../checker/methods/recovery/small-starts.ts";
+import { toScenarioFile } from "../../../traces/format/scenario-file.ts";
+import { checkSetup } from "../../support/model.ts";
+import { testSeed } from "../../support/seeded.ts";
+
+test.for(["etcd-3.6", "etcd-3.7"])("%s recovers from every such start", async (variant) => {
+  const setup = buildModel(variant, { electionTick: 3 });
+  const starts = listInterruptedChanges();
+  assert.ok(starts.length > 60);
+  for (const start of starts) {
+    const scenario = toScenario(start, setup.scenario);
+    const { results } = await checkSetup({ ...setup, scenario }, ["EventuallyCommitted"]);
+    assert.ok(
+      results.every(({ verdict }) => verdict === "holds"),
+      scenario.description,
+    );
+  }
+});
+
+test("a saved start keeps its applied indexes, and who is not yet a member", () => {
+  const timing = buildModel("etcd-3.6").scenario;
+  for (const start of listInterruptedChanges()) {
+    const scenario = toScenario(start, timing);
+    const { cluster, voters, learners } = parseScenarioDocument(toScenarioFile(scenario), "start");
+    assert.deepEqual(
+      [cluster, voters, learners],
+      [scenario.cluster, scenario.voters, scenario.learners],
+    );
+  }
+});
+
+test.for([
+  ["nuraft-270", /lagging commit index/],
+  ["waits-after-declining", /late application/],
+] as const)(
+  `the generated starts find the livelock of %s (seed ${testSeed})`,
+  async ([name, start]) => {
+    const path = new URL(`../variants/cases/livelock/${name}.variant.mjs`, import.meta.url);
+    const plan = resolvePlan(fileURLToPath(path), { seed: testSeed });
+    const { traces } = await check(
+      plan.filter(({ id }) => id === "generated-starts"),
+      new Budget(),
+    );
+    const trace = traces["EventuallyStableLeader"]!;
+    assert.match(JSON.stringify(trace.scenarioSettings), start);
+    assert.ok(replay(trace).ok);
+  },
+);
