@@ -71,6 +71,18 @@ test("most searches under load find a bug of late application, and the trace sho
   assert.equal(found, 2, "two of three seeds must find it");
 });
 
+test("most searches under load find a bug that needs late application, two changes and a transfer", async (context) => {
+  const { scope, ...question } = resolveSample("rare/raft-rs-221.variant.mjs", 0.15);
+  const first = 3 * getTestSeed(context);
+  let found = 0;
+  for (let seed = first; seed < first + 3 && found < 2; seed += 1) {
+    const sample = { ...question, scope: { ...scope, seed, loadShare: 1 } };
+    const [trace] = Object.values((await check([sample], new Budget())).traces);
+    if (trace !== undefined && replay(trace).ok) found += 1;
+  }
+  assert.equal(found, 2, "two of three seeds must find it");
+});
+
 test("a change that moves to another entry violates LogMatching in that very step", async () => {
   const { traces } = await check([resolveSample("rare/moved-change.variant.mjs")], new Budget());
   const trace = traces["LogMatching"]!;
