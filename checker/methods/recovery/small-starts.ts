@@ -144,6 +144,12 @@ const findSubject = ({ members, isSubjectFirst }: SmallStart): number =>
 
 export const countRunning = ({ members }: SmallStart): number => members.filter(isRunning).length;
 
+/** Tests whether a voter has appended a change, and does not know that it is committed. */
+export const hasUninformedVoter = ({ members, change, isPending }: SmallStart): boolean =>
+  change !== null &&
+  !isPending &&
+  members.some(({ isLearner, log }) => !isLearner && log === "appended");
+
 /** Returns the position of the winner of term 2, if a member qualifies. */
 function findWinner({ members, winner }: SmallStart): number | undefined {
   const eligible = members.flatMap(({ isLearner, log }, i) =>

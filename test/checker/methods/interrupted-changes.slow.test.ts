@@ -12,6 +12,7 @@ import { parseScenarioDocument } from "../../../checker/check/options/user-files
 import { resolvePlan } from "../../../checker/check/plan.ts";
 import { Budget } from "../../../checker/explore/budget.ts";
 import {
+  hasUninformedVoter,
   listInterruptedChanges,
   toScenario,
 } from "../../../checker/methods/recovery/small-starts.ts";
@@ -31,6 +32,17 @@ test.for(["etcd-3.6", "etcd-3.7"])("%s recovers from every such start", async (v
       scenario.description,
     );
   }
+});
+
+test("without PreVote, a voter that has missed the commit of a change can keep outrunning the other survivor", async () => {
+  const path = new URL("../../../checker/examples/variants/keep-timer.variant.ts", import.meta.url);
+  const setup = buildModel(fileURLToPath(path), { electionTick: 3 });
+  const start = listInterruptedChanges().find(
+    (each) => hasUninformedVoter(each) && each.change === "addVoter",
+  )!;
+  const scenario = toScenario(start, setup.scenario);
+  const { results } = await checkSetup({ ...setup, scenario }, ["EventuallyStableLeader"]);
+  assert.equal(results[0]!.verdict, "violated");
 });
 
 test("a saved start keeps its applied indexes, and who is not yet a member", () => {
