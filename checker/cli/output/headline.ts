@@ -133,5 +133,7 @@ function explainPass({ name, rows, results }: VariantSummary): string {
     ? "no violation exists within the bounds"
     : "no violation found";
   const fixed = findCuredLivelock(results);
-  return `${name}: ${finding}${fixed ? `, and the livelock of ${fixed.base!.variant} is gone` : ""}`;
+  if (fixed === undefined) return `${name}: ${finding}`;
+  const scenario = fixed.check!.scenarioSettings.name;
+  return `${name}: ${finding}, and the livelock of ${fixed.base!.variant} is gone from ${scenario}`;
 }

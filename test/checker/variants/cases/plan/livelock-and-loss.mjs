@@ -1,5 +1,5 @@
 // Timeouts are not random, so votes can split forever. And with a small window of appends, which only
-// a later part of the sample has, the leader commits without waiting for anyone.
+// the last steps of a sample have, the leader commits without waiting for anyone.
 import { commitTo, lastEntry, update } from "quorate";
 
 export const variant = {
