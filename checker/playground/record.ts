@@ -47,7 +47,7 @@ export function presentBranch(branch: Branch) {
   const { history, scenarioSettings } = original;
   const { tick = 0, timeMs = 0 } = original.steps[shared - 1] ?? {};
   const steps = recorded.steps.map((step, i) => {
-    if (i < shared) return original.steps[i]!;
+    if (i < shared) return { ...step, ...original.steps[i]! };
     return history
       ? { ...step, timeMs: timeMs! + (step.tick - tick) * scenarioSettings.tickMs }
       : step;

@@ -96,6 +96,11 @@ describe("a teacher's lessons", () => {
       assert.deepEqual(await readLogs(page), ["1* 2 4", "1* 2 4", "1* 2 4", "1*", "1* 3"]);
 
       await chooseStart(page, "Figure 8, with the bug");
+      await waitForText(
+        page,
+        ".step-panel",
+        /Differs from the base[^]*Step 9: S1 .* commits entry 2/,
+      );
       await pressKeys(page, "1c 2l 3l 5t d");
       await waitForText(page, "[role=alert]", /LeaderCompleteness, StateMachineSafety/);
       assert.match(await saveAndReplay(page), /LeaderCompleteness is violated/);
