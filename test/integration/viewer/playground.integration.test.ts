@@ -112,6 +112,8 @@ describe("a teacher's lessons", () => {
       await pressKeys(page, "1r d c s");
       assert.deepEqual((await readRoles(page)).sort(), ["down", "follower", "leader"]);
       assert.equal((await readLogs(page))[0], "1* 1*");
+      // The last row spans two election timeouts, and the panel shows the state at its end.
+      assert.ok(Number(/tick (\d+)/.exec(await page.innerText(".step-time"))![1]) > 25);
       await chooseStart(page, "A new cluster");
       await pressKeys(page, "1t 2a 1a");
       assert.deepEqual(await readRoles(page), ["leader", "follower", "follower"]);
