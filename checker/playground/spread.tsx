@@ -3,8 +3,10 @@
 import { delay, differenceBy, range, sortBy } from "es-toolkit";
 import { useEffect, useState } from "preact/hooks";
 
+import { memoizeByObject } from "../../model/memoize.ts";
+import { Prose } from "../../traces/render/html/page-helpers.tsx";
 import { formatDuration } from "../../traces/util/format.ts";
-import { extendBranch, listViolations, type Branch } from "./branch.ts";
+import { extendBranch, getTip, listViolations, type Branch } from "./branch.ts";
 import { followedTimeouts, horizonTimeouts, quorumTimeouts, runUntilStable } from "./runs.ts";
 
 export const runCount = 100;
@@ -38,15 +40,11 @@ async function sampleRuns(branch: Branch, signal: AbortSignal): Promise<Run[]> {
 
 const formatTime = (ms: number): string => (ms === 0 ? "0 s" : formatDuration(ms));
 
-export function Spread({ branch, onPick, onError }: SpreadProps) {
-  const [runs, setRuns] = useState<readonly Run[]>([]);
-  useEffect(() => {
-    const controller = new AbortController();
-    sampleRuns(branch, controller.signal).then(setRuns, onError);
-    return () => controller.abort();
-  }, [branch]);
-  if (runs.length === 0) return <p>Running…</p>;
-  const times = runs.map(({ recoveryMs }) => recoveryMs).filter(Number.isFinite);
+const listTimes = (runs: readonly Run[]): number[] =>
+  runs.map(({ recoveryMs }) => recoveryMs).filter(Number.isFinite);
+
+function describeRuns(runs: readonly Run[]): string {
+  const times = listTimes(runs);
   const ranks = {
     shortest: 1,
     median: runCount / 2,
@@ -58,26 +56,56 @@ export function Spread({ branch, onPick, onError }: SpreadProps) {
     .map(([name, rank]) => `${name} ${formatTime(times[rank - 1]!)}`);
   const spread = times[runCount - 1] === 0 ? "0 s in every run" : quantiles.join(", ");
   const unsafe = runs.filter(({ violated }) => violated !== undefined);
-  const example = unsafe[0] ?? runs.at(-1)!;
+  return [
+    times.length > 0 && `Time to a stable leader: ${spread}. `,
+    times.length < runCount &&
+      `${runCount - times.length} of ${runCount} runs end without a stable leader. `,
+    unsafe.length > 0 && `An invariant is violated in ${unsafe.length} of ${runCount} runs. `,
+  ]
+    .filter(Boolean)
+    .join("");
+}
+
+/** Returns the runs that were sampled from a state, by variant, so that they can be compared. */
+const getSamples = memoizeByObject<object, Map<string, readonly Run[]>>(() => new Map());
+
+export function Spread({ branch, onPick, onError }: SpreadProps) {
+  const [runs, setRuns] = useState<readonly Run[]>([]);
+  useEffect(() => {
+    const controller = new AbortController();
+    sampleRuns(branch, controller.signal).then(setRuns, onError);
+    return () => controller.abort();
+  }, [branch]);
+  if (runs.length === 0) return <p>Running…</p>;
+  const samples = getSamples(branch.steps.at(-1) ?? branch.stages[0]!);
+  samples.set(getTip(branch).setup.variant.name, runs);
+  const times = listTimes(runs);
+  const longest = Math.max(...[...samples.values()].flatMap(listTimes));
+  const example = runs.find(({ violated }) => violated !== undefined) ?? runs.at(-1)!;
   return (
     <div class="spread">
-      {times.length > 0 && `Time to a stable leader: ${spread}. `}
-      {times.length < runCount &&
-        `${runCount - times.length} of ${runCount} runs end without a stable leader. `}
-      {unsafe.length > 0 && `An invariant is violated in ${unsafe.length} of ${runCount} runs. `}
+      {describeRuns(runs)}
       <button onClick={() => onPick(example.seed)}>
         {example.violated ? `Show ${example.violated}` : "Show the longest"}
       </button>
-      {times.some((ms) => ms > 0) && <Histogram times={times} />}
+      {times.some((ms) => ms > 0) && <Histogram {...{ times, longest }} />}
+      {[...samples].map(
+        ([name, other]) =>
+          other !== runs && (
+            <p key={name}>
+              <Prose text={`Compare ${name}. ${describeRuns(other)}`} />
+            </p>
+          ),
+      )}
       <p class="muted">
-        {`A sample, with instant messages and no new fault, for up to ${horizonTimeouts} election timeouts. A stable leader is followed by all in reach for ${followedTimeouts} of them, or keeps a quorum for ${quorumTimeouts}.`}
+        {`A sample, with instant messages and no new fault, for up to ${horizonTimeouts} election timeouts. A leader is stable once all in its reach have followed it for ${followedTimeouts} timeouts, or it has kept a quorum for ${quorumTimeouts}.`}
       </p>
     </div>
   );
 }
 
-function Histogram({ times }: { readonly times: readonly number[] }) {
-  const [bins, longest] = [20, Math.max(...times)];
+function Histogram({ times, longest }: { readonly times: number[]; readonly longest: number }) {
+  const bins = 20;
   const findBin = (ms: number): number => Math.min(bins - 1, Math.floor((bins * ms) / longest));
   const counts = range(bins).map((bin) => times.filter((ms) => findBin(ms) === bin).length);
   return (

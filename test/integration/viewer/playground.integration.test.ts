@@ -130,6 +130,11 @@ describe("a teacher's lessons", () => {
       const without = await sampleLongestSeconds();
       await pressButton(page, "Turn PreVote on");
       assert.ok(2 * (await sampleLongestSeconds()) < without);
+      const earlier = /Compare etcd-3\.1\.4\..* longest ([\d.]+) s/.exec(
+        await page.innerText(".spread"),
+      );
+      assert.equal(Number(earlier?.[1]), without);
+      assert.equal(await page.innerText(".histogram span:last-child"), `${earlier![1]} s`);
     });
   });
 });
