@@ -164,7 +164,10 @@ describe("the playground", () => {
   test("? lists the keys, and neither the menu nor the step field keeps them", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
       await page.getByLabel("Start", { exact: true }).focus();
-      await pressKeys(page, "2c g?");
+      await pressKeys(page, "2c");
+      await page.keyboard.press("ArrowRight");
+      assert.equal(await page.getByLabel("Start", { exact: true }).inputValue(), "0");
+      await pressKeys(page, "g?");
       assert.match(await page.innerText(":popover-open"), /times out/);
       await assertAccessible(page);
       await page.keyboard.press("Escape");

@@ -113,9 +113,9 @@ export function useKeyboardShortcuts(actions: Readonly<Record<string, () => void
     const onKeyDown = (event: KeyboardEvent): void => {
       const action = latest.current[event.key];
       if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
-      // A field keeps the keys that it needs, but not the letters.
+      // A field keeps the keys that it needs, but not the letters. A menu does not need ← and →.
       const isOwn = (event.target as Element).matches(
-        event.key.length > 1 ? "select, [type=number]" : "[type=number]",
+        /Up|Down|Home|End/.test(event.key) ? "select, [type=number]" : "[type=number]",
       );
       if (isOwn && !/^[a-z?]$/.test(event.key)) return;
       event.preventDefault();
