@@ -318,7 +318,6 @@ function SingleSteps({ branch, actions, chosen, move }: MovesProps) {
         );
       })}
       <div class="moves">
-        {" "}
         {actions.map((action, i) => {
           const text = describeRareAction(action, nameOf);
           return (

@@ -31,8 +31,8 @@ export const quorumTimeouts = 10;
 interface Scheduler {
   /** The time of each member's next tick, in ticks from now. */
   readonly phases: readonly number[];
-  /** Decides whether a member's timeout expires, on a tick on which the model allows both. */
-  readonly fires: (member: Member) => boolean;
+  /** Decides whether a timeout expires, if the model allows both. By default, the dice do. */
+  readonly fires?: (member: Member) => boolean;
   readonly dice: Dice;
   /** Selects the messages that stay in flight. */
   readonly isHeld?: (message: Message) => boolean;
@@ -55,6 +55,7 @@ function* takeSteps(
   { phases, fires, dice, isHeld }: Scheduler,
 ): Generator<TimedStep> {
   const { cluster } = getTip(branch);
+  fires ??= ({ node }) => dice.drawFraction() < computeExpiryChance(cluster, node);
   let { state } = getTip(branch);
   const dueAt = [...phases];
   let time = 0;
@@ -66,7 +67,7 @@ function* takeSteps(
   function tryAction(member: Member, isWanted: typeof isTick) {
     const wanted = listTransitions(member).filter(({ action }) => isWanted(action, member));
     const expiry = wanted.find(({ action }) => "fires" in action && action.fires);
-    let chosen = expiry !== undefined && fires(member) ? expiry : wanted[0];
+    let chosen = expiry !== undefined && fires!(member) ? expiry : wanted[0];
     if (chosen === undefined) return undefined;
     const input = toNodeInput(chosen.action);
     if (input !== null) {
@@ -145,12 +146,9 @@ const listPhases = (branch: Branch): number[] =>
 
 /** Lets each running member tick once, with random timeouts. All messages arrive. */
 export function tickOnce(branch: Branch, seed: number): TimedStep[] {
-  const { cluster } = getTip(branch);
-  const dice = new Dice(seed);
-  const fires = ({ node }: Member) => dice.drawFraction() < computeExpiryChance(cluster, node);
   const phases = listPhases(branch).map((phase) => Math.max(0, phase) / 2);
   const steps: TimedStep[] = [];
-  for (const step of takeSteps(branch, { phases, fires, dice })) {
+  for (const step of takeSteps(branch, { phases, dice: new Dice(seed) })) {
     if (step.time >= 1) break;
     steps.push(step);
   }
@@ -203,18 +201,17 @@ const isTimeout = ({ edgeLabels }: TimedStep): boolean =>
  *   `Infinity` if the run gave up.
  */
 export function runUntilStable(branch: Branch, seed: number) {
-  const { setup, cluster, state } = getTip(branch);
+  const { setup, state } = getTip(branch);
   const dice = new Dice(seed);
   const { clocks } = state.shared;
   // A member whose clock is behind must tick first.
   const order = dice.shuffle([...clocks.keys()]).sort((a, b) => clocks[a]! - clocks[b]!);
   const fractions = clocks.map(dice.drawFraction).sort((a, b) => a - b);
   const phases = clocks.map((_, i) => fractions[order.indexOf(i)]!);
-  const fires = ({ node }: Member) => dice.drawFraction() < computeExpiryChance(cluster, node);
   const electionTick = findLongestElectionTick(branch);
   const steps: TimedStep[] = [];
   let [electedAt, quorumSince, followedSince] = [0, 0, 0];
-  for (const step of takeSteps(branch, { phases, fires, dice })) {
+  for (const step of takeSteps(branch, { phases, dice })) {
     const { time, edgeLabels, after } = step;
     const isStable =
       time - followedSince > followedTimeouts * electionTick + 1 ||
