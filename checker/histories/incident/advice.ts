@@ -11,11 +11,12 @@ import { hasLostLog } from "./repairs.ts";
 const findLastLeader = (id: string, { raftEvents }: LogAnalysis) =>
   raftEvents("electedLeader").findLast(({ member }) => member.id === id);
 
-/** Returns the exit of a member's last process, if that process ended before it had a leader. */
+/** Returns the exit of a member's last process, if it never had a leader or found its log lost. */
 function findFailedStart(id: string, logs: LogAnalysis) {
   const down = logs.downtimes.find(({ member, endMs }) => member === id && endMs === Infinity);
   if (down?.exit !== "crashed" && down?.exit !== "removed") return undefined;
   const { line, member } = down.exitLine!;
+  if (line.source === "raft" && line.parsed.kind === "commitOutOfRange") return down.exit;
   const hadLeader = findLastLeader(id, logs)?.line.process === line.process;
   return member.processes[line.process]!.begins && !hadLeader ? down.exit : undefined;
 }

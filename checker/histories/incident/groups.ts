@@ -2,6 +2,7 @@
 
 import { maxBy, sortBy } from "es-toolkit";
 
+import { quorumSize } from "../../../model/raft/quorum.ts";
 import type { HistoryEvent } from "../../../traces/logs/history/causal-order.ts";
 import type { LoggedLeaderClaim } from "../../../traces/logs/history/member-summary.ts";
 import { createVoterLookup } from "../../../traces/logs/history/membership.ts";
@@ -36,8 +37,10 @@ function findLeaderOfGroup(members: readonly string[], divergedMs: number, logs:
   const isRunning = (id: string) => !summaries.has(id) || running.includes(summaries.get(id)!);
   // A server that is killed logs nothing. One that runs reports the peer that left, unless a
   // filter removed even the connections after its start. Then a leader counts until it is missed.
+  const voters = (claim && logs.listVoters(claim.event.timeMs)) ?? members;
   const isUnchallenged =
     claim !== undefined &&
+    voters.filter(isRunning).length >= quorumSize(voters.length) &&
     !leaderless.some(
       ({ lostLeader, startMs, isStart }) =>
         !isStart && lostLeader === claim.leader && startMs > claim.event.timeMs,
@@ -56,7 +59,19 @@ function findLeaderOfGroup(members: readonly string[], divergedMs: number, logs:
 /** Sets aside the elections that other lineages held beside the main one. */
 export function followMainLineage(logs: LogEvidence): LogEvidence & FinalGroups {
   const { lineageOf, periods, order, summaries } = logs;
-  const ids = [...summaries.keys()].filter((id) => findSuccessor(id, logs) === undefined);
+  // If a rebuilt cluster hears from a member whose log ended before, that member's data is unknown.
+  const outlivesLog = (id: string): boolean =>
+    periods.some(
+      ({ data, lineage, first: { member, timeMs } }) =>
+        (data === "restored" || data === "empty") &&
+        lineage! > lineageOf(id) &&
+        summaries.get(id)!.events.at(-1)!.timeMs < timeMs &&
+        summaries
+          .get(member.id)!
+          .contacts.get(id)
+          ?.some((contact) => contact.timeMs > timeMs),
+    );
+  const ids = [...summaries.keys()].filter((id) => !findSuccessor(id, logs) && !outlivesLog(id));
   const findStartMs = (lineage: number, line: "first" | "sign" = "first"): number =>
     lineage === 0 ? -Infinity : periods.find((period) => period.lineage === lineage)![line].timeMs;
   const byLineage = sortBy(

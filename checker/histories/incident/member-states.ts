@@ -129,7 +129,11 @@ function findRole(id: string, logs: LogAnalysis): State {
   if (id === leader) return { state: "healthy", message: "leads" };
   if (claim === undefined)
     return { state: "unknown", message: summaries.has(id) ? "its log names no leader" : "no log" };
-  if (claim.leader === leader)
+  // The leader may have left for a new history since.
+  if (
+    claim.leader === leader &&
+    logs.lineageOf(leader, claim.event.position) === logs.lineageOf(leader)
+  )
     return { state: "healthy", message: `follows ${nameOf(claim.leader)}` };
   const role = claim.leader === id ? "led" : `followed ${nameOf(claim.leader)}`;
   const message = `${role}${formatAtTime(claim.event.timeMs, logs)}, and has logged no later leader`;

@@ -13,7 +13,7 @@ import {
   type HistoryEvent,
 } from "./causal-order.ts";
 import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
-import { inferClusterSize, listMembersWithoutLog } from "./membership.ts";
+import { inferClusterSize, listLoggedVoters, listMembersWithoutLog } from "./membership.ts";
 import { readReceipt } from "./message-edges.ts";
 
 /** The processes of a member from the start of its log, or from a change of its data, to the next. */
@@ -139,9 +139,25 @@ export function findLineages(history: LogHistory, order: CausallyOrderedEvents):
         first.member.id === id && first.position <= position && lineage !== undefined,
     )?.lineage ?? 0;
   let count = 1;
+  /** Returns the lineage that counted a member as a voter when its log began, if that settles it. */
+  function findInherited({ data, first, previous, contact }: DataPeriod): number | undefined {
+    const isJoining = data === "empty" && contact === undefined;
+    if (previous?.first.member === first.member || (data !== null && !isJoining)) return undefined;
+    return periods.findLast(
+      ({ lineage = 0, data, first: { member, line, position } }) =>
+        lineage > 0 &&
+        position < first.position &&
+        (isJoining || data === "restored") &&
+        [...listLoggedVoters(member)].some(
+          ([{ process }, voters]) => process >= line.process && voters.includes(first.member.id),
+        ),
+    )?.lineage;
+  }
   function choose(period: DataPeriod): number {
     const { data, first, previous, contact, clusterId } = period;
-    const before = lineageOf((previous ?? period).first.member.id, first.position - 1);
+    const inherited = findInherited(period);
+    if (inherited !== undefined && contact === undefined) return inherited;
+    const before = inherited ?? lineageOf((previous ?? period).first.member.id, first.position - 1);
     const leader = contact && readLeader(contact);
     const others = periods.filter(({ lineage }) => lineage === before);
     const isOtherCluster =
@@ -158,9 +174,14 @@ export function findLineages(history: LogHistory, order: CausallyOrderedEvents):
       const isNew = data === "restored" || (data !== null && isLate);
       return isNew || isOtherCluster ? count++ : before;
     }
+    const leaderLog = (leader && order.byMember.get(leader.id)) ?? [];
     const led =
-      leader && order.byMember.has(leader.id) ? lineageOf(leader.id, contact.position) : null;
+      leader && leaderLog[0] && leaderLog[0].position < contact.position
+        ? lineageOf(leader.id, contact.position)
+        : null;
     if (led !== null && led !== before) return led;
+    // A log that ends too early does not show that the leader kept its data.
+    const isLeaderOld = led !== null && leaderLog.at(-1)!.position > first.position;
     if (data === null || leader === null) return before;
     const joined = periods.findLast(
       (other) =>
@@ -170,7 +191,7 @@ export function findLineages(history: LogHistory, order: CausallyOrderedEvents):
     const oldTerm = Math.max(previous?.highestTerm ?? 0, firstLeaderTerm);
     const isNew =
       isOtherCluster ||
-      (data === "restored" && led === null && (leader?.term ?? 0) <= oldTerm) ||
+      (data === "restored" && !isLeaderOld && (leader?.term ?? 0) <= oldTerm) ||
       (hadData(period) && (period.hasVotedForEmptyLog || (leader?.term ?? Infinity) < oldTerm));
     if (isNew) return joined ?? count++;
     return led ?? joined ?? before;

@@ -22,7 +22,7 @@ const isReplayUnfinished = (raft: readonly RaftLogLine[], i: number): boolean =>
     );
 
 /** Returns the lines of a member that complete a list of the voters, each with the voters' IDs. */
-function listLoggedVoters({ id, raft }: MemberHistory): Map<RaftLogLine, readonly string[]> {
+export function listLoggedVoters({ id, raft }: MemberHistory): Map<RaftLogLine, readonly string[]> {
   const lists = new Map<RaftLogLine, readonly string[]>();
   let campaign: string[] = [];
   let isStarting = true;
