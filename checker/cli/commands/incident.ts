@@ -120,7 +120,8 @@ function readDefaultLog(): LogSource {
  * Prints the analysis of an incident, and writes its HTML report, traces and scenario.
  *
  * @returns The exit code: 1 if the logs violate an invariant or end with two clusters, 3 if a file
- *   or Raft's lines were not read, the analyzed outage has no trace, or a result of the model is unknown, and otherwise 0.
+ *   or Raft's lines were not read, the analyzed outage has no trace, or a result of the model is
+ *   unknown, and otherwise 0.
  * @throws UsageError if the logs are unreadable, or a file cannot be written.
  */
 export async function runIncidentCommand(

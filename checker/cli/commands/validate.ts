@@ -81,11 +81,11 @@ export async function runValidateLogsCommand(
   const { classifyFiles } = await import("../../../traces/jepsen/client-files.ts");
   const { parseMemberAlias } = await import("../../../traces/logs/ingest/members.ts");
   const { notText } = await import("../../../traces/logs/ingest/lines.ts");
+  const { noEtcdLine } = await import("../../../traces/logs/ingest/read-logs.ts");
   const { readHistoryFromFiles } = await import("../../../traces/logs/ingest/read-files.ts");
   const { hasLinesToValidate, validateLogsAgainstVariants } =
     await import("../../histories/conformance/select-variant.ts");
-  const { analyzeLogHistory } = await import("../../histories/incident/analysis.ts");
-  const { describeRepairs } = await import("../../histories/incident/repairs.ts");
+  const { listRepairNotes } = await import("../../histories/incident/repairs.ts");
   const { listSkipNotes, validateClientHistories } = await import("./validate-histories.ts");
   const files = unwrapOrThrowUsageError(await classifyFiles(paths));
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
@@ -112,17 +112,14 @@ export async function runValidateLogsCommand(
   const [history, startMs] = [unwrapOrThrowUsageError(read), Date.now()];
   const budget = startSearches(defaultMaxSeconds);
   setPartialReport(() => ({ text: "", exitCode: exitCodes.unknown }));
-  // Jepsen saves plots and binary files beside the logs.
+  // Jepsen saves plots, binary files and its own log beside the logs.
   const unreadable = history.unreadable!.filter(
-    ({ reason }) => !hasHistories || reason !== notText,
+    ({ reason }) => !hasHistories || ![notText, noEtcdLine].includes(reason),
   );
   const validation = await validateLogsAgainstVariants({ ...history, unreadable }, options, budget);
   const skipped = rest.filter(({ name }) => history.otherFiles!.includes(name));
-  const repairs = describeRepairs(analyzeLogHistory(history)).map(({ message }) =>
-    message.slice(0, -1),
-  );
   const notes = [
-    ...repairs,
+    ...listRepairNotes(history),
     ...(validation.notes ?? []),
     ...listSkipNotes(hasHistories ? [] : skipped),
   ];

@@ -3,13 +3,14 @@
 import { sortBy, uniqBy } from "es-toolkit";
 
 import type { LogStatement } from "../../../traces/format/incident.ts";
+import type { LogHistory } from "../../../traces/logs/history/history.ts";
 import {
   hadData,
   hasOtherClusterId,
   type DataPeriod,
 } from "../../../traces/logs/history/lineages.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
-import type { LogAnalysis } from "./analysis.ts";
+import { analyzeLogHistory, type LogAnalysis } from "./analysis.ts";
 import { citeLine, formatAtTime } from "./citations.ts";
 
 const phrases: Record<NonNullable<DataPeriod["data"]>, readonly [how: string, loss: string]> = {
@@ -51,3 +52,7 @@ export function describeRepairs(logs: LogAnalysis): LogStatement[] {
   }
   return statements;
 }
+
+/** Returns the same statements as notes of a validation, which end without a period. */
+export const listRepairNotes = (history: LogHistory): string[] =>
+  describeRepairs(analyzeLogHistory(history)).map(({ message }) => message.slice(0, -1));

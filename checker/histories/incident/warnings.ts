@@ -58,7 +58,9 @@ export function describeRaisedAlarms(analysis: LogAnalysis): string[] {
   const origin = periods.find(
     ({ lineage, data }) => lineage === mainLineage && lineage > 0 && data !== "forced",
   );
-  const logsEnd = history.members.every(({ version }) => (toComparableVersion(version) ?? 0) < 306);
+  const logsEnd = history.members.every(
+    ({ version }) => (toComparableVersion(version?.split("-").at(-1) ?? null) ?? Infinity) < 306,
+  );
   const signs = placeWarnings(analysis).filter(({ alarm }) => alarm !== null);
   return uniqBy(signs.toReversed(), ({ alarm }) => alarm).flatMap(({ alarm, timeMs }) => {
     const disarmed = serverEvents("alarmDisarmed").findLast(
@@ -66,7 +68,7 @@ export function describeRaisedAlarms(analysis: LogAnalysis): string[] {
     );
     if ([origin?.first, disarmed].some((end) => end && end.timeMs >= (timeMs ?? 0))) return [];
     if (logsEnd) return `the ${alarm} alarm is still raised`;
-    return `the ${alarm} alarm was still raised${formatAtTime(timeMs ?? Infinity, analysis)} (this release logs no disarming)`;
+    return `the ${alarm} alarm was still raised${formatAtTime(timeMs ?? Infinity, analysis)} (since 3.6, no disarming is logged)`;
   });
 }
 

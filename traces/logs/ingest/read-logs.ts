@@ -63,14 +63,27 @@ export async function readHistoryFromStreams(
   const etcdLogs = logs.filter(
     ({ report, isEtcdLog }) => isEtcdLog || report.server > 0 || isMostlyUnread(report),
   );
-  const history = buildHistory(selectRaftGroup(rollOverNewYear(etcdLogs)), readErrors, options);
-  const otherFiles = difference(logs, etcdLogs)
-    .map(({ report }) => report.file)
-    .filter((file) => !readErrors.has(file));
-  if (etcdLogs.some(({ isEtcdLog }) => isEtcdLog) || history.members.length > 0)
-    return { ok: true, value: { ...history, otherFiles } };
-  return err(describeUnsupportedInput(logs, readErrors));
+  const history = buildHistory(selectRaftGroup(rollOverNewYear(etcdLogs)), options);
+  if (!etcdLogs.some(({ isEtcdLog }) => isEtcdLog) && history.members.length === 0)
+    return err(describeUnsupportedInput(logs, readErrors));
+  // A file may be a log in an unknown format if it is a rotation, or if a member's log is missing.
+  const stems = etcdLogs.map(({ report }) => parseLogStem(report.file));
+  const otherFiles: string[] = [];
+  for (const { file, lines } of difference(logs, etcdLogs).map(({ report }) => report)) {
+    if (readErrors.has(file)) continue;
+    const stem = parseLogStem(file);
+    if (lines > 0 && stem !== undefined && (stems.includes(stem) || history.absent.length > 0))
+      readErrors.set(file, noEtcdLine);
+    else otherFiles.push(file);
+  }
+  const unreadable = [...readErrors].map(([file, reason]) => ({ file, reason }));
+  return { ok: true, value: { ...history, unreadable, otherFiles } };
 }
+
+export const noEtcdLine = "no line is in a format of etcd";
+
+/** Returns the path up to ".log", which a log shares with its rotations. */
+const parseLogStem = (file: string) => /^.*\.log\b(?=[^/\\]*$)/.exec(file)?.[0];
 
 /**
  * Keeps only the Raft group with the most lines. Some databases run many groups in one process,
@@ -112,11 +125,7 @@ function describeUnsupportedInput(
   return `${message} The closest match is line ${closest.line}: ${formatValueForError(closest.text)}`;
 }
 
-function buildHistory(
-  logs: readonly ParsedLogFile[],
-  readErrors: ReadonlyMap<string, string>,
-  options: LogReadOptions,
-): LogHistory {
+function buildHistory(logs: readonly ParsedLogFile[], options: LogReadOptions): LogHistory {
   const { memberLogs: allMemberLogs, unattributed } = groupLogRecordsByMember(logs);
   const writers = allMemberLogs.flatMap(({ id, records }) => records.map(() => id));
   const ids = new Set(sortByFrequency(writers).slice(0, maxMembers));
@@ -158,7 +167,6 @@ function buildHistory(
       .map(({ name, id }) => (sorted.some((member) => member.name === name) ? id : name)),
     absent: listMembersWithoutLog(sorted, names, options.members ?? []),
     clusterSize: inferClusterSize(sorted),
-    unreadable: [...readErrors].map(([file, reason]) => ({ file, reason })),
     sources: logs.map(({ report }) => report),
   };
 }
@@ -171,8 +179,8 @@ const maxMembers = 200;
 
 /**
  * Groups members into clusters, starting with the cluster that has the most Raft lines. Members
- * belong together if they mention each other or a common peer, or if one continues the other's log. A member that mentions no peer joins
- * the first cluster.
+ * belong together if they mention each other or a common peer, or if one continues the other's log.
+ * A member that mentions no peer joins the first cluster.
  */
 function groupIntoClusters(
   members: readonly MemberHistory[],

@@ -11,6 +11,7 @@ import { gzipSync } from "node:zlib";
 import { mapValues, omit } from "es-toolkit";
 import { expect, test } from "vitest";
 
+import { validate } from "../../../../checker/api.ts";
 import { formatRetryCommand } from "../../../../checker/cli/commands/incident.ts";
 import { formatLogFindings } from "../../../../checker/cli/output/incident-screen.ts";
 import { buildIncidentReport } from "../../../../checker/histories/incident/report.ts";
@@ -55,7 +56,7 @@ test.for([
   ["3.5/alarm-disarmed", /no outage, but serious warnings/, /still raised/],
   [
     "3.7/alarm-disarmed",
-    /was still raised at [\d:]+ \(this release logs no disarming\)/,
+    /was still raised at [\d:]+ \(since 3.6, no disarming is logged\)/,
     /is still/,
   ],
 ] as const)("explains %s", async ([name, expected, forbidden]) => {
@@ -95,6 +96,58 @@ test("the vote for an empty log shows a new history without the log of its leade
   expect([findings.violations, findings.repairs.length]).toEqual([[], 1]);
 });
 
+test.for(["m1.log", "m2.log", "m3.log"])(
+  "a restore is no split and no violation if %s ends before it, or begins after it",
+  async (name) => {
+    const files = samples["3.7/all-restored"]!;
+    const early = files[name]!.replace(/(elected leader.*\n)[^]*/, "$1");
+    const late = /^.*established TCP.*\n/m.exec(files[name]!)![0].replace(/T\d\d:/, "T23:");
+    for (const text of [early, late]) {
+      const { findings } = await explain({ ...files, [name]: text });
+      expect(findings).toMatchObject({ violations: [], remedy: null, repairs: { length: 1 } });
+      expect(findings.end.state).not.toBe("split");
+    }
+  },
+);
+
+test("an old leader that has no quorum left does not make a split", async () => {
+  const files = mapValues(samples["3.7/all-restored"]!, (text, name) =>
+    (name === "m1.log" ? text.replace(/(elected leader.*\n)[^]*/, "$1") : text).replaceAll(
+      /^.*(?:rafthttp|peer ).*\n/gm,
+      "",
+    ),
+  );
+  expect((await explain(files)).findings.end.state).toBe("leads");
+});
+
+test("a member that was added to a forced cluster has not kept the old history", async () => {
+  const files = samples["3.7/forced-and-regrown"]!;
+  const joining = /^[^]*newRaft.*\n/.exec(files["m1.log"]!)![0];
+  expect(await show({ ...files, "m1.log": joining })).toContain("only m2 kept");
+});
+
+test("members do not follow a leader into its new history", async () => {
+  expect(await show(samples["3.4/forced-after-power-cut"]!)).not.toContain("follows m3");
+});
+
+test("does not advise a member that found its log lost, even if its start is cut off", async () => {
+  const files = samples["3.7/one-wiped"]!;
+  const text = files["m2.log"]!.replace(/^[^]*newRaft.*\n/, "");
+  expect(await show({ ...files, "m2.log": text })).toContain("Bring back m3,");
+});
+
+test("does not say that an alarm is still raised if the release may be 3.6 or later", async () => {
+  const files = mapValues(samples["3.7/alarm-disarmed"]!, (text) =>
+    text.replaceAll(/^(?!.*(?:switched to|no space)).*\n/gm, ""),
+  );
+  expect(await show(files)).toContain("alarm was still raised at");
+});
+
+test("the API's validation names a new history", async () => {
+  const logs = Object.entries(samples["snapshot-restore"]!).map(([name, text]) => ({ name, text }));
+  expect((await validate(logs)).notes![0]).toContain("began a new history");
+});
+
 const noise = Buffer.concat(
   Array.from({ length: 20 }, (_, i) => createHash("sha512").update(String(i)).digest()),
 );
@@ -103,6 +156,7 @@ test.for([
   ["m1.log.1.xz", Buffer.from("fd377a585a00", "hex")],
   ["m1.log.1.br", noise],
   ["m1.log.1.gz", gzipSync(samples["quota"]!["m1.log"]!).subarray(0, -20)],
+  ["m1.log.2", "a log in some other format\n"],
   ["m1.log.link", null],
 ] as const)("names the skipped file %s, and does not exit 0", async ([name, content], context) => {
   const directory = createTempDirectory(context);
