@@ -4,10 +4,16 @@ import { isEqual, maxBy } from "es-toolkit";
 
 import type { FaultBudgets } from "../../model/cluster/budgets.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import type { NodeState, Membership } from "../../model/raft/node.ts";
-import type { EveryField } from "../../model/raft/update.ts";
+import type { NodeState } from "../../model/raft/node.ts";
 import type { RecoveryGoalName } from "../../traces/format/documents.ts";
 import { hasLeaderWithQuorum, lastEntryOf, listMembersLinkedToLeader } from "./invariants.ts";
+import {
+  includesQuorum,
+  isVoterIn,
+  viewLaterMemberships,
+  viewMembership,
+  viewMembershipAt,
+} from "./membership.ts";
 
 /** It is violated by a trap: a state from which no execution without faults reaches some goal. */
 export const eventuallyRecovers = {
@@ -72,8 +78,7 @@ export const recoveryGoals: readonly RecoveryGoal[] = [
     task: "change its membership",
     request: "change",
     budgets: { reconfigurations: 1 },
-    isServed: (before, after) =>
-      !isEqual(listMemberships(before.node)[0], listMemberships(after.node)[0]),
+    isServed: (before, after) => !isEqual(viewApplied(before.node), viewApplied(after.node)),
   },
 ];
 
@@ -109,25 +114,22 @@ function endsRead(before: Member, after: Member): boolean {
  */
 export function mustRecover(members: readonly Member[]): boolean {
   const running = members.filter(({ up }) => up);
-  const all = members.map(({ node }) => node.id);
   const newest = maxBy(running, ({ node }) => node.commit)?.node;
   if (newest === undefined || running.some(({ node }) => isRemovedLeader(node))) return false;
   if (running.some(({ node }) => node.isApplyPaused)) return false;
-  const isMajority = (voters: readonly number[], of: readonly Member[]): boolean =>
-    2 * of.filter(({ node }) => voters.includes(node.id)).length > voters.length;
   const canWin = (candidate: Member): boolean => {
-    const { voters = all } = listMemberships(candidate.node)[0]!;
     const end = lastEntryOf(candidate);
-    const supporters = running.filter((voter) => {
+    const isSupporter = (voter: Member): boolean => {
       const { term, last } = lastEntryOf(voter);
-      return term < end.term || (term === end.term && last <= end.last);
-    });
-    return voters.includes(candidate.node.id) && isMajority(voters, supporters);
+      return voter.up && (term < end.term || (term === end.term && last <= end.last));
+    };
+    const view = viewMembership(candidate.node);
+    return isVoterIn(view, candidate.node.id) && includesQuorum(view, members, isSupporter);
   };
-  const pending = running.flatMap(({ node }) => listMemberships(node, newest.commit).slice(1));
+  const pending = running.flatMap(({ node }) => viewLaterMemberships(node.log, newest.commit));
   return (
-    [listMemberships(newest)[0]!, ...pending].every(({ voters = all }) =>
-      isMajority(voters, running),
+    [viewApplied(newest), ...pending].every((view) =>
+      includesQuorum(view, members, ({ up }) => up),
     ) && running.some(canWin)
   );
 }
@@ -135,25 +137,4 @@ export function mustRecover(members: readonly Member[]): boolean {
 export const isRemovedLeader = ({ id, role, progress }: NodeState): boolean =>
   role === "leader" && !progress.some((peer) => peer.id === id);
 
-/**
- * Lists a member's membership at an index, and then after each later change in its log. A fixed
- * membership is given as an empty object.
- */
-function listMemberships({ log, applied }: NodeState, index: number = applied ?? 0) {
-  const initial: Partial<EveryField<Membership, "voters" | "learners">> = log.base.membership ?? {};
-  const memberships: { voters?: readonly number[]; learners?: readonly number[] }[] = [initial];
-  for (const { change, last } of log.runs) {
-    if (change === undefined) continue;
-    const { voters = [], learners = [] } = last <= index ? memberships.pop()! : memberships.at(-1)!;
-    const update = (ids: readonly number[], kind: string): number[] =>
-      [
-        ...ids.filter((id) => id !== change.member),
-        ...(change.kind === kind ? [change.member] : []),
-      ].sort();
-    memberships.push({
-      voters: update(voters, "addVoter"),
-      learners: update(learners, "addLearner"),
-    });
-  }
-  return memberships;
-}
+const viewApplied = ({ log, applied }: NodeState) => viewMembershipAt(log, applied ?? 0);

@@ -4,11 +4,13 @@
  * property yet, so this file tests the stronger invariants on which those properties rest.
  */
 
-import { noNode } from "../raft/ids.ts";
-import { quorumSize } from "../raft/quorum.ts";
+import { asNodeId, noNode } from "../raft/ids.ts";
+import { hasQuorum } from "../raft/quorum.ts";
 import type { MemberSpec, Scenario } from "./scenarios.ts";
 
 type Cluster = readonly MemberSpec[];
+/** Tests whether the members that satisfy a condition include a quorum. */
+type QuorumTest = (isCounted: (member: MemberSpec) => boolean) => boolean;
 
 /**
  * Tests whether a scenario's own cluster may lack an invariant of Raft. If in doubt, as during a
@@ -16,16 +18,18 @@ type Cluster = readonly MemberSpec[];
  */
 export function mayBeDamaged({ cluster, voters: ids }: Scenario): boolean {
   if (cluster === undefined) return false;
-  const voters = ids?.map((id) => cluster[id - 1]!) ?? cluster;
+  const membership = { voters: ids ?? cluster.map((_, i) => asNodeId(i + 1)), learners: [] };
+  const isQuorum: QuorumTest = (isCounted) =>
+    hasQuorum(membership, (id) => isCounted(cluster[id - 1]!));
   const isIntact = (member: MemberSpec): boolean =>
     cluster.every((other) => agreeOnLeaders(member, other)) &&
     (member.role !== "leader" || isSourceOfTerm(member, cluster)) &&
-    isCommitDurable(member, cluster, voters);
-  return mayElectAgain(cluster, voters) || !cluster.every(isIntact);
+    isCommitDurable(member, cluster, isQuorum);
+  return mayElectAgain(cluster, isQuorum) || !cluster.every(isIntact);
 }
 
 /** Tests whether a campaign may succeed in the latest term that has had a leader, or before it. */
-function mayElectAgain(cluster: Cluster, voters: Cluster): boolean {
+function mayElectAgain(cluster: Cluster, isQuorum: QuorumTest): boolean {
   const latest = Math.max(
     ...cluster.map((member) => (member.lead === noNode ? endOf(member).term : member.term)),
   );
@@ -35,7 +39,7 @@ function mayElectAgain(cluster: Cluster, voters: Cluster): boolean {
     (voter.term === latest &&
       endOf(voter).term < latest &&
       (voter.vote === noNode || isBehind(cluster[voter.vote - 1]!)));
-  return cluster.some(isBehind) && voters.filter(mayGrant).length >= quorumSize(voters.length);
+  return cluster.some(isBehind) && isQuorum(mayGrant);
 }
 
 /**
@@ -61,17 +65,14 @@ function isSourceOfTerm(leader: MemberSpec, cluster: Cluster): boolean {
 }
 
 /** Tests whether a quorum has a member's committed entries, and so does everyone it could elect. */
-function isCommitDurable(member: MemberSpec, cluster: Cluster, voters: Cluster): boolean {
+function isCommitDurable(member: MemberSpec, cluster: Cluster, isQuorum: QuorumTest): boolean {
   const { commit } = member;
   if (commit === 0) return true;
   const term = termAt(member, commit)!;
   const hasEntry = (other: MemberSpec): boolean => termAt(other, commit) === term;
   const isOutdated = (other: MemberSpec): boolean =>
     (endOf(other).term - term || endOf(other).last - commit) < 0;
-  return (
-    voters.filter(hasEntry).length >= quorumSize(voters.length) &&
-    cluster.every((other) => hasEntry(other) || isOutdated(other))
-  );
+  return isQuorum(hasEntry) && cluster.every((other) => hasEntry(other) || isOutdated(other));
 }
 
 /** Returns the term and the index of a member's last entry whose term is at most `maxTerm`. */

@@ -5,6 +5,9 @@
 
 import { isEqual, uniq, without } from "es-toolkit";
 
+import { membershipOf } from "../../model/raft/membership.ts";
+import type { Membership, NodeState } from "../../model/raft/node.ts";
+import type { Named } from "../format/member-names.ts";
 import { isElectionType, isResponseType, isVoteRequestType } from "../../model/raft/message.ts";
 import type { Trace, TraceStep } from "../format/documents.ts";
 import { isLeaderMessageType } from "../format/election-events.ts";
@@ -232,15 +235,11 @@ function* deriveOtherEffects({ member, action, before, after, sent }: Transition
   else if (before.up && !after.up && action.kind !== "crash") yield { kind: "shutDown", member };
 }
 
-/** Returns the membership that a member has applied, or undefined if the membership is fixed. */
-export function computeMembership({ log, applied = 0 }: Partial<TraceMemberState>) {
-  if (log?.base.membership === undefined) return undefined;
-  let { voters, learners } = log.base.membership;
-  for (const { change, last } of log.runs) {
-    if (change === undefined || last > applied) continue;
-    [voters, learners] = [without(voters, change.member), without(learners, change.member)];
-    if (change.kind === "addVoter") voters = [...voters, change.member];
-    if (change.kind === "addLearner") learners = [...learners, change.member];
-  }
+/** Returns the membership in effect at a member, or undefined if the membership is fixed. */
+export function computeMembership(state: Partial<TraceMemberState>): Named<Membership> | undefined {
+  if (state.log?.base.membership === undefined) return undefined;
+  // The model only compares members with each other, so their names serve as well as their numbers.
+  const named = membershipOf(state as unknown as NodeState, { members: [] }) as unknown;
+  const { voters, learners } = named as Named<Membership>;
   return { voters: voters.toSorted(), learners: learners.toSorted() };
 }

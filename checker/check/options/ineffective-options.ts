@@ -20,10 +20,11 @@ import { knowsLeader, isLinkUp, type Member } from "../../../model/cluster/membe
 import {
   applyConfChange,
   isConfChangeInEffect,
+  membershipAt,
   membershipOf,
 } from "../../../model/raft/membership.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
-import { quorumSizeOf } from "../../../model/raft/quorum.ts";
+import { hasQuorum } from "../../../model/raft/quorum.ts";
 import { toFlagName, type ModelOptions } from "../../../traces/format/options.ts";
 import { UsageError } from "../../usage-error.ts";
 import type { Property } from "../../properties/properties.ts";
@@ -113,7 +114,7 @@ function findChangeProblem({ variant, scenario, searchConfig }: ModelSetup): str
     ({ node }) => node,
   );
   const newest = maxBy(nodes, ({ log }) => lastIndex(log))!;
-  let membership = membershipOf({ ...newest, applied: lastIndex(newest.log) }, rules);
+  let membership = membershipAt(newest.log, lastIndex(newest.log))!;
   for (const [i, change] of listScenarioConfChanges(scenario, rules).entries()) {
     if (isConfChangeInEffect(membership, change)) return `change ${i + 1} is already in effect`;
     membership = applyConfChange(membership, change);
@@ -221,7 +222,7 @@ function canAnyMemberKnowLeader(
       (peer) => peer === candidate || (canSend(candidate, peer) && canSend(peer, candidate)),
     );
     const membership = membershipOf(candidate.node, memberRules[candidate.node.id - 1]!);
-    return voters.length >= quorumSizeOf(membership);
+    return hasQuorum(membership, (id) => voters.some(({ node }) => node.id === id));
   });
 }
 

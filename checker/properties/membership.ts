@@ -1,0 +1,65 @@
+/**
+ * The membership as properties see it. They derive it from the log, and share no code with the
+ * protocol (model/raft/membership.ts), so that a mistake there cannot hide from them.
+ */
+
+import type { Membership, NodeState, RaftLog } from "../../model/raft/node.ts";
+import type { EveryField } from "../../model/raft/update.ts";
+
+export interface MembershipView {
+  /** The sets of voters of which a quorum needs a majority each. */
+  readonly voterSets: readonly (readonly number[])[];
+  /** The voters and the learners, in ascending order. */
+  readonly members: readonly number[];
+}
+
+/** Returns the membership after the changes up to an index of a log, or null if it is fixed. */
+export function viewMembershipAt({ base, runs }: RaftLog, index: number): MembershipView | null {
+  const initial: EveryField<Membership, "voters" | "learners"> | undefined = base.membership;
+  if (initial === undefined) return null;
+  let voters: readonly number[] = initial.voters;
+  let learners: readonly number[] = initial.learners;
+  for (const { change, last } of runs) {
+    if (change === undefined || last > index) continue;
+    voters = setPresence(voters, change.member, change.kind === "addVoter");
+    learners = setPresence(learners, change.member, change.kind === "addLearner");
+  }
+  return { voterSets: [voters], members: [...voters, ...learners].sort() };
+}
+
+function setPresence(ids: readonly number[], id: number, isPresent: boolean): readonly number[] {
+  const others = ids.filter((other) => other !== id);
+  return isPresent ? [...others, id].sort() : others;
+}
+
+/** Returns the membership that should be in effect at a member, or null if it is fixed. */
+export const viewMembership = ({
+  log,
+  applied = log.base.last,
+}: NodeState): MembershipView | null => viewMembershipAt(log, applied);
+
+/** Lists the membership after each change of a log beyond an index. */
+export const viewLaterMemberships = (log: RaftLog, index: number): MembershipView[] =>
+  log.runs
+    .filter(({ change, last }) => change !== undefined && last > index)
+    .map(({ last }) => viewMembershipAt(log, last)!);
+
+export const isVoterIn = (view: MembershipView | null, id: number): boolean =>
+  view?.voterSets.some((voters) => voters.includes(id)) ?? true;
+
+/** Tests whether those of all `members` that satisfy a condition include a quorum. */
+export function includesQuorum<Member extends { readonly node: NodeState }>(
+  view: MembershipView | null,
+  members: readonly Member[],
+  isCounted: (member: Member) => boolean,
+): boolean {
+  if (view === null) return isMajority(members, isCounted);
+  return view.voterSets.every((voters) => isMajority(voters, (id) => isCounted(members[id - 1]!)));
+}
+
+/** This runs on every state of a graph, so it builds no array. */
+function isMajority<Voter>(voters: readonly Voter[], isCounted: (voter: Voter) => boolean) {
+  let count = 0;
+  for (const voter of voters) if (isCounted(voter)) count += 1;
+  return 2 * count > voters.length;
+}
