@@ -3,6 +3,7 @@
  * protocol (model/raft/membership.ts), so that a mistake there cannot hide from them.
  */
 
+import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import type { Membership, NodeState, RaftLog } from "../../model/raft/node.ts";
 import type { EveryField } from "../../model/raft/update.ts";
 
@@ -32,11 +33,12 @@ function setPresence(ids: readonly number[], id: number, isPresent: boolean): re
   return isPresent ? [...others, id].sort() : others;
 }
 
-/** Returns the membership that should be in effect at a member, or null if it is fixed. */
-export const viewMembership = ({
-  log,
-  applied = log.base.last,
-}: NodeState): MembershipView | null => viewMembershipAt(log, applied);
+/**
+ * Returns the membership that should be in effect at a member, or null if it is fixed. The member's
+ * own `membership` may be stale, so it only shows that changes count once they are appended.
+ */
+export const viewMembership = ({ log, applied, membership }: NodeState): MembershipView | null =>
+  viewMembershipAt(log, membership === undefined ? (applied ?? 0) : Infinity);
 
 /** Lists the membership after each change of a log beyond an index. */
 export const viewLaterMemberships = (log: RaftLog, index: number): MembershipView[] =>
@@ -44,8 +46,24 @@ export const viewLaterMemberships = (log: RaftLog, index: number): MembershipVie
     .filter(({ change, last }) => change !== undefined && last > index)
     .map(({ last }) => viewMembershipAt(log, last)!);
 
-export const isVoterIn = (view: MembershipView | null, id: number): boolean =>
+const isVoterIn = (view: MembershipView | null, id: number): boolean =>
   view?.voterSets.some((voters) => voters.includes(id)) ?? true;
+
+/**
+ * Tests whether a member may be elected: it is a voter at its applied index. If changes count once
+ * appended, it is a voter at its commit index or after a later change (Raft dissertation §4.2.2).
+ */
+export function mayBeElected({
+  id,
+  log,
+  commit,
+  pausedAt,
+  countsAppended,
+}: ObservableMemberState): boolean {
+  if (!countsAppended) return isVoterIn(viewMembershipAt(log, pausedAt ?? commit), id);
+  const views = [viewMembershipAt(log, commit), ...viewLaterMemberships(log, commit)];
+  return views.some((view) => isVoterIn(view, id));
+}
 
 /** Tests whether those of all `members` that satisfy a condition include a quorum. */
 export function includesQuorum<Member extends { readonly node: NodeState }>(

@@ -3,13 +3,13 @@
 import { isEqual, maxBy } from "es-toolkit";
 
 import type { FaultBudgets } from "../../model/cluster/budgets.ts";
-import type { Member } from "../../model/cluster/member.ts";
+import { toObservableMemberState, type Member } from "../../model/cluster/member.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RecoveryGoalName } from "../../traces/format/documents.ts";
 import { hasLeaderWithQuorum, lastEntryOf, listMembersLinkedToLeader } from "./invariants.ts";
 import {
   includesQuorum,
-  isVoterIn,
+  mayBeElected,
   viewLaterMemberships,
   viewMembership,
   viewMembershipAt,
@@ -107,8 +107,8 @@ function endsRead(before: Member, after: Member): boolean {
 /**
  * Tests the premise of recovery, on the members that are running:
  * - They are a majority of the committed voters, and of the voters after each pending change.
- * - One of them can win an election by its own log and applied membership. etcd uses a change only
- *   once it is applied, so a majority alone does not guarantee that.
+ * - One of them can win an election by its own log and membership. A majority alone does not
+ *   guarantee that: the newest log may be that of a member that does not know that it is a voter.
  * - No leader has removed itself. The library relies on the server to stop such a leader.
  * - Every server applies what is committed.
  */
@@ -124,7 +124,9 @@ export function mustRecover(members: readonly Member[]): boolean {
       return voter.up && (term < end.term || (term === end.term && last <= end.last));
     };
     const view = viewMembership(candidate.node);
-    return isVoterIn(view, candidate.node.id) && includesQuorum(view, members, isSupporter);
+    return (
+      mayBeElected(toObservableMemberState(candidate)) && includesQuorum(view, members, isSupporter)
+    );
   };
   const pending = running.flatMap(({ node }) => viewLaterMemberships(node.log, newest.commit));
   return (

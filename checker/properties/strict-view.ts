@@ -24,7 +24,7 @@ const listOptional = <T>(fields: Record<OptionalField<T>, 0>): string[] => Objec
 const optionalFields: Readonly<Record<string, readonly string[]>> = {
   members: listOptional<TraceMemberState>({
     ...{ applied: 0, isApplyPaused: 0, reads: 0, own: 0, maxTimeout: 0, serverReads: 0 },
-    ...{ broken: 0, paused: 0, snapshotTicks: 0, isInStableCluster: 0 },
+    ...{ membership: 0, broken: 0, paused: 0, snapshotTicks: 0, isInStableCluster: 0 },
   }),
   inbox: listOptional<Partial<Omit<Message, "type" | "from" | "to">>>({
     ...{ term: 0, logTerm: 0, index: 0, commit: 0, entries: 0 },

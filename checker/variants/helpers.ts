@@ -31,10 +31,10 @@ export function isMessage<Input extends VariantStepInput, Type extends MessageTy
 
 /**
  * Returns the IDs of the voters and learners that are in effect at a member, in ascending order. As
- * in etcd, a change counts once the member has applied it.
+ * in etcd, a change counts once the member has applied it, unless the node has a `membership`.
  */
 export function appliedMembership(
-  node: Pick<VariantNode, "log" | "applied">,
+  node: Pick<VariantNode, "log" | "applied" | "membership">,
   rules: VariantRules,
 ): NonNullable<Message["membership"]> {
   assertArgument("appliedMembership", "node", node);

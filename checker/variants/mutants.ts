@@ -4,7 +4,13 @@
  */
 
 import type { ScenarioName } from "../../model/cluster/scenarios.ts";
-import { etcdVariants, withSetting, type RaftVariant } from "../../model/cluster/variants.ts";
+import {
+  appendTimeRules,
+  appendTimeSuffix,
+  etcdVariants,
+  withSetting,
+  type RaftVariant,
+} from "../../model/cluster/variants.ts";
 import {
   decrementIndex,
   incrementTerm,
@@ -230,6 +236,23 @@ const definitions: readonly (Omit<Mutant, "rules"> & { step: MutantStep })[] = [
     caughtBy: "CommitMonotonic",
     scenario: "figure-8",
     step: afterAccepting((node, { commit }) => ({ commit: minIndex(node.commit, commit) })),
+  },
+  // Ongaro announced this bug of the dissertation on raft-dev in July 2015.
+  {
+    name: "mutant:reconfigures-before-committing",
+    hash: "6b1f0c52e9a7483dd2c4f816",
+    description:
+      "Membership changes count once appended, and a new leader accepts one before it has committed an entry of its own term.",
+    caughtBy: "LeaderCompleteness",
+    scenario: "competing-changes",
+    base: withSetting(findRelease("etcd-3.6"), appendTimeSuffix, appendTimeRules),
+    step(node, input, rules, base) {
+      const isChange = input.kind === "propose" && input.change !== undefined;
+      const ownEntry = logs.findStartOfTerm(node.log, node.term);
+      if (!isChange || node.pendingConfIndex !== ownEntry) return base(node, input, rules);
+      // Like etcd, it waits only for the entries that it has inherited.
+      return base({ ...node, pendingConfIndex: decrementIndex(ownEntry) }, input, rules);
+    },
   },
 ];
 

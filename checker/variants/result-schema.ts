@@ -100,6 +100,7 @@ export function createResultSchemas(members: number) {
       pendingConfIndex: count,
       commit: count,
       applied: count,
+      membership,
       isApplyPaused: { const: true },
       log: closedObjectSchema<RaftLog>({ base, runs }),
       progress: array(progress),
@@ -108,6 +109,7 @@ export function createResultSchemas(members: number) {
     },
     "timeoutOpen",
     "applied",
+    "membership",
     "isApplyPaused",
     "reads",
     "own",
@@ -182,8 +184,9 @@ export function findStepResultProblem(
   if (node.commit > Math.max(before.commit, lastIndex(node.log))) {
     return `node.commit: expected at most the last index ${lastIndex(node.log)}, got ${node.commit}`;
   }
-  if ((node.applied === undefined) !== (before.applied === undefined)) {
-    return "node.applied: must be present if and only if the input node has it";
+  for (const field of ["applied", "membership"] as const) {
+    if ((node[field] === undefined) !== (before[field] === undefined))
+      return `node.${field}: must be present if and only if the input node has it`;
   }
   for (const [i, { type, from, index, entries }] of sent.entries()) {
     // A forwarded message may keep its original sender.

@@ -28,6 +28,7 @@ const derivedFeatures = {
   unfairTimeouts: "timeouts that collide forever",
   membership: "learners or membership changes",
   lateApplication: "late application",
+  appendTime: "membership changes that count once appended",
   staleProgress: "a leader's outdated record of its followers",
   damage: "an initial state that may lack Raft's invariants",
 };
@@ -76,6 +77,9 @@ export function listUncoveredFeatures(
   covered: readonly Feature[],
 ): Feature[] {
   const { delay, order, skew, fairTimeouts, ...network } = searchConfig.network;
+  const rules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];
+  // Otherwise no member tracks the membership, and the rules for changes are never read.
+  const membership = scenarioHasMembershipChanges(scenario) || scenario.voters !== undefined;
   const derived: Record<keyof typeof derivedFeatures, boolean> = {
     module: variant.rules.module !== undefined,
     delay: typeof delay === "number",
@@ -83,8 +87,9 @@ export function listUncoveredFeatures(
     unboundedSkew: typeof skew !== "number",
     reordering: order !== "fifo",
     unfairTimeouts: typeof delay === "number" && fairTimeouts === false,
-    membership: scenarioHasMembershipChanges(scenario) || scenario.voters !== undefined,
     lateApplication: scenarioHasLateApplication(scenario),
+    membership,
+    appendTime: membership && rules.some(({ changeCounts }) => changeCounts === "onceAppended"),
     staleProgress: scenario.cluster?.some(({ progress }) => progress !== undefined) === true,
     damage: mayBeDamaged(scenario),
   };

@@ -9,6 +9,7 @@ import {
 } from "../raft/restart.ts";
 import {
   asLogIndex,
+  maxIndex,
   noIndex,
   noTerm,
   asNodeId,
@@ -21,8 +22,9 @@ import { createMember, setLinkBroken, type Member } from "./member.ts";
 import type { SearchConfig } from "./config.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import { crashMember } from "./member-transition.ts";
-import { createRun, lastIndex, mergeEntryRuns, termAt } from "../raft/log.ts";
 import { compactLog, listTrackedMembers, pauseApply } from "../raft/membership.ts";
+import { awaitsOwnEntry } from "../raft/leader.ts";
+import { createRun, findStartOfTerm, lastIndex, mergeEntryRuns, termAt } from "../raft/log.ts";
 import { getVariantModuleTransitions } from "./variant-modules.ts";
 import {
   hasUnappliedEntries,
@@ -188,7 +190,9 @@ function createLeaderNode(
   const known = rules.members.filter((peer) => tracked.includes(peer));
   // A leader accepts no membership change until it has applied the previous one.
   const pending = log.runs.findLast(({ change, last }) => change !== undefined && last > commit);
-  const pendingConfIndex = pending?.last ?? noIndex;
+  const isNew = awaitsOwnEntry(node, rules) && termAt(log, commit) !== term;
+  const ownEntry = isNew ? findStartOfTerm(log, term) : noIndex;
+  const pendingConfIndex = maxIndex(pending?.last ?? noIndex, ownEntry);
   return { ...node, role: "leader", lead: id, pendingConfIndex, progress: known.map(progress) };
 }
 

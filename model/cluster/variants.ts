@@ -79,6 +79,14 @@ export const etcd3_7RaftRules: VersionRules = {
   wording: "3.7",
 };
 
+export const appendTimeSuffix = "+append-time";
+
+/** The membership changes of Raft's dissertation (§4.1), with their fix of July 2015. */
+export const appendTimeRules = {
+  changeCounts: "onceAppended",
+  firstChange: "afterOwnEntry",
+} as const;
+
 /** A named set of protocol rules that can be checked. */
 export interface RaftVariant {
   readonly name: string;
@@ -175,9 +183,10 @@ export const etcdVariants: readonly RaftVariant[] = [
   ...withOptions("etcd-3.7", "The default options: CheckQuorum and PreVote.", etcd3_7RaftRules),
   variant(
     "raft-basic",
-    "Raft as in the paper, without CheckQuorum, PreVote or a tick advance after a restart.",
+    "Raft as in the paper, without CheckQuorum, PreVote or a tick advance after a restart. A membership change counts once it is appended.",
     {
       ...etcd3_4RaftRules,
+      ...appendTimeRules,
       checkQuorum: false,
       preVote: false,
       answersOldLeader: "always",

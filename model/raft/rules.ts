@@ -195,10 +195,28 @@ const readRuleDefinitions = {
   ),
 };
 
+/**
+ * The rules for membership changes. The first value of each rule is the default, and matches etcd's
+ * server. None of them has an effect while the membership is fixed.
+ */
+const membershipRuleDefinitions = {
+  changeCounts: rule(
+    "When a membership change takes effect: once it is applied or, as in Raft's dissertation (§4.1), once it is appended.",
+    "onceApplied",
+    "onceAppended",
+  ),
+  firstChange: rule(
+    "What a new leader commits before it accepts a membership change: the entries that it has inherited, or also one of its own term (raft-dev, July 2015).",
+    "afterOldEntries",
+    "afterOwnEntry",
+  ),
+};
+
 /** The rules that a variant may omit. */
 export const optionalRuleDefinitions = {
   ...ruleDefinitionsAfterEtcd34,
   ...readRuleDefinitions,
+  ...membershipRuleDefinitions,
 };
 
 type ValuesOf<Rules extends Readonly<Record<string, RaftRuleDefinition>>> = {

@@ -104,7 +104,10 @@ export function relabelNode(node: NodeState, relabeling: Relabeling): NodeState 
     if (votes.length > 1) votes.sort((a, b) => a.from - b.from);
     if (progress.length > 1) progress.sort((a, b) => a.id - b.id);
   }
-  const copy: Copy<NodeState, "applied" | "isApplyPaused" | "reads" | "own" | "maxTimeout"> = {
+  const copy: Copy<
+    NodeState,
+    "applied" | "membership" | "isApplyPaused" | "reads" | "own" | "maxTimeout"
+  > = {
     id: mapId(node.id, relabeling),
     term: asTerm(relabeling.termOf?.(node.term) ?? node.term),
     vote: mapId(node.vote, relabeling),
@@ -123,6 +126,7 @@ export function relabelNode(node: NodeState, relabeling: Relabeling): NodeState 
   };
   if (node.own !== undefined) copy.own = node.own;
   if (node.applied !== undefined) copy.applied = mapIndex(node.applied, relabeling);
+  if (node.membership !== undefined) copy.membership = node.membership;
   if (node.isApplyPaused) copy.isApplyPaused = true;
   if (node.reads !== undefined) copy.reads = relabelReads(node.reads, relabeling);
   if (node.maxTimeout !== undefined) copy.maxTimeout = node.maxTimeout;

@@ -266,7 +266,7 @@ type ComparedField =
   | ("electionElapsed" | "heartbeatElapsed" | "timeout")
   | ("id" | "leadTransferee" | "pendingConfIndex" | "reads");
 /** The fields that have no counterpart in the library. */
-type UnrecordedField = "timeoutOpen" | "maxTimeout" | "own" | "isApplyPaused";
+type UnrecordedField = "timeoutOpen" | "maxTimeout" | "own" | "isApplyPaused" | "membership";
 
 /** Converts a node to the recording format of etcd 3.4. */
 export function toRecordedNodeState(

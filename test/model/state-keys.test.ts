@@ -111,6 +111,7 @@ const [node, ...otherNodes] = vary<NodeState>(buildNode(), {
   pendingConfIndex: [1],
   commit: [1],
   applied: [0, 1],
+  membership: memberships,
   isApplyPaused: [true],
   log: vary<RaftLog>({ base, runs: [] }, { base: otherBases, runs: toLists(runs) }),
   progress: toLists(peers),

@@ -2,6 +2,7 @@ import {
   initialStatesByScenario,
   listScenarioMembers,
   startsWithNewMember,
+  type FaultyLinkWithBothEnds,
   type Scenario,
 } from "../../model/cluster/scenarios.ts";
 import type { ScenarioFile } from "./documents.ts";
@@ -22,6 +23,8 @@ export function toScenarioFile(scenario: Scenario): ScenarioFile {
     const lead = spec.condition === "up" ? fields.lead : null;
     return { name, ...fields, lead, ...(peers && { progress: Object.fromEntries(peers) }) };
   });
+  const formatLink = ({ from, to, oneWay }: FaultyLinkWithBothEnds): string =>
+    `${names[from - 1]}${oneWay ? "->" : "--"}${names[to - 1]}`;
   return {
     format: "quorate-scenario",
     version: 2,
@@ -35,6 +38,7 @@ export function toScenarioFile(scenario: Scenario): ScenarioFile {
       "budgets",
     ]),
     targets: names.filter((_, i) => scenario.targets.includes(i + 1)),
+    ...(scenario.broken && { broken: scenario.broken.map(formatLink) }),
     ...(startsWithNewMember(scenario) && { voters: names.slice(0, -1), learners: [] }),
     ...(scenario.voters && { voters: scenario.voters.map((id) => names[id - 1]!) }),
     ...(scenario.learners && { learners: scenario.learners.map((id) => names[id - 1]!) }),

@@ -198,7 +198,7 @@ function describeEvent(event: TimelineEvent, events: readonly TimelineEvent[], i
     }
     case "reconfigured": {
       const learners = event.learners.length > 0 ? `; learners: ${event.learners.join(", ")}` : "";
-      return `applies a new membership${isBrief ? "" : ` (voters: ${event.voters.join(", ")}${learners})`}`;
+      return `switches to a new membership${isBrief ? "" : ` (voters: ${event.voters.join(", ")}${learners})`}`;
     }
     case "transferRequested":
       return `is asked to transfer the leadership to ${event.to}`;

@@ -6,6 +6,8 @@ import { basename } from "node:path";
 import { mapKeys } from "es-toolkit";
 
 import {
+  appendTimeRules,
+  appendTimeSuffix,
   etcdVariants,
   findReleaseVariant,
   latestKnownPatchVersions,
@@ -89,6 +91,7 @@ const rulesBySuffix: Readonly<Record<string, Partial<RaftVariant["rules"]>>> = {
   "+no-tick-advance": { restartTicks: "none" },
   [noCheckQuorumSuffix]: { checkQuorum: false },
   [leaseReadsSuffix]: { readOnly: "leaseBased" },
+  [appendTimeSuffix]: appendTimeRules,
 };
 
 /**
@@ -207,6 +210,8 @@ function findInitialStateProblem(
   const { minMembers, minTerm } = initialStatesByScenario[base.start];
   if (cluster === undefined && size < minMembers)
     return `members: expected at least ${minMembers} for the initial state of ${base.name}. Describe a smaller cluster in "cluster"`;
+  if (base.broken !== undefined && size < minMembers)
+    return `cluster: expected at least ${minMembers} members, to which the broken links of ${base.name} refer`;
   if (
     listNestedObjectValues([term, cluster]).some(
       (n) => typeof n === "number" && n > maxInitialNumber,

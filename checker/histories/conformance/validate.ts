@@ -124,6 +124,8 @@ export function findFilteredLine(
 
 const createRules = (members: readonly MemberSeenInLogs[], target: ValidationTarget) => ({
   ...target.variant.rules,
+  // The logs are those of etcd's library, even in a program with the options of raft-basic.
+  changeCounts: "onceApplied" as const,
   members: members.map(({ node }) => node),
   electionTick: target.electionTick,
   heartbeatTick: 1,
