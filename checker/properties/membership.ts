@@ -3,12 +3,14 @@
  * protocol (model/raft/membership.ts), so that a mistake there cannot hide from them.
  */
 
+import { union } from "es-toolkit";
+
 import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import type { Membership, NodeState, RaftLog } from "../../model/raft/node.ts";
 import type { EveryField } from "../../model/raft/update.ts";
 
 export interface MembershipView {
-  /** The sets of voters of which a quorum needs a majority each. */
+  /** The sets of voters of which a quorum needs a majority each. Joint consensus has two. */
   readonly voterSets: readonly (readonly number[])[];
   /** The voters and the learners, in ascending order. */
   readonly members: readonly number[];
@@ -16,16 +18,23 @@ export interface MembershipView {
 
 /** Returns the membership after the changes up to an index of a log, or null if it is fixed. */
 export function viewMembershipAt({ base, runs }: RaftLog, index: number): MembershipView | null {
-  const initial: EveryField<Membership, "voters" | "learners"> | undefined = base.membership;
+  const initial: EveryField<Membership, "voters" | "learners" | "outgoing"> | undefined =
+    base.membership;
   if (initial === undefined) return null;
   let voters: readonly number[] = initial.voters;
-  let learners: readonly number[] = initial.learners;
+  let learners: readonly number[] = [...initial.learners, ...(initial.outgoing?.learners ?? [])];
+  let oldVoters: readonly number[] | undefined = initial.outgoing?.voters;
   for (const { change, last } of runs) {
     if (change === undefined || last > index) continue;
-    voters = setPresence(voters, change.member, change.kind === "addVoter");
-    learners = setPresence(learners, change.member, change.kind === "addLearner");
+    oldVoters = change.kind === "enterJoint" ? voters : undefined;
+    if (change.kind === "leaveJoint") continue;
+    for (const { kind, member } of change.kind === "enterJoint" ? change.changes : [change]) {
+      voters = setPresence(voters, member, kind === "addVoter");
+      learners = setPresence(learners, member, kind === "addLearner");
+    }
   }
-  return { voterSets: [voters], members: [...voters, ...learners].sort() };
+  const voterSets = oldVoters === undefined ? [voters] : [voters, oldVoters];
+  return { voterSets, members: union(voters, learners.concat(oldVoters ?? [])).sort() };
 }
 
 function setPresence(ids: readonly number[], id: number, isPresent: boolean): readonly number[] {
@@ -46,7 +55,7 @@ export const viewLaterMemberships = (log: RaftLog, index: number): MembershipVie
     .filter(({ change, last }) => change !== undefined && last > index)
     .map(({ last }) => viewMembershipAt(log, last)!);
 
-const isVoterIn = (view: MembershipView | null, id: number): boolean =>
+export const isVoterIn = (view: MembershipView | null, id: number): boolean =>
   view?.voterSets.some((voters) => voters.includes(id)) ?? true;
 
 /**

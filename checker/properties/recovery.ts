@@ -9,6 +9,7 @@ import type { RecoveryGoalName } from "../../traces/format/documents.ts";
 import { hasLeaderWithQuorum, lastEntryOf, listMembersLinkedToLeader } from "./invariants.ts";
 import {
   includesQuorum,
+  isVoterIn,
   mayBeElected,
   viewLaterMemberships,
   viewMembership,
@@ -109,7 +110,7 @@ function endsRead(before: Member, after: Member): boolean {
  * - They are a majority of the committed voters, and of the voters after each pending change.
  * - One of them can win an election by its own log and membership. A majority alone does not
  *   guarantee that: the newest log may be that of a member that does not know that it is a voter.
- * - No leader has removed itself. The library relies on the server to stop such a leader.
+ * - No leader has removed or demoted itself. The library relies on the server to stop such a leader.
  * - Every server applies what is committed.
  */
 export function mustRecover(members: readonly Member[]): boolean {
@@ -136,7 +137,10 @@ export function mustRecover(members: readonly Member[]): boolean {
   );
 }
 
-export const isRemovedLeader = ({ id, role, progress }: NodeState): boolean =>
-  role === "leader" && !progress.some((peer) => peer.id === id);
+/** If changes count once appended, a leader that is no longer a voter has to step down by itself. */
+export const isRemovedLeader = (node: NodeState): boolean =>
+  node.role === "leader" &&
+  node.membership === undefined &&
+  (!node.progress.some(({ id }) => id === node.id) || !isVoterIn(viewMembership(node), node.id));
 
 const viewApplied = ({ log, applied }: NodeState) => viewMembershipAt(log, applied ?? 0);

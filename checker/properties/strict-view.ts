@@ -7,7 +7,12 @@ import { mapValues, union } from "es-toolkit";
 
 import { budgetDefinitions } from "../../model/cluster/budgets.ts";
 import type { Message } from "../../model/raft/message.ts";
-import type { CompactionPoint, LogEntryRun, PeerProgress } from "../../model/raft/node.ts";
+import type {
+  CompactionPoint,
+  Membership,
+  LogEntryRun,
+  PeerProgress,
+} from "../../model/raft/node.ts";
 import type { TraceMemberState } from "../../traces/format/model-schema.ts";
 import { findNearestName } from "../../traces/util/suggest.ts";
 
@@ -32,6 +37,8 @@ const optionalFields: Readonly<Record<string, readonly string[]>> = {
   }),
   progress: listOptional<PeerProgress>({ sentCommit: 0, pendingSnapshot: 0 }),
   base: listOptional<CompactionPoint>({ membership: 0 }),
+  membership: listOptional<Membership>({ outgoing: 0 }),
+  change: ["member", "changes", "autoLeave"],
   runs: listOptional<LogEntryRun>({ change: 0 }),
   entries: listOptional<LogEntryRun>({ change: 0 }),
   remainingBudget: budgetDefinitions.map(({ name }) => name),

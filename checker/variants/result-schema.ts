@@ -10,7 +10,9 @@ import { messageTypes, messageTraits, type Message } from "../../model/raft/mess
 import type {
   ReceivedVote,
   CompactionPoint,
-  ConfChange,
+  JointChange,
+  OutgoingVoters,
+  SingleChange,
   LogEntryRun,
   RaftLog,
   Membership,
@@ -49,11 +51,20 @@ export function createResultSchemas(members: number) {
   const string = { type: "string" };
   const stringOrNull = { type: ["string", "null"], description: "a string or null" };
 
-  const membership = closedObjectSchema<Membership>({ voters: array(id), learners: array(id) });
-  const change = closedObjectSchema<ConfChange>({
+  const ids = { voters: array(id), learners: array(id) };
+  const outgoing = closedObjectSchema<OutgoingVoters>({ ...ids, autoLeave: boolean });
+  const membership = closedObjectSchema<Membership>({ ...ids, outgoing }, "outgoing");
+  const single = closedObjectSchema<SingleChange>({
     kind: { enum: ["addVoter", "addLearner", "remove"] },
     member: id,
   });
+  const enter = closedObjectSchema<JointChange>({
+    kind: { const: "enterJoint" },
+    changes: array(single),
+    autoLeave: boolean,
+  });
+  const leave = closedObjectSchema({ kind: { const: "leaveJoint" } });
+  const change = { anyOf: [single, enter, leave] };
   const runs = array(
     closedObjectSchema<LogEntryRun>({ term: count, last: count, change }, "change"),
   );

@@ -8,6 +8,7 @@
 
 import { omitBy, pickBy } from "es-toolkit";
 
+import { allowsJointChanges } from "../raft/rules.ts";
 import { budgetDefinitions, type BudgetName } from "./budgets.ts";
 import type { NetworkModel } from "./config.ts";
 import { mayBeDamaged } from "./damage.ts";
@@ -29,6 +30,7 @@ const derivedFeatures = {
   membership: "learners or membership changes",
   lateApplication: "late application",
   appendTime: "membership changes that count once appended",
+  joint: "joint consensus",
   staleProgress: "a leader's outdated record of its followers",
   damage: "an initial state that may lack Raft's invariants",
 };
@@ -90,6 +92,7 @@ export function listUncoveredFeatures(
     lateApplication: scenarioHasLateApplication(scenario),
     membership,
     appendTime: membership && rules.some(({ changeCounts }) => changeCounts === "onceAppended"),
+    joint: membership && rules.some(allowsJointChanges),
     staleProgress: scenario.cluster?.some(({ progress }) => progress !== undefined) === true,
     damage: mayBeDamaged(scenario),
   };

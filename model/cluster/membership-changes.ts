@@ -1,12 +1,16 @@
 /** Decides which membership changes an operator may request of a leader. */
 
-import { noNode } from "../raft/ids.ts";
+import { noNode, type NodeId } from "../raft/ids.ts";
 import { canProposeConfChange } from "../raft/leader.ts";
 import { lastIndex } from "../raft/log.ts";
-import { isConfChangeInEffect, membershipOf } from "../raft/membership.ts";
-import type { ConfChange, NodeState, Membership } from "../raft/node.ts";
-import type { RaftRules } from "../raft/rules.ts";
-import type { EveryField } from "../raft/update.ts";
+import {
+  isChangeValid,
+  isConfChangeInEffect,
+  listSingleChanges,
+  membershipOf,
+} from "../raft/membership.ts";
+import type { ConfChange, JointChange, NodeState, SingleChange } from "../raft/node.ts";
+import { allowsJointChanges, type RaftRules } from "../raft/rules.ts";
 
 /**
  * Returns the positions in a scenario's sequence of the changes that a leader would accept now. A
@@ -25,32 +29,62 @@ export function findAcceptableChanges(
   const isRemoved = !node.progress.some(({ id }) => id === node.id);
   if (isRemoved || node.leadTransferee !== noNode || !canProposeConfChange(node)) return [];
   const membership = membershipOf(node, rules);
+  const isReady = ({ kind, member }: SingleChange): boolean =>
+    kind !== "addVoter" ||
+    !membership.learners.includes(member) ||
+    node.progress.find(({ id }) => id === member)?.match === lastIndex(node.log);
   return changes.flatMap((change, i) => {
     const isNext = i === 0 || isConfChangeInEffect(membership, changes[i - 1]!);
-    const isPromotion = change.kind === "addVoter" && membership.learners.includes(change.member);
-    const peer = node.progress.find(({ id }) => id === change.member);
-    const isReady = !isPromotion || peer?.match === lastIndex(node.log);
-    return isNext && isReady && !isConfChangeInEffect(membership, change) ? [i] : [];
+    const isDue =
+      isNext && isChangeValid(membership, change) && !isConfChangeInEffect(membership, change);
+    return isDue && listSingleChanges<SingleChange>(change).every(isReady) ? [i] : [];
   });
 }
 
 /**
- * Lists the changes that the budget `reconfigurations` allows: all that demote no voter, which
- * etcd's server never does, and leave at least one voter. They may be requested while another
- * change is pending, because it is Raft's task to refuse them.
+ * Lists the changes that the budget `reconfigurations` allows. All leave at least one voter. Unless
+ * the rules allow joint changes, none demotes a voter, which etcd's server never does. A change may
+ * be requested at the wrong time, as while another is pending, because it is Raft's task to refuse it.
  */
 export function listArbitraryChanges(node: NodeState, rules: RaftRules): ConfChange[] {
   if (node.role !== "leader" || node.applied === undefined) return [];
-  const { voters, learners }: EveryField<Membership, "voters" | "learners"> = membershipOf(
-    node,
-    rules,
-  );
-  return rules.members.flatMap((member): ConfChange[] => {
-    if (voters.includes(member)) return voters.length > 1 ? [{ kind: "remove", member }] : [];
+  const { voters, learners, outgoing } = membershipOf(node, rules);
+  const exits = allowsJointChanges(rules) ? voterExits : voterExits.slice(0, 1);
+  const single = rules.members.flatMap((member): ConfChange[] => {
+    if (voters.includes(member))
+      return voters.length > 1 ? exits.map((kind) => ({ kind, member })) : [];
     const other = learners.includes(member) ? "remove" : "addLearner";
     return [
       { kind: "addVoter", member },
       { kind: other, member },
     ];
+  });
+  if (!allowsJointChanges(rules)) return single;
+  const joint = outgoing === undefined ? listJointChanges(rules.members, voters) : [];
+  return [...single, ...joint, { kind: "leaveJoint" }];
+}
+
+const voterExits = ["remove", "addLearner"] as const;
+
+/** Lists the joint changes to every other set of voters. The voters that go are all removed, or all demoted. */
+function listJointChanges(members: readonly NodeId[], voters: readonly NodeId[]): JointChange[] {
+  const subsets = members.reduce<NodeId[][]>(
+    (all, id) => all.flatMap((ids) => [ids, [...ids, id]]),
+    [[]],
+  );
+  return subsets.flatMap((ids) => {
+    if (ids.length === 0 || ids.join() === voters.join()) return [];
+    const exits = ids.some((id) => voters.includes(id)) ? voterExits : voterExits.slice(0, 1);
+    return exits.flatMap((exit) => {
+      const changes = ids.map((member): SingleChange => ({
+        kind: voters.includes(member) ? exit : "addVoter",
+        member,
+      }));
+      return [true, false].map((autoLeave): JointChange => ({
+        kind: "enterJoint",
+        changes,
+        autoLeave,
+      }));
+    });
   });
 }

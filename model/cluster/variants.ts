@@ -87,6 +87,14 @@ export const appendTimeRules = {
   firstChange: "afterOwnEntry",
 } as const;
 
+export const jointSuffix = "+joint";
+
+/** Returns the rule with which a version makes joint changes, or null if it predates them. */
+export function selectJointRules({ wording }: VersionRules): Partial<VersionRules> | null {
+  if (wording === "3.1") return null;
+  return { jointChanges: wording < "3.6" ? "appendsLeave" : "proposesLeave" };
+}
+
 /** A named set of protocol rules that can be checked. */
 export interface RaftVariant {
   readonly name: string;

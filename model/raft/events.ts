@@ -75,6 +75,14 @@ export interface LoggedPeerProgressFields extends WithFields<"peer"> {
   readonly windowFull: boolean;
 }
 
+/** A membership as etcd prints it (tracker.go `Config`). The last three fields are those of joint consensus. */
+export interface LoggedMembershipFields extends Pick<Fields, "voters" | "learners"> {
+  readonly outgoing: readonly NodeId[];
+  readonly demoted: readonly NodeId[];
+  readonly autoLeave: boolean;
+}
+type MembershipLine = WithFields & LoggedMembershipFields;
+
 /** The last entry of a snapshot, and the commit index of the logging member. */
 type SnapshotLine = WithFields<"index" | "term" | "commit">;
 type RestoringLine = SnapshotLine & WithFields<"lastIndex" | "lastTerm" | "applied" | "offset">;
@@ -94,6 +102,8 @@ type Events = Record<
     WithFields<"peers" | "term" | "commit" | "applied" | "lastIndex" | "lastTerm">
   > &
   Record<"switchedConfiguration", WithFields<"voters" | "learners">> &
+  Record<"switchedToJoint" | "leavingJoint" | "notLeavingJoint", MembershipLine> &
+  Record<"refusedInJoint" | "refusedLeave", MembershipLine & WithFields<"change">> &
   Record<"sentVoteRequest", VoteRequest & WithFields<"logTerm" | "index" | "to" | "term">> &
   Record<"receivedVote" | "receivedVoteRejection", VoteResponse & WithFields<"from" | "term">> &
   Record<"tally", VoteResponse & WithFields<"quorum" | "granted" | "rejected">> &
@@ -126,7 +136,7 @@ type Events = Record<
    * The leader rejected a membership change. Its log is applied only up to `applied`, so an earlier
    * change may still be pending at or before `index`.
    */
-  Record<"refusedChange", WithFields<"change" | "voters" | "learners" | "index" | "applied">> &
+  Record<"refusedChange", MembershipLine & WithFields<"change" | "index" | "applied">> &
   Record<"changeNotApplied", WithFields<"term" | "count">> &
   Record<"timeoutNowToLearner", WithFields<"from">> &
   Record<"noProgress", WithFields<"peer">> &

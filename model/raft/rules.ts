@@ -210,6 +210,12 @@ const membershipRuleDefinitions = {
     "afterOldEntries",
     "afterOwnEntry",
   ),
+  jointChanges: rule(
+    "Whether the application also demotes voters and uses joint consensus, and how a leader leaves that automatically: it appends the entry without sending it or, from 3.6 on, proposes it.",
+    "none",
+    "appendsLeave",
+    "proposesLeave",
+  ),
 };
 
 /** The rules that a variant may omit. */
@@ -260,3 +266,6 @@ export type MemberRuleOverrides = Partial<VersionRules & Pick<ClusterSettings, "
 /** Returns the error for a dropped proposal, or null for etcd 3.1, which only logs the drop. */
 export const getProposalDroppedErrorText = ({ wording }: RaftRules): string | null =>
   wording === "3.1" ? null : "raft proposal dropped";
+
+export const allowsJointChanges = ({ jointChanges = "none" }: Partial<VersionRules>): boolean =>
+  jointChanges !== "none";

@@ -13,6 +13,8 @@
  *   reused. An ID is reused when a message is duplicated or a member retries a read with the same
  *   ID. If the configuration allows the leader to append an entry or a read ID to be reused, such
  *   responses are kept. So are they with compactions, where a snapshot report can end a pause.
+ *   A leader that may change its membership or leave joint consensus appends entries too. A candidate
+ *   cannot change its log, and so neither its membership if changes count once appended.
  */
 
 import type { SearchConfig } from "../cluster/config.ts";

@@ -6,6 +6,7 @@
 
 import { partition } from "es-toolkit";
 
+import { selectJointRules } from "../../model/cluster/variants.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import {
   runStep,
@@ -15,7 +16,12 @@ import {
 } from "../../model/raft/inputs.ts";
 import { becomeFollower, startElection } from "../../model/raft/election.ts";
 import { lastIndex, termAt } from "../../model/raft/log.ts";
-import { compactLog, membershipOf } from "../../model/raft/membership.ts";
+import {
+  compactLog,
+  membershipLogFields,
+  membershipOf,
+  votersOf,
+} from "../../model/raft/membership.ts";
 import {
   createMessage,
   buildSnapshotMessageFields,
@@ -36,6 +42,7 @@ import type {
   Membership,
   NodeState,
   PeerProgress,
+  SingleChange,
 } from "../../model/raft/node.ts";
 import {
   isReplicationPaused,
@@ -180,7 +187,7 @@ const progressStates = {
   replicate: "StateReplicate",
   snapshot: "StateSnapshot",
 } as const;
-const changeKinds: Readonly<Record<string, ConfChange["kind"]>> = {
+const changeKinds: Readonly<Record<string, SingleChange["kind"]>> = {
   v: "addVoter",
   l: "addLearner",
   r: "remove",
@@ -386,7 +393,7 @@ class SimulatedCluster {
       this.#runOnServer(server, (before, rules) =>
         stepNode(before, { kind: "deliver", message, draws }, rules),
       );
-    const { voters } = membershipOf(server.node, server.rules);
+    const voters = votersOf(server.node, server.rules);
     const isRemoved = server.node.role === "leader" && !voters.includes(node.id);
     if (isRemoved && server.stepsDownOnRemoval) {
       this.#runHandler(server, (raft) => becomeFollower(raft, raft.node.term, noNode));
@@ -469,6 +476,7 @@ function createServer(
   const isOn = (key: string): boolean => options[key]?.[0] === "true";
   const rules: RaftRules = {
     ...version,
+    ...selectJointRules(version),
     preVote: isOn("prevote"),
     checkQuorum: isOn("checkquorum"),
     restartTicks: "none",
@@ -510,11 +518,14 @@ function parseConfChange(input: readonly string[], options: Command["options"]):
     .join(" ")
     .split(/\s+/)
     .filter((word) => word !== "");
-  const [change = ""] = changes;
-  const kind = changeKinds[change[0] ?? ""];
-  const isSimple = changes.length === 1 && (options["transition"]?.[0] ?? "auto") === "auto";
-  if (kind === undefined || !isSimple) throw new UnsupportedFeatureError("joint consensus");
-  return { kind, member: asNodeId(Number(change.slice(1))) };
+  const singles = changes.map((word) => ({
+    kind: changeKinds[word[0]!] ?? fail(`unknown change ${word}`),
+    member: asNodeId(Number(word.slice(1))),
+  }));
+  const [transition = "auto"] = options["transition"] ?? [];
+  if (singles.length === 0) return { kind: "leaveJoint" };
+  if (singles.length === 1 && transition === "auto") return singles[0]!;
+  return { kind: "enterJoint", changes: singles, autoLeave: transition !== "explicit" };
 }
 
 /* Emulation of ReportUnreachable and ForgetLeader, which the model does not implement. */
@@ -561,10 +572,10 @@ function formatMessage(message: Message): string {
   ].join(" ");
 }
 
-const formatMembership = (
-  { voters, learners }: Membership = { voters: [], learners: [] },
-): string =>
-  `Voters:[${voters.join(" ")}] VotersOutgoing:[] Learners:[${learners.join(" ")}] LearnersNext:[] AutoLeave:false`;
+function formatMembership(membership: Membership = { voters: [], learners: [] }): string {
+  const { voters, outgoing, learners, demoted, autoLeave } = membershipLogFields(membership);
+  return `Voters:[${voters.join(" ")}] VotersOutgoing:[${outgoing.join(" ")}] Learners:[${learners.join(" ")}] LearnersNext:[${demoted.join(" ")}] AutoLeave:${autoLeave}`;
+}
 
 const formatEntries = (log: RaftLog): readonly string[] =>
   Array.from({ length: lastIndex(log) - log.base.last }, (_, offset) => {
@@ -580,7 +591,7 @@ function formatLog(log: RaftLog): readonly string[] {
 }
 
 function formatState({ node, rules }: Server): string {
-  const isVoter = membershipOf(node, rules).voters.includes(node.id);
+  const isVoter = votersOf(node, rules).includes(node.id);
   const { id, role, term, lead } = node;
   return `${id}: ${roles[role]} (${isVoter ? "Voter" : "Non-Voter"}) Term:${term} Lead:${lead}`;
 }

@@ -3,6 +3,8 @@
  * the model's types.
  */
 
+import assert from "node:assert/strict";
+
 import {
   asLogIndex,
   asNodeId,
@@ -19,6 +21,7 @@ import type {
   ConfChange,
   LogEntryRun,
   Membership,
+  SingleChange,
   NodeState,
   PeerProgress,
   RaftLog,
@@ -36,7 +39,7 @@ export interface JsonObject {
 }
 
 export type RecordedConfChange = {
-  readonly type: (typeof confChangeTypeNames)[ConfChange["kind"]];
+  readonly type: (typeof confChangeTypeNames)[SingleChange["kind"]];
   readonly node: NodeId;
 };
 
@@ -215,7 +218,7 @@ const toEntryRuns = (entries: readonly RecordedLogEntry[]): readonly LogEntryRun
     })),
   );
 
-const changeKinds = Object.keys(confChangeTypeNames) as readonly ConfChange["kind"][];
+const changeKinds = Object.keys(confChangeTypeNames) as readonly SingleChange["kind"][];
 
 export function fromRecordedConfChange({ type, node }: RecordedConfChange): ConfChange {
   const kind = changeKinds.find((kind) => confChangeTypeNames[kind] === type);
@@ -291,8 +294,8 @@ export function toRecordedNodeState(
     log: toRecordedEntries(node.log.runs, last),
   };
   if (membership !== undefined) {
-    recorded["conf"] = { ...membershipOf(node, settings) };
-    recorded["baseConf"] = { ...membership };
+    recorded["conf"] = toRecordedMembership(membershipOf(node, settings));
+    recorded["baseConf"] = toRecordedMembership(membership);
   }
   if (node.role === "leader") {
     recorded["prs"] = Object.fromEntries(
@@ -324,10 +327,12 @@ function toRecordedEntries(
   });
 }
 
-const toRecordedConfChange = ({ kind, member }: ConfChange): RecordedConfChange => ({
-  type: confChangeTypeNames[kind],
-  node: member,
-});
+function toRecordedConfChange(change: ConfChange): RecordedConfChange {
+  assert.ok("member" in change, "recordings have no joint consensus");
+  return { type: confChangeTypeNames[change.kind], node: change.member };
+}
+
+const toRecordedMembership = ({ voters, learners }: Membership) => ({ voters, learners });
 
 /** Converts a message to the recording format. The entry of a proposal has term and index 0. */
 export function toRecordedMessage(
@@ -340,7 +345,7 @@ export function toRecordedMessage(
   const proposed = entries.flatMap(({ change }) =>
     change === undefined ? [] : [toRecordedConfChange(change)],
   );
-  const conf = { voters: settings.members, learners: [], ...membership };
+  const conf = toRecordedMembership(membership ?? { voters: settings.members, learners: [] });
   return {
     id,
     ...fields,

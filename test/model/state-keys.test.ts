@@ -33,7 +33,9 @@ import type {
   NodeState,
   PeerProgress,
   CompactionPoint,
-  ConfChange,
+  JointChange,
+  OutgoingVoters,
+  SingleChange,
   LogEntryRun,
   Membership,
   PendingRead,
@@ -65,12 +67,24 @@ const toLists = <Value>(values: readonly Value[]): Value[][] => [
 
 const memberships = vary<Membership>(
   { voters: [1], learners: [] },
-  { voters: [[], [2], [1, 2]], learners: [[1], [2]] },
+  {
+    voters: [[], [2], [1, 2]],
+    learners: [[1], [2]],
+    outgoing: vary<OutgoingVoters>(
+      { voters: [1], learners: [], autoLeave: true },
+      { voters: [[2]], learners: [[1]], autoLeave: [false] },
+    ),
+  },
 );
-const changes = vary<ConfChange>(
+const singleChanges = vary<SingleChange>(
   { kind: "remove", member: 1 },
   { kind: ["addVoter", "addLearner"], member: [2] },
 );
+const jointChanges = vary<JointChange>(
+  { kind: "enterJoint", changes: [], autoLeave: true },
+  { kind: ["leaveJoint"], changes: toLists(singleChanges), autoLeave: [false] },
+);
+const changes = [...singleChanges, ...jointChanges];
 const runs = vary<LogEntryRun>({ term: 1, last: 2 }, { term: [2], last: [3], change: changes });
 const [base, ...otherBases] = vary<CompactionPoint>(
   { term: 0, last: 0 },

@@ -43,11 +43,13 @@ export type ElectionEvent = { readonly member: string } &
     /** The member follows a leader that was never elected, which is possible before etcd 3.3. */
     | { readonly kind: "falseLead"; readonly term: number; readonly lead: string }
     | { readonly kind: "transferRequested"; readonly to: string }
-    /** An applied membership change. */
+    /** A membership change that has taken effect. */
     | {
         readonly kind: "reconfigured";
         readonly voters: readonly string[];
         readonly learners: readonly string[];
+        /** In joint consensus, the old voters. */
+        readonly outgoing?: { readonly voters: readonly string[] };
       }
     /** Any other notable event. `text` completes a sentence that starts with the member's name. */
     | { readonly kind: "note"; readonly text: string }

@@ -59,6 +59,12 @@ type TemplatesByEventKind = {
   >;
 };
 
+const nonVoters = "{learners:orLearners}{demoted:orDemoted}{autoLeave:orAutoLeave}";
+const jointConfiguration = `voters=({voters:decIds})&&({outgoing:decIds})${nonVoters}` as const;
+const jointTransition =
+  `automatic transition out of joint configuration ${jointConfiguration}` as const;
+const refusal =
+  `{node:hex} ignoring conf change {change:change} at config voters=({voters:decIds}){outgoing:orOutgoing}${nonVoters}: ` as const;
 const position = "{node:hex} [logterm: {logTerm:dec}, index: {index:dec}]";
 const voter = "{node:hex} [logterm: {logTerm:dec}, index: {index:dec}, vote: {vote:hex}]";
 const request = "{from:hex} [logterm: {messageLogTerm:dec}, index: {messageIndex:dec}]";
@@ -102,6 +108,9 @@ export const raftLineTemplates = {
       "{node:hex} switched to configuration voters=({voters:decIds}){learners:orLearners}",
     ),
   },
+  switchedToJoint: { "3.4": info(`{node:hex} switched to configuration ${jointConfiguration}`) },
+  leavingJoint: { "3.4": info(`initiating ${jointTransition}`) },
+  notLeavingJoint: { "3.6": debug(`not initiating ${jointTransition}: raft proposal dropped`) },
   startingElection: info("{node:hex} is starting a new election at term {term:dec}"),
   sentVoteRequest: info(
     `${position} sent {type:voteRequest} request to {to:hex} at term {term:dec}`,
@@ -196,9 +205,11 @@ export const raftLineTemplates = {
   tookSnapshot: info(`{node:hex} [commit: {commit:dec}] restored snapshot ${snapshot}`),
   ignoredSnapshot: info(`{node:hex} [commit: {commit:dec}] ignored snapshot ${snapshot}`),
   refusedChange: info(
-    "{node:hex} ignoring conf change {change:change} at config voters=({voters:decIds}){learners:orLearners}: ",
+    refusal,
     "possible unapplied conf change at index {index:dec} (applied to {applied:dec})",
   ),
+  refusedInJoint: { "3.4": info(refusal, "must transition out of joint config first") },
+  refusedLeave: { "3.4": info(refusal, "not in joint state; refusing empty conf change") },
   changeNotApplied: warning(
     "{node:hex} cannot campaign at term {term:dec} since there are still{count:orCount} ",
     "pending configuration changes to apply",
@@ -252,11 +263,7 @@ const parseOnlyTemplates = {
     "{node:hex} [term: {term:dec}] ignored entry appends from a {type:message} message with lower term ",
     "[term: {messageTerm:dec}]",
   ),
-  otherConfiguration: info(
-    "{node:hex} switched to configuration voters=({voters:decIds}){more:rest}",
-  ),
   ignoredConfiguration: info("{node:hex} ignoring conf change {more:rest}"),
-  leavingJoint: info("initiating automatic transition out of joint configuration {more:rest}"),
   configurationPending: info(
     "propose conf {more:rest} ignored since pending unapplied configuration",
   ),
@@ -384,7 +391,7 @@ export function parseRaftLine(text: string): ParsedRaftLine | null {
  */
 const raftLinePrefilter = new RegExp(
   String.raw`^(?:[0-9a-f]{1,16} |raft\.node: |newRaft |found c|replace t|truncate t|tocommit|` +
-    "initiating a|ignore s|propose c|A tick |log \\[c)",
+    "(?:not )?initiating a|ignore s|propose c|A tick |log \\[c)",
 );
 
 /** Tests whether a candidate's Raft log is less up to date than the voter's (Raft §5.4.1). */

@@ -1,5 +1,7 @@
 /** Words events. The table of a counterexample, the pages and `replay` all take their text from here. */
 
+import type { ConfChange } from "../../model/raft/node.ts";
+import type { Named } from "../format/member-names.ts";
 import { groupBy, partition, uniq } from "es-toolkit";
 
 import { isMessageType, isResponseType } from "../../model/raft/message.ts";
@@ -191,14 +193,13 @@ function describeEvent(event: TimelineEvent, events: readonly TimelineEvent[], i
       return `sends ${event.to} a snapshot`;
     case "reportSnapshot":
       return `is told that sending its snapshot to ${event.to} ${event.hasFailed ? "failed" : "succeeded"}`;
-    case "change": {
-      const { kind, member: name } = event.change;
-      if (kind === "remove") return `is asked to remove ${name}`;
-      return `is asked to make ${name} a ${kind === "addVoter" ? "voter" : "learner"}`;
-    }
+    case "change":
+      return `is asked to ${describeChange(event.change)}`;
     case "reconfigured": {
       const learners = event.learners.length > 0 ? `; learners: ${event.learners.join(", ")}` : "";
-      return `switches to a new membership${isBrief ? "" : ` (voters: ${event.voters.join(", ")}${learners})`}`;
+      const old = event.outgoing ? `; old voters: ${event.outgoing.voters.join(", ")}` : "";
+      const members = isBrief ? "" : ` (voters: ${event.voters.join(", ")}${old}${learners})`;
+      return `switches to a ${event.outgoing ? "joint" : "new"} membership${members}`;
     }
     case "transferRequested":
       return `is asked to transfer the leadership to ${event.to}`;
@@ -295,4 +296,15 @@ export function describeCircumstances({ member, before, traceStep }: TimelineSte
     own && `own state was ${formatValue(own)}`,
   ];
   return facts.filter(Boolean).join("; ");
+}
+
+/** Completes the sentence "The leader is asked to ...". */
+export function describeChange(change: Named<ConfChange>): string {
+  if (change.kind === "leaveJoint") return "leave joint consensus";
+  if (change.kind === "enterJoint") {
+    const leaving = change.autoLeave ? "" : " (to be left on request)";
+    return `${formatList(change.changes.map(describeChange))} by joint consensus${leaving}`;
+  }
+  if (change.kind === "remove") return `remove ${change.member}`;
+  return `make ${change.member} a ${change.kind === "addVoter" ? "voter" : "learner"}`;
 }

@@ -240,6 +240,9 @@ export function computeMembership(state: Partial<TraceMemberState>): Named<Membe
   if (state.log?.base.membership === undefined) return undefined;
   // The model only compares members with each other, so their names serve as well as their numbers.
   const named = membershipOf(state as unknown as NodeState, { members: [] }) as unknown;
-  const { voters, learners } = named as Named<Membership>;
-  return { voters: voters.toSorted(), learners: learners.toSorted() };
+  const { voters, learners, outgoing } = named as Named<Membership>;
+  const sorted = { voters: voters.toSorted(), learners: learners.toSorted() };
+  if (outgoing === undefined) return sorted;
+  const old = { voters: outgoing.voters.toSorted(), learners: outgoing.learners.toSorted() };
+  return { ...sorted, outgoing: { ...outgoing, ...old } };
 }

@@ -2,6 +2,8 @@
 
 import { omit } from "es-toolkit";
 
+import type { ConfChange } from "../../model/raft/node.ts";
+import type { Named } from "../format/member-names.ts";
 import type { TraceMemberState, TraceMessage } from "../format/model-schema.ts";
 
 /** More equal entries than this are written once, with their number. */
@@ -49,4 +51,12 @@ export function formatValue(value: unknown): string {
     .filter(([, field]) => (Array.isArray(field) ? field.length > 0 : Boolean(field)))
     .map(([name, field]) => (field === true ? [name] : [name, field]).map(formatValue).join(" "));
   return `{${fields.join(", ")}}`;
+}
+
+/** Formats the change in a log entry, as in "remove a" or "enterJoint(remove a, addVoter b)". */
+export function formatChange(change: Named<ConfChange>): string {
+  if (change.kind === "leaveJoint") return change.kind;
+  if (change.kind !== "enterJoint") return `${change.kind} ${change.member}`;
+  const parts = change.changes.map(formatChange);
+  return `enterJoint(${parts.join(", ")}${change.autoLeave ? "" : "; left on request"})`;
 }

@@ -19,12 +19,14 @@ import {
 import { knowsLeader, isLinkUp, type Member } from "../../../model/cluster/member.ts";
 import {
   applyConfChange,
+  isChangeValid,
   isConfChangeInEffect,
   membershipAt,
   membershipOf,
 } from "../../../model/raft/membership.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import { hasQuorum } from "../../../model/raft/quorum.ts";
+import { allowsJointChanges } from "../../../model/raft/rules.ts";
 import { toFlagName, type ModelOptions } from "../../../traces/format/options.ts";
 import { UsageError } from "../../usage-error.ts";
 import type { Property } from "../../properties/properties.ts";
@@ -49,6 +51,7 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
   };
   rejectUnusableBudgets(setup, reject);
   rejectIneffectiveFaultSettings(scenario, given, reject);
+  rejectImpossibleJointChanges(setup);
   const problem = scenario.steps && findChangeProblem(setup);
   if (problem) reject("changes", problem);
   if (scenario.removedMembers !== undefined && !scenarioHasMembershipChanges(scenario))
@@ -107,6 +110,28 @@ function rejectIneffectiveFaultSettings(
     reject("flappingLinks", "it requires unlimitedFaults, or a budget for partitions or heals");
 }
 
+/** Rejects joint changes if the variant makes none, and logs that no leader can have written. */
+function rejectImpossibleJointChanges({ variant, scenario }: ModelSetup): void {
+  const { name, steps = [], cluster = [] } = scenario;
+  const logged = cluster.map(({ log }) => log.flatMap(({ change }) => change ?? []));
+  const isJoint = [...steps, ...logged.flat()].some(
+    (step) => typeof step === "object" && !("member" in step),
+  );
+  if (isJoint && !allowsJointChanges(variant.rules))
+    throw new UsageError(
+      `scenario ${name} uses joint consensus, but ${variant.name} does not; expected a variant such as etcd-3.6+joint.`,
+    );
+  const broken = logged.findIndex((changes) =>
+    changes.some(
+      ({ kind }, i) => (kind === "leaveJoint") !== (changes[i - 1]?.kind === "enterJoint"),
+    ),
+  );
+  if (broken !== -1)
+    throw new UsageError(
+      `scenario ${name}: cluster[${broken}].log: expected leaveJoint as the next change after enterJoint, and nowhere else.`,
+    );
+}
+
 /** Describes the first of a scenario's membership changes that can never be made, if any. */
 function findChangeProblem({ variant, scenario, searchConfig }: ModelSetup): string | null {
   const { module, ...rules } = resolveSetupRules({ variant, scenario });
@@ -116,7 +141,11 @@ function findChangeProblem({ variant, scenario, searchConfig }: ModelSetup): str
   const newest = maxBy(nodes, ({ log }) => lastIndex(log))!;
   let membership = membershipAt(newest.log, lastIndex(newest.log))!;
   for (const [i, change] of listScenarioConfChanges(scenario, rules).entries()) {
+    if (membership.outgoing?.autoLeave)
+      membership = applyConfChange(membership, { kind: "leaveJoint" });
     if (isConfChangeInEffect(membership, change)) return `change ${i + 1} is already in effect`;
+    if (!isChangeValid(membership, change))
+      return `change ${i + 1} must follow a change of kind leaveJoint`;
     membership = applyConfChange(membership, change);
     if (membership.voters.length === 0) return `change ${i + 1} would leave no voter`;
   }

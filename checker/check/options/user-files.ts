@@ -10,7 +10,9 @@ import {
   appendTimeSuffix,
   etcdVariants,
   findReleaseVariant,
+  jointSuffix,
   latestKnownPatchVersions,
+  selectJointRules,
   leaseReadsSuffix,
   withSetting,
   type RaftVariant,
@@ -26,7 +28,9 @@ import {
   type InitialMemberSpec,
 } from "../../../model/cluster/scenarios.ts";
 import { asNodeId } from "../../../model/raft/ids.ts";
+import type { ConfChange } from "../../../model/raft/node.ts";
 import type {
+  ScenarioFileChange,
   ScenarioFileMember,
   ScenarioFile,
   VariantFile,
@@ -97,16 +101,20 @@ const rulesBySuffix: Readonly<Record<string, Partial<RaftVariant["rules"]>>> = {
 /**
  * Looks up a built-in variant, a mutant or an etcd release, with any suffixes. Returns null otherwise.
  *
- * @throws UsageError for a release that is newer than those whose rules are known.
+ * @throws UsageError for a release that is newer than those whose rules are known, or too old for a suffix.
  */
 export function findBuiltInVariant(name: string): RaftVariant | null {
   const listed = findListedVariant(name);
-  const suffix = Object.keys(rulesBySuffix).find((known) => name.endsWith(known));
+  const suffix = [...Object.keys(rulesBySuffix), jointSuffix].find((known) => name.endsWith(known));
   if (listed !== null || suffix === undefined) return listed;
   const base = findBuiltInVariant(name.slice(0, -suffix.length));
   if (base === null) return null;
-  const description = `${base.name} with ${suffix}.`;
-  return { ...withSetting(base, suffix, rulesBySuffix[suffix]!), description };
+  const rules = rulesBySuffix[suffix] ?? selectJointRules(base.rules);
+  if (rules === null)
+    throw new UsageError(
+      `${name}: ${base.name} has no joint consensus; expected etcd 3.4 or later.`,
+    );
+  return { ...withSetting(base, suffix, rules), description: `${base.name} with ${suffix}.` };
 }
 
 function findListedVariant(name: string): RaftVariant | null {
@@ -248,13 +256,35 @@ function parseMembershipFields(
   const findId = (name: string, field: string) =>
     asNodeId(findMemberNumber(name, names, `${where}: ${field}`));
   const steps = changes?.map((step) =>
-    typeof step === "string" ? step : { ...step, member: findId(step.member, "changes") },
+    typeof step === "string" ? step : parseChange(step, names, `${where}: changes`),
   );
   return {
     ...(voters && { voters: voters.map((name) => findId(name, "voters")) }),
     ...(learners && { learners: learners.map((name) => findId(name, "learners")) }),
     ...(steps && { steps }),
     ...(removedMembers && { removedMembers }),
+  };
+}
+
+function parseChange(
+  change: ScenarioFileChange,
+  names: readonly string[],
+  where: string,
+): ConfChange {
+  const parseSingle = ({ kind, member }: Extract<ScenarioFileChange, { member: unknown }>) => ({
+    kind,
+    member: asNodeId(typeof member === "number" ? member : findMemberNumber(member, names, where)),
+  });
+  if (change.kind === "leaveJoint") return change;
+  if (change.kind !== "enterJoint") return parseSingle(change);
+  rejectDuplicate(
+    change.changes.map(({ member }) => String(member)),
+    `${where}:`,
+  );
+  return {
+    kind: change.kind,
+    changes: change.changes.map(parseSingle),
+    autoLeave: change.autoLeave ?? true,
   };
 }
 
@@ -379,13 +409,18 @@ function parseInitialMembers(
     const leaders = given.filter((other) => other.role === "leader" && other.term === term);
     const defaultLead =
       ownName ?? (mayKnowLeader && leaders.length === 1 ? leaders[0]!.name : null);
-    const runs = log.map(({ change, ...run }, i) => {
-      if (change === undefined) return run;
-      const { kind, member: changed } = change;
-      const number =
-        typeof changed === "number" ? changed : toNumber(changed, `log[${i}].change.member`);
-      return { ...run, change: { kind, member: asNodeId(number) } };
-    });
+    const runs = log.map(({ change, ...run }, i) =>
+      change === undefined
+        ? run
+        : {
+            ...run,
+            change: parseChange(
+              change,
+              names,
+              `${where}: cluster (${name}).log[${i}].change.member`,
+            ),
+          },
+    );
     const peers = Object.entries(progress ?? {}).map(([peer, fields]) => {
       const { match, next = match + 1, state = "replicate", recentActive = true } = fields;
       return { member: toNumber(peer, "progress"), match, next, state, recentActive };

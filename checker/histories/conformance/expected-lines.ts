@@ -1,6 +1,6 @@
 /** Selects the log lines that `validate` checks, and infers the membership from them. */
 
-import type { ConfChange, Membership, NodeState } from "../../../model/raft/node.ts";
+import type { Membership, NodeState, SingleChange } from "../../../model/raft/node.ts";
 import type { LogIndex, NodeId } from "../../../model/raft/ids.ts";
 import type { EveryField } from "../../../model/raft/update.ts";
 import type { LogHistory, RaftLogLine } from "../../../traces/logs/history/history.ts";
@@ -286,11 +286,11 @@ export function withPendingConfChange(
  * Returns the single-member change between two memberships, or null if they differ in several
  * members. For equal memberships, it returns a no-op change that adds an existing voter.
  */
-function findSingleChange(from: Membership, to: Membership): ConfChange | null {
+function findSingleChange(from: Membership, to: Membership): SingleChange | null {
   const changeKindFor = (
-    { voters, learners }: EveryField<Membership, "voters" | "learners">,
+    { voters, learners }: EveryField<Membership, "voters" | "learners" | "outgoing">,
     id: NodeId,
-  ): ConfChange["kind"] => {
+  ): SingleChange["kind"] => {
     if (voters.includes(id)) return "addVoter";
     return learners.includes(id) ? "addLearner" : "remove";
   };

@@ -154,9 +154,9 @@ function excuseMismatch(
   return { ...withGaps, ...undecided, verdict: "unknown", notes: [note] };
 }
 
-/** The features of etcd's Raft library that the model lacks, by the kind of line that shows them. */
+/** The features of etcd's Raft library that the validation lacks, by the kind of line that shows them. */
 const unsupportedFeatures: Readonly<Record<string, string>> = {
-  otherConfiguration: "joint consensus",
+  switchedToJoint: "joint consensus",
   leavingJoint: "joint consensus",
   forgotLeader: "ForgetLeader",
   ignoredAppends: "asynchronous storage writes",

@@ -3,8 +3,9 @@
 import { createMember, type Member } from "../../../model/cluster/member.ts";
 import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
+import { listSingleChanges } from "../../../model/raft/membership.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import type { NodeState } from "../../../model/raft/node.ts";
+import type { NodeState, SingleChange } from "../../../model/raft/node.ts";
 import {
   isGoalApplicable,
   isRemovedLeader,
@@ -14,6 +15,7 @@ import {
 } from "../../properties/recovery.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
 import { rarely, sometimes, type Dice } from "../dice.ts";
+import { pickChange } from "../sampling/random.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../sampling/runner.ts";
 
 /** How long a cluster may take for all goals, in election timeouts. */
@@ -140,12 +142,12 @@ export class RecoveryAttempt {
   ): void {
     for (const node of this.listRunning().filter(({ role }) => role === askedRole)) {
       const common = { member: node.id, draw: this.#draw() };
-      const changes = listArbitraryChanges(node, this.runner.rules).filter(({ member }) =>
-        subjects.includes(member),
+      const changes = listArbitraryChanges(node, this.runner.rules).filter((change) =>
+        listSingleChanges<SingleChange>(change).every(({ member }) => subjects.includes(member)),
       );
       if (kind !== "change") this.#apply({ kind, ...common });
       else if (changes.length > 0)
-        this.#apply({ kind, ...common, change: this.dice.pick(changes) });
+        this.#apply({ kind, ...common, change: pickChange(changes, this.dice) });
       // Clients go on writing during a change.
       if (kind === "change" && this.dice.happens(sometimes))
         this.#apply({ kind: "propose", ...common });

@@ -12,11 +12,16 @@ import { clamp, lowerFirst, snakeCase, upperFirst } from "es-toolkit";
 
 import { resolveSetupRules } from "../../../model/cluster/setup.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
-import { confChangeTypeNames, membershipOf } from "../../../model/raft/membership.ts";
-import type { NodeState, Membership } from "../../../model/raft/node.ts";
+import {
+  confChangeTypeNames,
+  listSingleChanges,
+  membershipOf,
+  nameTransition,
+} from "../../../model/raft/membership.ts";
+import type { ConfChange, NodeState, SingleChange } from "../../../model/raft/node.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
-import type { EveryField } from "../../../model/raft/update.ts";
 import type { Trace, TraceStep } from "../../../traces/format/documents.ts";
+import { numberMembers } from "../../../traces/format/member-names.ts";
 import { readScenario, type ModelClusterState } from "../../../traces/format/record.ts";
 import { hashForFileName } from "../../../traces/format/write.ts";
 import { findInvariant } from "../../properties/properties.ts";
@@ -127,10 +132,8 @@ function formatSteps(trace: Trace, nodes: NodeHistory, rules: RaftRules): string
   const calls = trace.steps.map((step) => translateStep(trace, step));
   const declare = (name: string): string =>
     calls.some(([, ...code]) => new RegExp(`\\b${name}\\b`).test(code.join())) ? `${name} := ` : "";
-  const { voters, learners }: EveryField<Membership, "voters" | "learners"> = membershipOf(
-    nodes[0]![0]!,
-    rules,
-  );
+  // The initial logs hold no change, so the membership is not joint.
+  const { voters, learners } = membershipOf(nodes[0]![0]!, rules);
   const lines = [
     `conf := &pb.ConfState{Voters: []uint64{${voters.join(", ")}}, Learners: []uint64{${learners.join(", ")}}}`,
     formatComment(
@@ -215,10 +218,11 @@ function translateStep(trace: Trace, { index, member, action }: TraceStep): [str
       return act("is asked to read", `read(${index + 1})`);
     case "transfer":
       return call(`is asked to make member ${to} the leader`, `TransferLeader(${to})`);
-    case "change": {
-      const args = `pb.${confChangeTypeNames[action.change.kind]}, ${idOf(trace, action.change.member)}`;
-      return act("is asked to change the membership", `change(${args})`);
-    }
+    case "change":
+      return act(
+        "is asked to change the membership",
+        formatChangeCall(numberMembers<ConfChange>(action.change, trace.members)),
+      );
     case "reportSnapshot": {
       const status = action.hasFailed ? "raft.SnapshotFailure" : "raft.SnapshotFinish";
       return call(`stops sending a snapshot to member ${to}`, `ReportSnapshot(${to}, ${status})`);
@@ -238,6 +242,14 @@ function translateStep(trace: Trace, { index, member, action }: TraceStep): [str
     default:
       return [`The network changes at member ${id} (${action.kind}), which needs no call`];
   }
+}
+
+function formatChangeCall(change: ConfChange): string {
+  if ("member" in change) return `change(pb.${confChangeTypeNames[change.kind]}, ${change.member})`;
+  const kinds = listSingleChanges<SingleChange>(change).map(
+    ({ kind, member }) => `${member}: pb.${confChangeTypeNames[kind]}`,
+  );
+  return `changeJointly(pb.${nameTransition(change)}, map[uint64]pb.ConfChangeType{${kinds.join(", ")}})`;
 }
 
 /** A request is made once, in a healthy cluster, as in the search that has shown the trap. */

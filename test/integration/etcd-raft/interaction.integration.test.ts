@@ -30,8 +30,7 @@ const extraTestdata = (process.env["QUORATE_RAFT_TESTDATA"] ?? "")
   .filter((entry) => entry !== "");
 
 /** The features that the model is known not to support. */
-const knownUnsupported =
-  /^(joint consensus|the option (async-storage-writes|max-committed-size-per-ready)) /;
+const knownUnsupported = /^the option (async-storage-writes|max-committed-size-per-ready) /;
 
 const isVersion = (name = ""): name is keyof typeof versions => name in versions;
 

@@ -23,7 +23,7 @@ import { noPanicInvariant } from "../../../checker/properties/invariants.ts";
 import { downloadEtcdRaft, goEnvironment } from "../../../checker/variants/etcd-library/build.ts";
 import { formatGoTestFileName } from "../../../checker/variants/etcd-library/go-test.ts";
 import { loadStepFunction, loadVariantSteps } from "../../../checker/variants/load.ts";
-import { listUnappliedConfChanges } from "../../../model/raft/membership.ts";
+import { listUnappliedConfChanges, membershipOf } from "../../../model/raft/membership.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import type { PropertyResult } from "../../../traces/format/documents.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
@@ -113,6 +113,38 @@ test("the library agrees with etcd-3.7 while membership changes wait to be appli
   const listUnmet = (): string[] => risky.filter((name) => !met.has(name));
   for (let left = 2000; left > 0 && listUnmet().length > 0; left -= 1) executions.next();
   assert.deepEqual(listUnmet(), []);
+});
+
+test("the library agrees with etcd-3.7+joint in joint consensus, including its log lines", (context) => {
+  const question = resolveWholeSample("etcd-library", { seed: getTestSeed(context) });
+  const { setup, scope } = withLateApplication(question);
+  const library = loadStepFunction(setup.variant);
+  const met = new Set<string>();
+  let compared = 0;
+  const executions = generateExecutions({ ...scope, setup }, (node, input, rules) => {
+    const predicted = stepNode(node, input, rules);
+    const [before, after] = [node, predicted.node].map((state) => membershipOf(state, rules));
+    const outgoing = before!.outgoing ?? after!.outgoing;
+    const isAboutChange = input.kind === "propose" && input.change !== undefined;
+    if (outgoing === undefined && !isAboutChange) return predicted;
+    const result = library(node, input, rules);
+    compared += 1;
+    for (const { kind } of result.events) met.add(kind);
+    if (outgoing && !after!.outgoing)
+      met.add(`left ${outgoing.autoLeave ? "alone" : "on request"}`);
+    if (outgoing?.learners.length && !after!.outgoing) met.add("demoted");
+    return result;
+  });
+  const risky = [
+    ...["switchedToJoint", "leavingJoint", "left alone", "left on request", "demoted"],
+    ...["refusedChange", "refusedInJoint", "refusedLeave", "becameLeader", "quorumNotActive"],
+    ...["newRaft", "restoredSnapshot", "sentTimeoutNowAtOnce"],
+  ];
+  const listUnmet = (): string[] => risky.filter((name) => !met.has(name));
+  const wanted = Number(process.env["QUORATE_JOINT_STEPS"] ?? 10_000);
+  while (compared < wanted || (compared < 100_000 && listUnmet().length > 0)) executions.next();
+  assert.deepEqual(listUnmet(), []);
+  void context.annotate(`${compared} steps compared`);
 });
 
 /** Runs the first tenth of the random search of a default check, and returns its first row. */

@@ -286,7 +286,7 @@ function includePreamble(records: readonly LogRecord[], start: number): number {
   return first;
 }
 
-const startupLineKinds = new Set(["becameFollower", "switchedConfiguration", "otherConfiguration"]);
+const startupLineKinds = new Set(["becameFollower", "switchedConfiguration", "switchedToJoint"]);
 
 /**
  * Returns the index of the first Raft line of a process. Before `newRaft`, the library logs one

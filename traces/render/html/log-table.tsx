@@ -3,6 +3,7 @@
 import { range, uniq } from "es-toolkit";
 
 import type { TimelineStep } from "../timeline.ts";
+import { formatChange } from "../values.ts";
 import { termCssClassOf } from "./icons.tsx";
 import { Prose } from "./page-helpers.tsx";
 
@@ -35,7 +36,7 @@ export function LogTable({ before, after }: Pick<TimelineStep, "before" | "after
     return (
       <td class={`entry ${termCssClassOf(term)}${index <= commit ? " committed" : ""}`}>
         {oldRun?.term === term ? term : <u>{term}</u>}
-        {change && index === last && <Prose text={` ${change.kind} ${change.member}`} />}
+        {change && index === last && <Prose text={` ${formatChange(change)}`} />}
       </td>
     );
   }

@@ -149,10 +149,21 @@ func (m *testMember) pauseApply(isPaused bool) {
 func (m *testMember) apply(entries []*pb.Entry) {
 	for _, entry := range entries {
 		m.applied = entry.GetIndex()
-		if change := new(pb.ConfChange); entry.GetType() == pb.EntryConfChange && proto.Unmarshal(entry.Data, change) == nil {
+		if change := m.readChange(entry); change != nil {
 			m.ApplyConfChange(change)
 		}
 	}
+}
+
+// readChange returns the membership change in an entry, or nil if there is none.
+func (m *testMember) readChange(entry *pb.Entry) pb.ConfChangeI {
+	if change := new(pb.ConfChange); entry.GetType() == pb.EntryConfChange && proto.Unmarshal(entry.Data, change) == nil {
+		return change
+	}
+	if change := new(pb.ConfChangeV2); entry.GetType() == pb.EntryConfChangeV2 && proto.Unmarshal(entry.Data, change) == nil {
+		return change
+	}
+	return nil
 }
 
 // receive delivers the nth message of a type that an earlier step sent to this member, if there is one.
@@ -173,7 +184,7 @@ func (m *testMember) receive(sent []*pb.Message, kind pb.MessageType, nth int) [
 // a removed leader answers reads alone if one voter is left.
 func (m *testMember) canHandle(kind pb.MessageType) bool {
 	if kind == pb.MsgReadIndex {
-		return !m.isRemovedLeader() || len(m.now.Config.Voters[0]) > 1
+		return !m.isRemovedLeader() || len(m.now.Config.Voters.IDs()) > 1
 	}
 	return kind != pb.MsgTransferLeader || m.now.RaftState != raft.StateFollower
 }
@@ -186,13 +197,25 @@ func (m *testMember) read(number int) []*pb.Message {
 	return m.step(func() { m.ReadIndex(fmt.Append(nil, m.committed, number)) })
 }
 
-// change asks a leader for a membership change, unless that would demote a voter or remove the last.
 func (m *testMember) change(kind pb.ConfChangeType, id uint64) []*pb.Message {
-	voters := m.now.Config.Voters[0].Slice()
-	if !m.isLeader() || slices.Contains(voters, id) && (kind != pb.ConfChangeRemoveNode || len(voters) == 1) {
+	return m.requestChange(&pb.ConfChange{Type: &kind, NodeId: &id})
+}
+
+// changeJointly enters joint consensus, or leaves it if there are no changes.
+func (m *testMember) changeJointly(transition pb.ConfChangeTransition, kinds map[uint64]pb.ConfChangeType) []*pb.Message {
+	change := &pb.ConfChangeV2{Transition: &transition}
+	for _, id := range slices.Sorted(maps.Keys(kinds)) {
+		change.Changes = append(change.Changes, &pb.ConfChangeSingle{Type: new(kinds[id]), NodeId: &id})
+	}
+	return m.requestChange(change)
+}
+
+// requestChange asks a leader for a membership change, unless that would leave no voter.
+func (m *testMember) requestChange(change pb.ConfChangeI) []*pb.Message {
+	if !m.isLeader() || len(m.confAfter(m.confAt(m.applied), change.AsV2()).Voters) == 0 {
 		return nil
 	}
-	return m.step(func() { m.ProposeConfChange(&pb.ConfChange{Type: &kind, NodeId: &id}) })
+	return m.step(func() { m.ProposeConfChange(change) })
 }
 
 func (m *testMember) compact() {
@@ -213,15 +236,46 @@ func (m *testMember) confAt(index uint64) *pb.ConfState {
 	first, _ := m.FirstIndex()
 	entries, _ := m.Entries(first, max(first, index+1), math.MaxUint64)
 	for _, entry := range entries {
-		if change := new(pb.ConfChange); entry.GetType() == pb.EntryConfChange && proto.Unmarshal(entry.Data, change) == nil {
-			for kind, ids := range map[pb.ConfChangeType]*[]uint64{pb.ConfChangeAddNode: &conf.Voters, pb.ConfChangeAddLearnerNode: &conf.Learners} {
-				if *ids = slices.DeleteFunc(*ids, func(id uint64) bool { return id == change.GetNodeId() }); kind == change.GetType() {
-					*ids = append(*ids, change.GetNodeId())
-				}
-			}
+		if change := m.readChange(entry); change != nil {
+			conf = m.confAfter(conf, change.AsV2())
 		}
 	}
 	return conf
+}
+
+// confAfter applies a change without the library's package confchange, in which the bug may be.
+func (m *testMember) confAfter(old *pb.ConfState, change *pb.ConfChangeV2) *pb.ConfState {
+	conf := &pb.ConfState{}
+	if transition := change.GetTransition(); transition != pb.ConfChangeTransitionAuto || len(change.Changes) > 1 {
+		conf.VotersOutgoing, conf.AutoLeave = old.Voters, new(transition != pb.ConfChangeTransitionJointExplicit)
+	}
+	kinds := map[uint64]pb.ConfChangeType{}
+	for _, id := range old.Voters {
+		kinds[id] = pb.ConfChangeAddNode
+	}
+	for _, id := range slices.Concat(old.Learners, old.LearnersNext) {
+		kinds[id] = pb.ConfChangeAddLearnerNode
+	}
+	for _, single := range change.Changes {
+		kinds[single.GetNodeId()] = single.GetType()
+	}
+	for _, id := range slices.Sorted(maps.Keys(kinds)) {
+		switch isLearner := kinds[id] == pb.ConfChangeAddLearnerNode; {
+		case kinds[id] == pb.ConfChangeAddNode:
+			conf.Voters = append(conf.Voters, id)
+		case isLearner && slices.Contains(conf.VotersOutgoing, id):
+			conf.LearnersNext = append(conf.LearnersNext, id)
+		case isLearner:
+			conf.Learners = append(conf.Learners, id)
+		}
+	}
+	return conf
+}
+
+// listVoters includes the old voters in joint consensus.
+func (m *testMember) listVoters() []uint64 {
+	conf := m.confAt(m.applied)
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(conf.Voters, conf.VotersOutgoing))))
 }
 
 func (m *testMember) lastIndex() uint64 {
@@ -234,7 +288,7 @@ func (m *testMember) isLeader() bool {
 }
 
 func (m *testMember) isRemovedLeader() bool {
-	return m.isLeader() && !m.tracks(m)
+	return m.isLeader() && (!m.tracks(m) || m.now.Progress[m.id].IsLearner)
 }
 
 func (m *testMember) tracks(peer *testMember) bool {
@@ -261,7 +315,7 @@ func (m *testMember) checkElectionSafety() {
 		m.require(peer == m || !m.isLeader() || !peer.isLeader() || peer.now.GetTerm() != m.now.GetTerm(), "is leader, and so is member %d", peer.id)
 	}
 	if m.isLeader() && m.old.RaftState != raft.StateLeader {
-		m.require(slices.Contains(m.confAt(m.applied).Voters, m.id), "is elected, but is not a voter in its own view")
+		m.require(slices.Contains(m.listVoters(), m.id), "is elected, but is not a voter in its own view")
 	}
 }
 
@@ -358,12 +412,14 @@ func (m *testMember) checkMembership() {
 	m.WithProgress(func(id uint64, _ raft.ProgressType, peer tracker.Progress) {
 		tracked[peer.IsLearner] = append(tracked[peer.IsLearner], id)
 	})
-	for _, used := range []*pb.ConfState{
-		{Voters: tracked[false], Learners: tracked[true]},
-		{Voters: m.now.Config.Voters[0].Slice(), Learners: slices.Sorted(maps.Keys(m.now.Config.Learners))},
-	} {
-		m.require(logged.Equivalent(used) == nil, "uses the membership {%v}, but its log has {%v}", used, logged)
+	config := m.now.Config
+	used := &pb.ConfState{
+		Voters: config.Voters[0].Slice(), VotersOutgoing: config.Voters[1].Slice(), AutoLeave: logged.AutoLeave,
+		Learners: slices.Sorted(maps.Keys(config.Learners)), LearnersNext: slices.Sorted(maps.Keys(config.LearnersNext)),
 	}
+	m.require(logged.Equivalent(used) == nil, "uses the membership {%v}, but its log has {%v}", used, logged)
+	isRight := slices.Equal(tracked[false], m.listVoters()) && slices.Equal(tracked[true], logged.Learners)
+	m.require(isRight, "tracks the voters %v and the learners %v, but its log has {%v}", tracked[false], tracked[true], logged)
 }
 
 // await runs the cluster without faults until a leader has met a goal for two election timeouts, and
@@ -373,7 +429,7 @@ func (c *testCluster) await(task string, isMet func(leader *testMember) bool) *t
 	random, streaks := rand.New(rand.NewSource(1)), map[*testMember]int{}
 	for range maxTimeouts * c.config.ElectionTick {
 		for _, m := range c.members {
-			// The library relies on the server to stop a leader that has removed itself.
+			// The library relies on the server to stop a leader that has removed or demoted itself.
 			if m.isDown = m.isDown || m.isRemovedLeader(); m.isDown {
 				continue
 			}
@@ -424,7 +480,7 @@ func (c *testCluster) mustRecover() (canElect bool) {
 		supporters := c.listRunning(func(peer *testMember) bool {
 			return cmp.Or(cmp.Compare(peer.nowLog[peer.lastIndex()], m.nowLog[m.lastIndex()]), cmp.Compare(peer.lastIndex(), m.lastIndex())) <= 0
 		})
-		canElect = canElect || slices.Contains(m.confAt(m.applied).Voters, m.id) && m.isQuorum(m.applied, supporters)
+		canElect = canElect || slices.Contains(m.listVoters(), m.id) && m.isQuorum(m.applied, supporters)
 	}
 	return canElect
 }
@@ -433,11 +489,15 @@ func (c *testCluster) listRunning(isWanted func(*testMember) bool) []*testMember
 	return slices.DeleteFunc(slices.Clone(c.members), func(m *testMember) bool { return m.isDown || !isWanted(m) })
 }
 
-// isQuorum tests whether a group has a majority of the voters at an index of the member's log.
+// isQuorum tests whether a group has a majority of the voters at an index of the member's log, and
+// of the old voters in joint consensus.
 func (m *testMember) isQuorum(index uint64, group []*testMember) bool {
-	voters := m.confAt(index).Voters
-	votes := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool { return !slices.Contains(group, m.members[id-1]) })
-	return 2*len(votes) > len(voters)
+	isMajority := func(voters []uint64) bool {
+		votes := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool { return !slices.Contains(group, m.members[id-1]) })
+		return 2*len(votes) > len(voters)
+	}
+	conf := m.confAt(index)
+	return isMajority(conf.Voters) && (len(conf.VotersOutgoing) == 0 || isMajority(conf.VotersOutgoing))
 }
 
 func (m *testMember) hasQuorum() bool {
@@ -473,8 +533,14 @@ func (m *testMember) requireFollowerRead() {
 	}
 }
 
-// requireChange removes the leader's next peer, or adds it if it is not part of the cluster.
+// requireChange leaves joint consensus. Otherwise it removes the leader's next peer, or adds it if it
+// is not part of the cluster.
 func (m *testMember) requireChange() {
+	if len(m.now.Config.Voters[1]) > 0 {
+		m.deliverAll(m.changeJointly(pb.ConfChangeTransitionAuto, nil))
+		m.await("change its membership", func(leader *testMember) bool { return len(leader.now.Config.Voters[1]) == 0 })
+		return
+	}
 	peer, kind := m.members[int(m.id)%len(m.members)], pb.ConfChangeAddLearnerNode
 	wasTracked := m.tracks(peer)
 	if wasTracked {

@@ -18,7 +18,7 @@ var savedState = map[string]string{
 		electionElapsed electionTimeout randomizedElectionTimeout maxMsgSize checkQuorum preVote readStates`,
 	"raftLog":         "storage committed applied",
 	"readOnly":        "option acks unconfirmedReads confirmedReads",
-	"Config":          "ID ElectionTick MaxInflightMsgs CheckQuorum PreVote ReadOnlyOption Voters Learners",
+	"Config":          "ID ElectionTick MaxInflightMsgs CheckQuorum PreVote ReadOnlyOption Voters Learners LearnersNext AutoLeave",
 	"ProgressTracker": "Progress Votes MaxInflight",
 	"Progress":        "Match Next sentCommit State PendingSnapshot RecentActive MsgAppFlowPaused IsLearner",
 	"Inflights":       "count size",
@@ -31,8 +31,8 @@ var carriers = map[string]string{
 	"ProgressTracker": "Config", "Progress": "Inflights", "Changer": "Tracker LastIndex",
 	"entryID": "term index", "logSlice": "term prev entries", "HardState": "Term Vote Commit",
 	"readIndexRequest": "req index", "ReadState": "Index RequestCtx", "lockedRand": "Intn",
-	"Entry": "Term Index Type Data", "EntryType": "EntryNormal EntryConfChange",
-	"Snapshot": "Metadata", "SnapshotMetadata": "Term Index ConfState", "ConfState": "Voters Learners",
+	"Entry": "Term Index Type Data", "EntryType": "EntryNormal EntryConfChange EntryConfChangeV2",
+	"Snapshot": "Metadata", "SnapshotMetadata": "Term Index ConfState", "ConfState": "Voters Learners VotersOutgoing LearnersNext AutoLeave",
 	"Message": "Type From To Term LogTerm Index Commit Entries Snapshot Reject RejectHint Context",
 	"MessageType": `MsgHup MsgBeat MsgCheckQuorum MsgProp MsgApp MsgAppResp MsgVote MsgVoteResp MsgPreVote MsgPreVoteResp
 		MsgSnap MsgSnapStatus MsgHeartbeat MsgHeartbeatResp MsgTransferLeader MsgTimeoutNow MsgReadIndex MsgReadIndexResp`,
@@ -67,12 +67,6 @@ func findOwnFootprint(node ast.Node) footprint {
 	switch node := node.(type) {
 	case *ast.Ident:
 		return findObjectFootprint(resolved.Uses[node])
-	case *ast.IndexExpr:
-		if nameType(resolved.TypeOf(node.X)) == "JointConfig" {
-			return footprint{uncovered: "one half of a JointConfig"}
-		}
-	case *ast.RangeStmt:
-		return findOwnFootprint(&ast.IndexExpr{X: node.X})
 	case *ast.SliceExpr:
 		if node.Slice3 {
 			return footprint{uncovered: sharedMemory}

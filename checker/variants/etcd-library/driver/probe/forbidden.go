@@ -6,6 +6,7 @@ package raft
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -54,16 +55,19 @@ func (s *probeServer) checkHandlers() {
 
 // checkMembership compares what the library believes about each member with the applied log.
 func (s *probeServer) checkMembership(node probeNode) {
-	r, standings := s.raw.raft, node.listStandings(s.rules.Members)
+	used, logged := s.raw.raft.trk, node.deriveConfig(s.rules.Members)
 	for id := uint64(1); id <= s.rules.Members; id++ {
-		pr := r.trk.Progress[id]
-		_, isVoter := r.trk.Voters[0][id]
-		_, isLearner := r.trk.Learners[id]
-		isRight := isVoter == (standings[id] == probeVoter) && isLearner == (standings[id] == probeLearner) &&
-			(pr != nil) == (isVoter || isLearner) && (pr == nil || pr.IsLearner == isLearner)
+		pr, standing := used.Progress[id], probeFindStanding(logged, id)
+		isRight := probeFindStanding(used.Config, id) == standing && (pr == nil) == (standing == probeAbsent) &&
+			(pr == nil || pr.IsLearner == (standing == probeLearner))
 		if !isRight {
-			probeForbid("membership", true, fmt.Sprintf("the tracker disagrees with the log, in which member %d is %s", id, probeStandingNames[standings[id]]))
+			probeForbid("membership", true, fmt.Sprintf("the tracker disagrees with the log, in which member %d is %s", id, probeStandingNames[standing]))
 		}
+	}
+	isSame := maps.Equal(used.Voters[0], logged.Voters[0]) && maps.Equal(used.Voters[1], logged.Voters[1]) &&
+		maps.Equal(used.Learners, logged.Learners) && maps.Equal(used.LearnersNext, logged.LearnersNext)
+	if !isSame || used.AutoLeave != logged.AutoLeave {
+		probeForbid("membership", true, fmt.Sprintf("the tracker has %s, but the log has %s", used.Config, logged))
 	}
 }
 

@@ -12,31 +12,73 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
+// A probeChange has a member, or else enters or leaves joint consensus.
 type probeChange struct {
-	Kind   string `json:"kind"`
-	Member uint64 `json:"member"`
+	Kind      string        `json:"kind"`
+	Member    uint64        `json:"member,omitempty"`
+	Changes   []probeChange `json:"changes,omitempty"`
+	AutoLeave *bool         `json:"autoLeave,omitempty"`
 }
 
 // probeChangeKinds is indexed by pb.ConfChangeType.
 var probeChangeKinds = []string{"addVoter", "remove", "update", "addLearner"}
 
-func (c probeChange) decode() *pb.ConfChange {
-	return &pb.ConfChange{Type: new(pb.ConfChangeType(slices.Index(probeChangeKinds, c.Kind))), NodeId: new(c.Member)}
+func (c probeChange) decodeType() *pb.ConfChangeType {
+	return new(pb.ConfChangeType(slices.Index(probeChangeKinds, c.Kind)))
+}
+
+func (c probeChange) decode() pb.ConfChangeI {
+	if c.Member != 0 {
+		return &pb.ConfChange{Type: c.decodeType(), NodeId: new(c.Member)}
+	}
+	joint := &pb.ConfChangeV2{}
+	for _, single := range c.Changes {
+		joint.Changes = append(joint.Changes, &pb.ConfChangeSingle{Type: single.decodeType(), NodeId: new(single.Member)})
+	}
+	if c.Kind == "enterJoint" && !*c.AutoLeave {
+		joint.Transition = pb.ConfChangeTransitionJointExplicit.Enum()
+	} else if len(c.Changes) == 1 {
+		joint.Transition = pb.ConfChangeTransitionJointImplicit.Enum()
+	}
+	return joint
 }
 
 // probeEncodeChange returns the membership change in an entry, or nil if there is none.
 func probeEncodeChange(entry *pb.Entry) *probeChange {
-	if entry.GetType() == pb.EntryNormal {
+	switch entry.GetType() {
+	case pb.EntryNormal:
 		return nil
+	case pb.EntryConfChange:
+		change := &pb.ConfChange{}
+		probeCheck(proto.Unmarshal(entry.GetData(), change))
+		return &probeChange{Kind: probeChangeKinds[change.GetType()], Member: change.GetNodeId()}
 	}
-	change := &pb.ConfChange{}
-	probeCheck(proto.Unmarshal(entry.GetData(), change))
-	return &probeChange{probeChangeKinds[change.GetType()], change.GetNodeId()}
+	joint := &pb.ConfChangeV2{}
+	probeCheck(proto.Unmarshal(entry.GetData(), joint))
+	if len(joint.GetChanges()) == 0 {
+		return &probeChange{Kind: "leaveJoint"}
+	}
+	change := &probeChange{Kind: "enterJoint", AutoLeave: new(joint.GetTransition() != pb.ConfChangeTransitionJointExplicit)}
+	for _, single := range joint.GetChanges() {
+		change.Changes = append(change.Changes, probeChange{Kind: probeChangeKinds[single.GetType()], Member: single.GetNodeId()})
+	}
+	return change
 }
 
+// A probeMembership is the model's Membership, or the OutgoingVoters in one.
 type probeMembership struct {
-	Voters   []uint64 `json:"voters"`
-	Learners []uint64 `json:"learners"`
+	Voters    []uint64         `json:"voters"`
+	Learners  []uint64         `json:"learners"`
+	Outgoing  *probeMembership `json:"outgoing,omitempty"`
+	AutoLeave *bool            `json:"autoLeave,omitempty"`
+}
+
+func probeEncodeMembership(conf *pb.ConfState) *probeMembership {
+	encoded := &probeMembership{Voters: append([]uint64{}, conf.GetVoters()...), Learners: append([]uint64{}, conf.GetLearners()...)}
+	if old := conf.GetVotersOutgoing(); len(old) > 0 {
+		encoded.Outgoing = &probeMembership{Voters: old, Learners: append([]uint64{}, conf.GetLearnersNext()...), AutoLeave: new(conf.GetAutoLeave())}
+	}
+	return encoded
 }
 
 // A probeRun is a run of entries, or a compaction point. Only the latter has a membership.
@@ -65,9 +107,9 @@ func probeDecodeEntries(runs []probeRun, after uint64) (entries []*pb.Entry) {
 			entries = append(entries, entry)
 		}
 		if after = run.Last; run.Change != nil {
-			data, err := proto.Marshal(run.Change.decode())
+			kind, data, err := pb.MarshalConfChange(run.Change.decode())
 			probeCheck(err)
-			entries[len(entries)-1].Type, entries[len(entries)-1].Data = pb.EntryConfChange.Enum(), data
+			entries[len(entries)-1].Type, entries[len(entries)-1].Data = kind.Enum(), data
 		}
 	}
 	return entries
@@ -94,6 +136,9 @@ func (s *probeServer) decodeSnapshot(point probeRun) *pb.Snapshot {
 	}
 	if point.Membership != nil {
 		conf = &pb.ConfState{Voters: point.Membership.Voters, Learners: point.Membership.Learners}
+		if old := point.Membership.Outgoing; old != nil {
+			conf.VotersOutgoing, conf.LearnersNext, conf.AutoLeave = old.Voters, old.Learners, old.AutoLeave
+		}
 	}
 	return &pb.Snapshot{Metadata: &pb.SnapshotMetadata{Term: &point.Term, Index: &point.Last, ConfState: conf}}
 }
@@ -102,7 +147,7 @@ func (s *probeServer) encodeSnapshot(snapshot *pb.Snapshot) probeRun {
 	meta := snapshot.GetMetadata()
 	point := probeRun{Term: meta.GetTerm(), Last: meta.GetIndex()}
 	if conf := meta.GetConfState(); s.tracksMembership {
-		point.Membership = &probeMembership{append([]uint64{}, conf.GetVoters()...), append([]uint64{}, conf.GetLearners()...)}
+		point.Membership = probeEncodeMembership(conf)
 	}
 	return point
 }

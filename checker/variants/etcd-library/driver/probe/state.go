@@ -185,23 +185,73 @@ func (node probeNode) lastApplied() uint64 {
 	return node.Commit
 }
 
-// listStandings returns the standing of each ID after the applied membership changes.
-func (node probeNode) listStandings(members uint64) []int {
+// deriveConfig returns the membership after the applied changes. It does not use the package
+// confchange, which a patch may have broken.
+func (node probeNode) deriveConfig(members uint64) (config tracker.Config) {
 	membership := node.Log.Base.Membership
-	standings := make([]int, members+1)
+	kinds := make([]string, members+1)
 	for id := uint64(1); id <= members; id++ {
 		if membership == nil || slices.Contains(membership.Voters, id) {
-			standings[id] = probeVoter
-		} else if slices.Contains(membership.Learners, id) {
-			standings[id] = probeLearner
+			kinds[id] = "addVoter"
+		} else if old := membership.Outgoing; slices.Contains(membership.Learners, id) || old != nil && slices.Contains(old.Learners, id) {
+			kinds[id] = "addLearner"
+		}
+	}
+	if membership != nil && membership.Outgoing != nil {
+		config.AutoLeave = *membership.Outgoing.AutoLeave
+		for _, id := range membership.Outgoing.Voters {
+			probeAdd(&config.Voters[1], id)
 		}
 	}
 	for _, run := range node.Log.Runs {
-		if run.Change != nil && run.Last <= node.lastApplied() {
-			standings[run.Change.Member] = slices.Index([]string{"remove", "addVoter", "addLearner"}, run.Change.Kind)
+		change := run.Change
+		if change == nil || run.Last > node.lastApplied() {
+			continue
+		}
+		config.Voters[1], config.AutoLeave = nil, change.Kind == "enterJoint" && *change.AutoLeave
+		for id, kind := range kinds {
+			if change.Kind == "enterJoint" && kind == "addVoter" {
+				probeAdd(&config.Voters[1], uint64(id))
+			}
+		}
+		for _, single := range append([]probeChange{*change}, change.Changes...) {
+			if single.Member != 0 {
+				kinds[single.Member] = single.Kind
+			}
 		}
 	}
-	return standings
+	config.Voters[0] = map[uint64]struct{}{}
+	for id, kind := range kinds {
+		switch _, isOld := config.Voters[1][uint64(id)]; {
+		case kind == "addVoter":
+			probeAdd(&config.Voters[0], uint64(id))
+		case kind == "addLearner" && isOld:
+			probeAdd(&config.LearnersNext, uint64(id))
+		case kind == "addLearner":
+			probeAdd(&config.Learners, uint64(id))
+		}
+	}
+	return config
+}
+
+// probeAdd adds to a set, which the library leaves nil while it is empty.
+func probeAdd[Set ~map[uint64]struct{}](set *Set, id uint64) {
+	if *set == nil {
+		*set = Set{}
+	}
+	(*set)[id] = struct{}{}
+}
+
+// probeFindStanding says whether an ID is a voter, old or new, a learner, or absent.
+func probeFindStanding(config tracker.Config, id uint64) int {
+	_, isNew := config.Voters[0][id]
+	_, isOld := config.Voters[1][id]
+	if isNew || isOld {
+		return probeVoter
+	} else if _, isLearner := config.Learners[id]; isLearner {
+		return probeLearner
+	}
+	return probeAbsent
 }
 
 // probeTemplates has a new node for each set of rules. Copying it is much faster than NewRawNode.
@@ -248,16 +298,11 @@ func (s *probeServer) restore(node probeNode) {
 func (s *probeServer) restoreTracker(node probeNode) {
 	r := s.raw.raft
 	r.trk = tracker.MakeProgressTracker(r.trk.MaxInflight, r.trk.MaxInflightBytes)
-	for i, standing := range node.listStandings(s.rules.Members) {
-		id := uint64(i)
+	r.trk.Config = node.deriveConfig(s.rules.Members)
+	for id := uint64(1); id <= s.rules.Members; id++ {
+		standing := probeFindStanding(r.trk.Config, id)
 		if standing == probeAbsent {
 			continue
-		} else if standing == probeVoter {
-			r.trk.Voters[0][id] = struct{}{}
-		} else if r.trk.Learners == nil {
-			r.trk.Learners = map[uint64]struct{}{id: {}}
-		} else {
-			r.trk.Learners[id] = struct{}{}
 		}
 		inflights := tracker.NewInflights(r.trk.MaxInflight, r.trk.MaxInflightBytes)
 		r.trk.Progress[id] = &tracker.Progress{Next: s.lastIndex() + 1, Inflights: inflights, IsLearner: standing == probeLearner}

@@ -39,7 +39,10 @@ func ProbeVerify() error {
 			case choice < 7:
 				input.Kind = []string{"restart", "transferLeader", "propose", "propose", "propose", "readIndex", "readIndex"}[choice]
 			case choice == 7:
-				input.Kind, input.Change = "propose", &probeChange{[]string{"addVoter", "addLearner", "remove"}[step%3], 3}
+				input.Kind, input.Change = "propose", &probeChange{Kind: []string{"addVoter", "addLearner", "remove"}[step%3], Member: 3}
+				if seed%4 > 1 {
+					input.Change = &probeChange{Kind: "enterJoint", Changes: []probeChange{*input.Change}, AutoLeave: new(true)}
+				}
 			case choice < 85 && len(inFlight) > 0:
 				input.Kind, input.Message, inFlight = "deliver", inFlight[0], inFlight[1:]
 				id = input.Message.To
