@@ -42,7 +42,17 @@ const releases = Object.entries(latestKnownPatchVersions).flatMap(([minor, lates
   range(latest + 1).map((patch) => `etcd-${minor}.${patch}`),
 );
 const variants = uniqWith(
-  [...etcdVariants, ...[...releases, "etcd-3.3.0+prevote", "etcd-3.3+prevote"].map(resolveVariant)],
+  [
+    ...etcdVariants,
+    ...[
+      ...releases,
+      "etcd-3.3.0+prevote",
+      "etcd-3.3+prevote",
+      "etcd-3.5+joint",
+      "etcd-3.7+joint",
+      "etcd-3.6+append-time+joint",
+    ].map(resolveVariant),
+  ],
   (a, b) => isEqual(a.rules, b.rules),
 );
 

@@ -5,6 +5,7 @@
  *
  *   cluster 3.1 electionTick=3    Creates a new cluster of etcd 3.1, 3.4 or a non-etcd variant.
  *                                 NAME=VALUE arguments override the fields of `RaftRules`.
+ *                                 With `voters=[1,2]`, the membership can change.
  *   member 2 term=2 log=1,2,2     Sets the persistent state. `log` lists each entry's term.
  *   timeout 1                     Ticks member 1 until it campaigns.
  *   tick 1 5                      Ticks member 1 five times. The default is once.
@@ -15,6 +16,11 @@
  *   transfer 1 2                  Asks member 1 to transfer the leadership to member 2.
  *   restart 1 4                   Restarts member 1 and advances its election timer by 4 ticks.
  *   read 1 a                      Sends a ReadIndex request with the ID "a" to member 1.
+ *   change 1 l2 r3 v4             Asks member 1 to make 2 a learner, remove 3 and make 4 a voter. Several
+ *                                 changes are joint, with autoLeave=false if given. None leaves that.
+ *   compact 1                     Compacts the applied entries of member 1.
+ *   quiet COMMAND                 Runs a command without printing its output.
+ *   membership 1                  Prints the membership in effect at member 1.
  *   show 1                        Prints the state of member 1.
  *
  * Every random timeout equals `electionTick`, so scripts are deterministic.
@@ -30,10 +36,11 @@ import {
   asTerm,
   type NodeId,
 } from "../../model/raft/ids.ts";
-import type { RaftLog, NodeState } from "../../model/raft/node.ts";
+import type { ConfChange, RaftLog, NodeState } from "../../model/raft/node.ts";
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import { appendEntryRuns } from "../../model/raft/log.ts";
+import { compactNode, membershipOf } from "../../model/raft/membership.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { stepNode } from "../../model/raft/step.ts";
 import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "../../model/cluster/variants.ts";
@@ -51,7 +58,7 @@ export function runDataDrivenRaftScript(script: string): string {
 }
 
 interface ScriptCluster {
-  rules: RaftRules;
+  rules: RaftRules & { readonly voters?: readonly NodeId[] };
   nodes: Map<NodeId, NodeState>;
   /** The messages in flight, in send order. */
   inFlight: Message[];
@@ -108,11 +115,39 @@ function runCommand(command: string, cluster: ScriptCluster): readonly string[] 
       return apply(cluster, id, { kind: "readIndex", context: second, draws });
     case "restart":
       return apply(cluster, id, { kind: "restart", advance: Number(second || "0"), draws });
+    case "change":
+      return apply(cluster, id, {
+        kind: "propose",
+        change: parseChange(words.slice(1), fields),
+        draws,
+      });
+    case "compact":
+      cluster.nodes.set(id, compactNode(nodeOf(cluster, id))!);
+      return [];
+    case "quiet":
+      runCommand(rest.join(" "), cluster);
+      return [];
+    case "membership":
+      return [`${id} uses ${JSON.stringify(membershipOf(nodeOf(cluster, id), cluster.rules))}`];
     case "show":
       return [formatNode(nodeOf(cluster, id))];
     default:
       throw new Error(`unknown command "${command}"`);
   }
+}
+
+const changeKinds = { v: "addVoter", l: "addLearner", r: "remove" } as const;
+
+function parseChange(
+  words: readonly string[],
+  fields: Readonly<Record<string, string>>,
+): ConfChange {
+  const changes = words.map((word) => ({
+    kind: changeKinds[word[0] as keyof typeof changeKinds],
+    member: asNodeId(Number(word.slice(1))),
+  }));
+  if (changes.length < 2) return changes[0] ?? { kind: "leaveJoint" };
+  return { kind: "enterJoint", changes, autoLeave: fields["autoLeave"] !== "false" };
 }
 
 function parseRules(version: string, fields: Readonly<Record<string, string>>): RaftRules {
@@ -151,11 +186,13 @@ function setPersistentState(
   const number = (name: string): number => Number(fields[name] ?? "0");
   const terms = (fields["log"] ?? "").split(",").filter((text) => text !== "");
   const runs = terms.map((text, i) => ({ term: asTerm(Number(text)), last: asLogIndex(i + 1) }));
+  const { voters } = cluster.rules;
+  const base = { ...emptyLog.base, ...(voters && { membership: { voters, learners: [] } }) };
   const persistent = {
     term: asTerm(number("term")),
     vote: asNodeId(number("vote")),
     commit: asLogIndex(number("commit")),
-    log: appendEntryRuns(emptyLog, runs),
+    log: appendEntryRuns({ base, runs: [] }, runs),
   };
   cluster.nodes.set(id, createNode(id, persistent, cluster.rules, cluster.rules.electionTick));
   return [];

@@ -277,6 +277,12 @@ const undoneFixes: readonly {
     appliesLate: true,
     edit: [/if r\.hasUnappliedConfChanges\(\) \{[^}]+\}/, ""],
   },
+  {
+    name: "joint consensus, an entry is committed by the old voters too",
+    property: "LeaderCompleteness",
+    reason: /without the entry/,
+    edit: [/idx1 := c\[1\]/, "idx1 := c[0]", "quorum/joint.go"],
+  },
 ];
 
 for (const { name, property, reason, edit, appliesLate } of undoneFixes) {
@@ -362,8 +368,6 @@ test("a refactoring passes the default check, with its logging, assertions and n
 test("a patch is unknown if code did not run, or touches what the driver does not cover", async (context) => {
   const library = patchLibrary(
     context,
-    [/\t\tcs\.VotersOutgoing,/, ""],
-    [/c\.CommittedIndex\(ro\)/, "c[0].CommittedIndex(ro)", "read_only.go"],
     [/\) TickQuiesced\(\) \{/, "$& rn.Tick();", "rawnode.go"],
     // This undoes etcd-io/raft e419ba5.
     [/in\.bytes = 0/, "", "tracker/inflights.go"],
@@ -381,7 +385,6 @@ test("a patch is unknown if code did not run, or touches what the driver does no
   assert.deepEqual([verdict, optional], ["unknown", undefined]);
   assert.match(reason!, /inflights\.go:142 touches Inflights\.bytes, which the checker does not/);
   for (const state of [
-    "ConfState.VotersOutgoing",
     "raft.msgsAfterAppend",
     "raftLog.unstable",
     "Config.MaxCommittedSizePerReady",
@@ -395,7 +398,6 @@ test("a patch is unknown if code did not run, or touches what the driver does no
     reason!,
     /the removed code at raft@v3\.7\.0\/raft\.go:[\d, ]+ never ran in the release/,
   );
-  assert.match(reason!, /read_only\.go:\d+ touches one half of a JointConfig/);
   assert.match(reason!, /node\.go:\d+ touches node\.rn/);
   assert.match(reason!, /rawnode\.go:\d+ never ran/);
 });
@@ -459,10 +461,12 @@ test("a Go test repeats random executions with every kind of step", async (conte
   const { setup, scope } = withLateApplication(question);
   const steps = loadVariantSteps(setup.variant);
   const executions = generateExecutions({ ...scope, setup, electionTicks: [3] }, steps.lean);
-  const kindOf = (action: ScheduleAction): string =>
-    "message" in action ? action.message.type : action.kind;
+  function kindOf(action: ScheduleAction): string {
+    if ("change" in action) return action.change.kind;
+    return "message" in action ? action.message.type : action.kind;
+  }
   const missing = new Set(
-    "restart compact MsgSnap reportSnapshot MsgTimeoutNow change resumeApply".split(" "),
+    "restart compact MsgSnap reportSnapshot MsgTimeoutNow remove enterJoint resumeApply".split(" "),
   );
   const directory = createDirectory(context);
   const files: string[] = [];
