@@ -88,7 +88,10 @@ test("the reference has a row for every field of a scenario, and for no other", 
   const schema = JSON.parse(readDocument("traces/schema/scenario-file.json")) as Schema;
   // The fields of an override are rules, which `quorate list rules` describes.
   const fields = listFields(schema).filter((field) => !field.startsWith("memberOverrides."));
-  assert.deepEqual(listRowNames(readDocument("checker/SCENARIOS.md")).sort(), fields.sort());
+  assert.deepEqual(
+    listRowNames(readDocument("checker/SCENARIOS.md")).sort(),
+    [...new Set(fields)].sort(),
+  );
 });
 
 test("a transcript has the files, commands, exit codes and output of a document", () => {

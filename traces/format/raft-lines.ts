@@ -263,6 +263,9 @@ const parseOnlyTemplates = {
     "{node:hex} [term: {term:dec}] ignored entry appends from a {type:message} message with lower term ",
     "[term: {messageTerm:dec}]",
   ),
+  otherConfiguration: info(
+    "{node:hex} switched to configuration voters=({voters:decIds}){more:rest}",
+  ),
   ignoredConfiguration: info("{node:hex} ignoring conf change {more:rest}"),
   configurationPending: info(
     "propose conf {more:rest} ignored since pending unapplied configuration",

@@ -25,7 +25,7 @@ import {
   membershipOf,
 } from "../../../model/raft/membership.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
-import { hasQuorum } from "../../../model/raft/quorum.ts";
+import { quorumSizeOf } from "../../../model/raft/quorum.ts";
 import { allowsJointChanges } from "../../../model/raft/rules.ts";
 import { toFlagName, type ModelOptions } from "../../../traces/format/options.ts";
 import { UsageError } from "../../usage-error.ts";
@@ -251,7 +251,7 @@ function canAnyMemberKnowLeader(
       (peer) => peer === candidate || (canSend(candidate, peer) && canSend(peer, candidate)),
     );
     const membership = membershipOf(candidate.node, memberRules[candidate.node.id - 1]!);
-    return hasQuorum(membership, (id) => voters.some(({ node }) => node.id === id));
+    return voters.length >= quorumSizeOf(membership);
   });
 }
 

@@ -156,6 +156,7 @@ function excuseMismatch(
 
 /** The features of etcd's Raft library that the validation lacks, by the kind of line that shows them. */
 const unsupportedFeatures: Readonly<Record<string, string>> = {
+  otherConfiguration: "joint consensus",
   switchedToJoint: "joint consensus",
   leavingJoint: "joint consensus",
   forgotLeader: "ForgetLeader",

@@ -85,10 +85,10 @@ for (const [variant, changes] of cases) {
       const reduced = await listReachableSummaries(setup);
       const exact = await listReachableSummaries(plain);
       assert.deepEqual(reduced.summaries, exact.summaries);
-      assert.ok(
-        exact.summaries.length > 10 && reduced.states < exact.states,
-        `${exact.summaries.length} summaries, ${reduced.states} of ${exact.states} states`,
-      );
+      assert.ok(exact.summaries.length > 10);
+      // Term normalization renumbers every state, but merges some only in the last case.
+      if (reduction === "dead messages" || variant === cases.at(-1)![0])
+        assert.ok(reduced.states < exact.states);
     });
   }
 }

@@ -24,6 +24,23 @@ const terms = fc.nat({ max: 100_000 }).map(asTerm);
 const members = fc.constantFrom([1, 2, 3], [1, 2, 3, 4, 5]).map((ids) => ids.map(asNodeId));
 const counts = fc.nat({ max: 300 });
 
+const singleChanges = fc.record({
+  kind: fc.constantFrom("addVoter", "addLearner", "remove"),
+  member: nodes,
+});
+
+/** The lines that a version does not print. */
+const absentLines = [
+  ...[
+    "switchedConfiguration",
+    "switchedToJoint",
+    "leavingJoint",
+    "refusedInJoint",
+    "refusedLeave",
+  ].map((kind) => `${kind} 3.1`),
+  ...["3.1", "3.4", "3.5"].map((wording) => `notLeavingJoint ${wording}`),
+];
+
 /** A fast-check generator for each field that a Raft event can have. */
 const eventFields = {
   node: nodes,
@@ -35,7 +52,18 @@ const eventFields = {
   peers: members,
   voters: members,
   learners: fc.constantFrom([], [4, 5]).map((ids) => ids.map(asNodeId)),
-  change: fc.record({ kind: fc.constantFrom("addVoter", "addLearner", "remove"), member: nodes }),
+  outgoing: members,
+  demoted: fc.constantFrom([], [2, 3]).map((ids) => ids.map(asNodeId)),
+  autoLeave: fc.boolean(),
+  change: fc.oneof(
+    singleChanges,
+    fc.record({
+      kind: fc.constant("enterJoint"),
+      changes: fc.array(singleChanges, { minLength: 1, maxLength: 3 }),
+      autoLeave: fc.boolean(),
+    }),
+    fc.constant({ kind: "leaveJoint" }),
+  ),
   term: terms,
   logTerm: terms,
   messageLogTerm: terms,
@@ -102,7 +130,7 @@ test("every formatted line matches exactly one template and parses back to its e
     const formatId = (node: NodeId) => (wording < "3.7" ? anyId(node) : `a${anyId(node).slice(1)}`);
     const line = formatRaftEventAsLogLine(event, wording, formatId);
     if (line === null) {
-      assert.equal(`${event.kind} ${wording}`, "switchedConfiguration 3.1");
+      assert.ok(absentLines.includes(`${event.kind} ${wording}`));
       return;
     }
     printed.add(`${event.kind} ${wording}`);
@@ -120,7 +148,7 @@ test("every formatted line matches exactly one template and parses back to its e
   fc.assert(property, createSeededFastCheckOptions(context, 4000));
   assert.equal(
     printed.size,
-    wordingVersions.length * kinds.length - 1,
+    wordingVersions.length * kinds.length - absentLines.length,
     "every kind of event should be formatted for each etcd version",
   );
 });
@@ -138,7 +166,11 @@ function assertRoundTrip(
   for (const [name, parsed] of Object.entries(fields)) {
     const value = values[name];
     if (ids.has(name)) assert.equal(parsed, value === 0 ? "0" : formatId(value as NodeId));
-    else if (name === "change") assert.match(String(parsed), /ConfChange\w+Node (node_id:)?\d+/);
+    else if (name === "change")
+      assert.match(
+        String(parsed),
+        /ConfChange\w+Node (node_id:)?\d+|^(\{|transition:)ConfChangeTransitionAuto( \[\])*\}?$/,
+      );
     else if (Array.isArray(value)) {
       const expected = value.map((node: NodeId) => formatId(node));
       assert.deepEqual([...(parsed as string[])].sort(), expected.sort());

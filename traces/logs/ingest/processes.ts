@@ -286,7 +286,12 @@ function includePreamble(records: readonly LogRecord[], start: number): number {
   return first;
 }
 
-const startupLineKinds = new Set(["becameFollower", "switchedConfiguration", "switchedToJoint"]);
+const startupLineKinds = new Set([
+  "becameFollower",
+  "switchedConfiguration",
+  "switchedToJoint",
+  "otherConfiguration",
+]);
 
 /**
  * Returns the index of the first Raft line of a process. Before `newRaft`, the library logs one

@@ -7,6 +7,7 @@ import { test } from "vitest";
 import { exportTrace, replay, type UserProperty } from "../../../../checker/api.ts";
 import { resolveModelOptions, resolveVariant } from "../../../../checker/check/options/setup.ts";
 import type { ScenarioFile } from "../../../../traces/format/documents.ts";
+import { formatCounterexample } from "../../../../traces/render/counterexample.ts";
 import { check } from "../../../support/api.ts";
 
 const removal = { kind: "remove", member: "mn-0" } as const;
@@ -41,7 +42,7 @@ for (const [variant, changes] of [
     );
     const trace = traces["Running"];
     assert.ok(trace && replay(trace).ok);
-    const text = await exportTrace(trace, "text");
+    const text = formatCounterexample(trace).join("\n");
     assert.match(text, /<oov>[^]*<-lv>/);
     assert.match(await exportTrace(trace, "itf"), /enterJoint\(remove mn-0, addLearner mn-1/);
   });
