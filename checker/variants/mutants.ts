@@ -248,8 +248,10 @@ const definitions: readonly (Omit<Mutant, "rules"> & { step: MutantStep })[] = [
     base: withSetting(findRelease("etcd-3.6"), appendTimeSuffix, appendTimeRules),
     step(node, input, rules, base) {
       const isChange = input.kind === "propose" && input.change !== undefined;
+      const isNew = logs.termAt(node.log, node.commit) !== node.term;
       const ownEntry = logs.findStartOfTerm(node.log, node.term);
-      if (!isChange || node.pendingConfIndex !== ownEntry) return base(node, input, rules);
+      if (!isChange || !isNew || node.pendingConfIndex !== ownEntry)
+        return base(node, input, rules);
       // Like etcd, it waits only for the entries that it has inherited.
       return base({ ...node, pendingConfIndex: decrementIndex(ownEntry) }, input, rules);
     },

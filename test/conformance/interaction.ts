@@ -142,9 +142,9 @@ const commandsComparedVerbatim = ["status", "raft-state", "raft-log", "compact"]
 
 function addExpectedOutput(
   output: OutputLines,
-  { name, args, line, expectedOutput }: Command,
+  { name, args, options, line, expectedOutput }: Command,
 ): void {
-  let member = args.find((word) => /^\d+$/.test(word)) ?? "";
+  let member = args.find((word) => /^\d+$/.test(word)) ?? options["from"]?.[0] ?? "";
   for (const text of expectedOutput.map((raw) => raw.trim())) {
     if (/^(ok( \(quiet\))?)?$/.test(text)) continue;
     // A `> N` heading or a delivered message names the member that prints the following lines.

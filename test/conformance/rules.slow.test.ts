@@ -26,8 +26,6 @@ const serverRules: readonly string[] = ["restartTicks", "repeatedRead"];
 
 const comparedWithLibrary = "integration/etcd-raft/differences.integration.test.ts covers it";
 
-const notInEtcd = "it is not a rule of etcd; model/scenarios/append-time.txt covers it";
-
 /** The rule values that no recording contradicts, each with the reason. */
 const exceptions: Readonly<Record<string, string>> = {
   "earlyRead=postponed":
@@ -38,9 +36,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "snapshotStarts=atOnce": "it was read from the sources of 3.4.23 and 3.5.36",
   "snapshotStarts=ifAppendIsDue": comparedWithLibrary,
   "snapshotEnds=onceHeld": "the library's interaction tests cover it",
-  "changeCounts=onceAppended": notInEtcd,
-  "firstChange=afterOwnEntry": notInEtcd,
-  "mutant:reconfigures-before-committing": notInEtcd,
+  "mutant:reconfigures-before-committing": "its bug is to follow etcd where its base does not",
   "jointChanges=appendsLeave": "the interaction tests of 3.5 cover it, with QUORATE_RAFT_TESTDATA",
   "jointChanges=proposesLeave":
     "integration/etcd-raft/library-variant.integration.test.ts covers it",
