@@ -299,7 +299,7 @@ export function describeCircumstances({ member, before, traceStep }: TimelineSte
 }
 
 /** Completes the sentence "The leader is asked to ...". */
-export function describeChange(change: Named<ConfChange>): string {
+function describeChange(change: Named<ConfChange>): string {
   if (change.kind === "leaveJoint") return "leave joint consensus";
   if (change.kind === "enterJoint") {
     const leaving = change.autoLeave ? "" : " (to be left on request)";
