@@ -5,10 +5,12 @@ import { useMemo, useRef, useState } from "preact/hooks";
 
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import { messageKey } from "../../model/cluster/member.ts";
+import { nameMembers } from "../../traces/format/member-names.ts";
 import { toTraceMessage } from "../../traces/format/record.ts";
 import { escapeInvisibleCharacters } from "../../traces/render/html/page-data.ts";
 import { Prose, useKeyboardShortcuts } from "../../traces/render/html/page-helpers.tsx";
 import { nameMessage } from "../../traces/render/narration.ts";
+import { formatChange } from "../../traces/render/values.ts";
 import { UsageError } from "../usage-error.ts";
 import { cutBranch, getTip, hasSwitch, type Branch } from "./branch.ts";
 import { moveKeys, withKey } from "./keys.tsx";
@@ -272,12 +274,16 @@ function Switches({ branch, move }: MovesProps) {
 }
 
 /** Words an action that has no button of its own, because few traces allow it. */
-function describeRareAction(action: ClusterAction, nameOf: (id: number) => string): string | null {
+function describeRareAction(
+  action: ClusterAction,
+  members: readonly { name: string }[],
+): string | null {
+  const nameOf = (id: number): string => members[id - 1]!.name;
   if (action.kind === "read") return "gets a read";
   if (action.kind === "compact") return "compacts its log";
   if (action.kind === "transfer") return `hands over to ${nameOf(action.to)}`;
   if (action.kind === "change")
-    return `gets "${action.change.kind} ${nameOf(action.change.member)}"`;
+    return `gets "${formatChange(nameMembers(action.change, members))}"`;
   return action.kind === "heal" && action.link ? `regains ${nameOf(action.link.to)}` : null;
 }
 
@@ -319,7 +325,7 @@ function SingleSteps({ branch, actions, chosen, move }: MovesProps) {
       })}
       <div class="moves">
         {actions.map((action, i) => {
-          const text = describeRareAction(action, nameOf);
+          const text = describeRareAction(action, members);
           return (
             text && (
               <button key={i} onClick={() => move("step", i)}>

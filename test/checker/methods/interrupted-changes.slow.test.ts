@@ -20,19 +20,22 @@ import { toScenarioFile } from "../../../traces/format/scenario-file.ts";
 import { checkSetup } from "../../support/model.ts";
 import { testSeed } from "../../support/seeded.ts";
 
-test.for(["etcd-3.6", "etcd-3.7"])("%s recovers from every such start", async (variant) => {
-  const setup = buildModel(variant, { electionTick: 3 });
-  const starts = listInterruptedChanges();
-  assert.ok(starts.length > 60);
-  for (const start of starts) {
-    const scenario = toScenario(start, setup.scenario);
-    const { results } = await checkSetup({ ...setup, scenario }, ["EventuallyCommitted"]);
-    assert.ok(
-      results.every(({ verdict }) => verdict === "holds"),
-      scenario.description,
-    );
-  }
-});
+test.for(["etcd-3.6", "etcd-3.7", "etcd-3.6+append-time"])(
+  "%s recovers from every such start",
+  async (variant) => {
+    const setup = buildModel(variant, { electionTick: 3 });
+    const starts = listInterruptedChanges();
+    assert.ok(starts.length > 60);
+    for (const start of starts) {
+      const scenario = toScenario(start, setup.scenario);
+      const { results } = await checkSetup({ ...setup, scenario }, ["EventuallyCommitted"]);
+      assert.ok(
+        results.every(({ verdict }) => verdict === "holds"),
+        scenario.description,
+      );
+    }
+  },
+);
 
 test("without PreVote, a voter that has missed the commit of a change can keep outrunning the other survivor", async () => {
   const path = new URL("../../../checker/examples/variants/keep-timer.variant.ts", import.meta.url);
