@@ -181,7 +181,7 @@ test("stepNodeUnfrozen agrees with stepNode, and leaves its argument unchanged",
   assert.ok(isVerified(outcome));
 });
 
-for (const { name, caughtBy } of mutantVariants) {
+for (const { name, caughtBy, scenario } of mutantVariants) {
   if (!safetyProperties.some((property) => property.name === caughtBy)) continue;
   test(`the default check catches ${name}, and its traces replay`, async (context) => {
     const { traces } = await check({ variant: name });
@@ -191,7 +191,9 @@ for (const { name, caughtBy } of mutantVariants) {
     const expected = name === "mutant:leader-overwrites-its-log" ? "LeaderCompleteness" : caughtBy;
     assert.ok(safetyProperties.some((property) => property.name in traces));
     // The default check stops at the first visible harm, which can precede this violation.
-    const alone = await check({ variant: name }, { properties: [expected] });
+    // The proof on any network has no membership changes, so a bug in those needs its scenario.
+    const scope = scenario === "competing-changes" && { scenario };
+    const alone = await check({ variant: name, ...scope }, { properties: [expected] });
     assert.ok(expected in alone.traces);
     for (const trace of [...Object.values(traces), ...Object.values(alone.traces)]) {
       assert.ok(replay(trace).ok, trace.claim.property);
