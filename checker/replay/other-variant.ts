@@ -4,6 +4,7 @@ import { attempt } from "es-toolkit";
 
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
+import { rejectImpossibleChanges } from "../check/options/ineffective-options.ts";
 import type { PlanItem } from "../check/plan-item.ts";
 import { planAlone } from "../check/plan.ts";
 import { askAboutTrace } from "../check/questions.ts";
@@ -17,7 +18,8 @@ import { UnhostableModuleError } from "../variants/step-call.ts";
  * claim asks for a stable leader.
  *
  * @param given - The trace's property, if that is a user's.
- * @throws UsageError if the property cannot be decided on the trace's network.
+ * @throws UsageError if the property cannot be decided on the trace's network, or the variant cannot
+ *   make the scenario's membership changes.
  */
 export function planForVariant(
   trace: Trace,
@@ -27,7 +29,9 @@ export function planForVariant(
   const { kind, property: name } = trace.claim;
   if (kind === "walk" && trace.history === undefined) return null;
   const property = kind === "walk" ? eventuallyStableLeader : (given ?? findProperty(name)!);
-  return planAlone(askAboutTrace(trace, variant, property));
+  const question = askAboutTrace(trace, variant, property);
+  rejectImpossibleChanges(question.setup);
+  return planAlone(question);
 }
 
 /** The steps that a variant takes for the actions of a trace. They claim nothing. */

@@ -25,6 +25,7 @@ import {
   membershipOf,
 } from "../../../model/raft/membership.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
+import type { Membership } from "../../../model/raft/node.ts";
 import { quorumSizeOf } from "../../../model/raft/quorum.ts";
 import { allowsJointChanges } from "../../../model/raft/rules.ts";
 import { toFlagName, type ModelOptions } from "../../../traces/format/options.ts";
@@ -51,7 +52,7 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
   };
   rejectUnusableBudgets(setup, reject);
   rejectIneffectiveFaultSettings(scenario, given, reject);
-  rejectImpossibleJointChanges(setup);
+  rejectImpossibleChanges(setup);
   const problem = scenario.steps && findChangeProblem(setup);
   if (problem) reject("changes", problem);
   if (scenario.removedMembers !== undefined && !scenarioHasMembershipChanges(scenario))
@@ -110,26 +111,35 @@ function rejectIneffectiveFaultSettings(
     reject("flappingLinks", "it requires unlimitedFaults, or a budget for partitions or heals");
 }
 
-/** Rejects joint changes if the variant makes none, and logs that no leader can have written. */
-function rejectImpossibleJointChanges({ variant, scenario }: ModelSetup): void {
+/** Rejects joint changes unless every member makes them, and logs that no leader can have written. */
+export function rejectImpossibleChanges({ variant, scenario }: ModelSetup): void {
   const { name, steps = [], cluster = [] } = scenario;
+  const rules = resolveSetupRules({ variant, scenario });
   const logged = cluster.map(({ log }) => log.flatMap(({ change }) => change ?? []));
   const isJoint = [...steps, ...logged.flat()].some(
     (step) => typeof step === "object" && !("member" in step),
   );
-  if (isJoint && !allowsJointChanges(variant.rules))
+  if (isJoint && !allowsJointChanges(rules))
     throw new UsageError(
       `scenario ${name} uses joint consensus, but ${variant.name} does not; expected a variant such as etcd-3.6+joint.`,
     );
-  const broken = logged.findIndex((changes) =>
-    changes.some(
-      ({ kind }, i) => (kind === "leaveJoint") !== (changes[i - 1]?.kind === "enterJoint"),
-    ),
-  );
-  if (broken !== -1)
+  if (isJoint && !resolveMemberRules(rules, scenario).every(allowsJointChanges))
     throw new UsageError(
-      `scenario ${name}: cluster[${broken}].log: expected leaveJoint as the next change after enterJoint, and nowhere else.`,
+      `scenario ${name}: memberOverrides: expected joint changes at every member.`,
     );
+  for (const [i, changes] of logged.entries()) {
+    const where = `scenario ${name}: cluster[${i}].log`;
+    let membership: Membership = { voters: scenario.voters ?? rules.members, learners: [] };
+    for (const change of changes) {
+      if (!isChangeValid(membership, change))
+        throw new UsageError(
+          `${where}: expected leaveJoint as the next change after enterJoint, and nowhere else.`,
+        );
+      membership = applyConfChange(membership, change);
+      if (membership.voters.length === 0)
+        throw new UsageError(`${where}: expected each change to leave at least one voter.`);
+    }
+  }
 }
 
 /** Describes the first of a scenario's membership changes that can never be made, if any. */

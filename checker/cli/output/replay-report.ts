@@ -6,7 +6,7 @@ import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/
 import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
-import { receivedMessageOf } from "../../../traces/render/step-events.ts";
+import { computeMembership, receivedMessageOf } from "../../../traces/render/step-events.ts";
 import type { TimelineStep } from "../../../traces/render/timeline.ts";
 import { formatMessageFields, formatValue } from "../../../traces/render/values.ts";
 import { formatCountWithNoun, quoteForShell, wrapText } from "../../../traces/util/format.ts";
@@ -209,6 +209,7 @@ function listResults({ member, after, traceStep }: TimelineStep): Record<string,
       sent.map(([name, messages]) => [name, messages.map(formatMessageFields)]),
     ),
     ...omit(state, ["own", "inbox", "timeoutOpen", "progress"]),
+    membership: computeMembership(state),
     ...Object.fromEntries(progress),
   };
 }
